@@ -3,7 +3,8 @@
 # not listed yet. From then on the build fails when such a member disappears or changes. No line is ever taken out.
 set -eu
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-[ $# -gt 0 ] || mapfile -t libraries < <(grep -rl --include='*.csproj' '<IsPackable>true' src | sort)
+[ $# -gt 0 ] || mapfile -t libraries < <(grep -rl --include='*.csproj' '<IsPackable>true' src |
+  xargs grep -L '<PackAsTool>' | sort)
 for project in "${libraries[@]:-$@}"; do
   shipped=$(dirname "$project")/PublicAPI.Shipped.txt
   new=$(dirname "$project")/PublicAPI.Unshipped.txt

@@ -46,15 +46,18 @@ public interface IAtomicActionLog : IDisposable
 /// <summary>An append or a force failed, or the log could not be opened; the message says what to do.</summary>
 public sealed class LogFailedException : Exception
 {
+    /// <inheritdoc/>
     public LogFailedException()
     {
     }
 
+    /// <inheritdoc/>
     public LogFailedException(string message)
         : base(message)
     {
     }
 
+    /// <inheritdoc/>
     public LogFailedException(string message, Exception innerException)
         : base(message, innerException)
     {

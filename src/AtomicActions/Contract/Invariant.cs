@@ -9,15 +9,18 @@ namespace Ccr.AtomicActions.Contract;
 /// </summary>
 public sealed class InvariantException : Exception
 {
+    /// <inheritdoc/>
     public InvariantException()
     {
     }
 
+    /// <inheritdoc/>
     public InvariantException(string message)
         : base(message)
     {
     }
 
+    /// <inheritdoc/>
     public InvariantException(string message, Exception innerException)
         : base(message, innerException)
     {

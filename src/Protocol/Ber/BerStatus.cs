@@ -69,8 +69,10 @@ public struct BerStatus : IEquatable<BerStatus>
         ? "The octets are well-formed."
         : $"At octet {Position}: {Describe(Error)}.";
 
+    /// <summary>True when both are the same.</summary>
     public static bool operator ==(BerStatus left, BerStatus right) => left.Equals(right);
 
+    /// <summary>True when they differ.</summary>
     public static bool operator !=(BerStatus left, BerStatus right) => !left.Equals(right);
 
     private static string Describe(BerError error) => error switch

@@ -52,11 +52,15 @@ public readonly record struct NodeName : IComparable<NodeName>
     /// <inheritdoc/>
     public override string ToString() => Value;
 
+    /// <summary>True when the left name sorts first.</summary>
     public static bool operator <(NodeName left, NodeName right) => left.CompareTo(right) < 0;
 
+    /// <summary>True unless the left name sorts last.</summary>
     public static bool operator <=(NodeName left, NodeName right) => left.CompareTo(right) <= 0;
 
+    /// <summary>True when the left name sorts last.</summary>
     public static bool operator >(NodeName left, NodeName right) => left.CompareTo(right) > 0;
 
+    /// <summary>True unless the left name sorts first.</summary>
     public static bool operator >=(NodeName left, NodeName right) => left.CompareTo(right) >= 0;
 }

@@ -124,8 +124,10 @@ public readonly struct Suffix : IEquatable<Suffix>
         return true;
     }
 
+    /// <summary>True when both are the same.</summary>
     public static bool operator ==(Suffix left, Suffix right) => left.Equals(right);
 
+    /// <summary>True when they differ.</summary>
     public static bool operator !=(Suffix left, Suffix right) => !left.Equals(right);
 
     private static bool TryParseHex(ReadOnlySpan<char> hex, out Suffix suffix)

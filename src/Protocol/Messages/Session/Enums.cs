@@ -3,9 +3,16 @@ namespace Ccr.Protocol.Messages;
 /// <summary>What a session's opener is.</summary>
 public enum SessionRole
 {
+    /// <summary>An application, which opens and closes atomic actions.</summary>
     Client = 0,
+
+    /// <summary>A program that guards a resource.</summary>
     Server = 1,
+
+    /// <summary>The node's Location Server.</summary>
     Location = 2,
+
+    /// <summary>An operator's program, such as ccrctl.</summary>
     Operator = 3,
 }
 
