@@ -105,4 +105,11 @@ internal static partial class ManagerLog
 
     [LoggerMessage(43, LogLevel.Error, "The slot {Node} is passed over. {Why}")]
     public static partial void SlotPassedOver(ILogger logger, string node, string why);
+
+    [LoggerMessage(
+        44, LogLevel.Warning,
+        "The log in {Root} lies {Where}. If it is lost in the middle of a commit, rows stay locked until somebody "
+        + "decides by hand. Mount a persistent volume at that folder (docker run -v NAME:FOLDER; in Kubernetes a "
+        + "StatefulSet's volumeClaimTemplate).")]
+    public static partial void LogVanishes(ILogger logger, string root, string where);
 }

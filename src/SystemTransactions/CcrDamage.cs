@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -18,7 +19,7 @@ public sealed class CcrDamagedEventArgs(AtomicActionId action, bool isCommitted,
 }
 
 /// <summary>A scope committed, and a branch of it did not: somebody ended that one by hand (SEM-4).</summary>
-public sealed class CcrDamageException(string message, IReadOnlyList<Damage> damages) : Exception(message)
+public sealed class CcrDamageException(string message, IReadOnlyList<Damage> damages) : CcrException(message)
 {
     /// <summary>Where it was, and what was done there.</summary>
     public IReadOnlyList<Damage> Damages { get; } = damages;

@@ -4,6 +4,7 @@ using System.Transactions;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
+using Microsoft.Extensions.Logging;
 using DataIsolation = System.Data.IsolationLevel;
 
 namespace Ccr.SystemTransactions;
@@ -19,6 +20,7 @@ public sealed class CcrTransactions : IAsyncDisposable
     private readonly Dictionary<string, XaDatabase> _databases = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Transaction, Lazy<Task<ScopeAction>>> _scopes = new();
     private readonly ConcurrentDictionary<string, AssistedDatabases> _assisted = new(StringComparer.Ordinal);
+    private readonly LineLog _lines;
     private int _warned;
 
     /// <summary>Takes part in the scopes of a process.</summary>
@@ -36,6 +38,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(databases);
         Client = client;
         Options = options ?? new CcrTransactionsOptions();
+        _lines = new LineLog(Options.Log, Options.LoggerFactory, "Ccr.Transactions");
         foreach (XaDatabase database in databases)
         {
             SourceCheck.DoesNotEnlist(database);
@@ -116,18 +119,7 @@ public sealed class CcrTransactions : IAsyncDisposable
     /// <summary>All databases.</summary>
     internal IReadOnlyCollection<XaDatabase> Databases => _databases.Values;
 
-    /// <summary>Foreign code: what it throws decides about no transaction.</summary>
-    internal void Log(string line)
-    {
-        try
-        {
-            Options.Log?.Invoke(line);
-        }
-        catch (Exception)
-        {
-            // There is nobody else to tell.
-        }
-    }
+    internal void Log(string line) => _lines.Warn(line);
 
     internal AssistedDatabases Together(IReadOnlyList<XaDatabase> databases) => _assisted.GetOrAdd(
         AssistedDatabases.NameOf(databases), _ => new AssistedDatabases(databases, Options.Time, Log));
@@ -146,7 +138,7 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     internal void Report(AtomicAction action, CcrOutcome outcome)
     {
-        Log(Sentences.Damage(action, outcome));
+        _lines.Write(LogLevel.Error, Sentences.Damage(action, outcome));
         try
         {
             Damaged?.Invoke(this, new CcrDamagedEventArgs(action.Id, outcome.IsCommitted, outcome.Damages));
@@ -183,6 +175,14 @@ public sealed class CcrTransactions : IAsyncDisposable
         XaDatabase[] known = [.. databases.Select(Of)];
         Array.ForEach(known, SourceCheck.IsAssistable);
         ScopeAction scope = await ScopeAsync(transaction, cancellation).ConfigureAwait(false);
+        foreach (XaDatabase database in known)
+        {
+            if (database.Registration is { } registration)
+            {
+                await registration.EnsureAsync(Client, cancellation).ConfigureAwait(false);
+            }
+        }
+
         lock (scope)
         {
             scope.Assist(known);

@@ -1,4 +1,5 @@
 using Ccr.Protocol.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.SystemTransactions;
 
@@ -9,6 +10,9 @@ public sealed record CcrTransactionsOptions
     /// Takes lines for the operator: outcomes that are being asked for, damage, warnings. Null: they are not written.
     /// </summary>
     public Action<string>? Log { get; init; }
+
+    /// <summary>Gets the same lines as <see cref="Log"/>, in the category "Ccr.Transactions".</summary>
+    public ILoggerFactory? LoggerFactory { get; init; }
 
     /// <summary>
     /// Managed mode alone: a scope that committed with heuristic damage ends with a TransactionInDoubtException whose

@@ -61,6 +61,9 @@ public sealed class EmbeddedCcrManager : IHostedService, IAsyncDisposable
     /// <summary>What tests may replace.</summary>
     internal ManagerParts Parts { get; init; } = ManagerParts.Real;
 
+    /// <summary>True: dead neighbours are adopted before the start returns, for the process may not run long.</summary>
+    internal bool AdoptsAtStart { get; init; }
+
     internal Adoption? Adoption => _adoption;
 
     internal SlotManager? Own => _own;
@@ -94,10 +97,21 @@ public sealed class EmbeddedCcrManager : IHostedService, IAsyncDisposable
             }
         }
 
+        string root = Path.GetFullPath(_options.Root);
+        if (ContainerStorage.WhereVanishing(root) is { } where)
+        {
+            ManagerLog.LogVanishes(_logger, root, where);
+        }
+
         _adoption = new Adoption(
             _slots, _options,
             (slot, options) => StartAsync(slot, options, static (_, _) => { }, true, CancellationToken.None),
             () => Failure is null, _time, _logger);
+        if (AdoptsAtStart)
+        {
+            await _adoption.LookAsync().ConfigureAwait(false);
+        }
+
         _adoption.Start();
     }
 

@@ -94,6 +94,11 @@ internal sealed class ActionAtManager(
             return CcrOutcome.RolledBack(lost); // TransClose is not sent
         }
 
+        if (IsExtended)
+        {
+            action.Choice?.FellBack(action);
+        }
+
         try
         {
             return await AskToCommitAsync(answer, cancellation).ConfigureAwait(false);
@@ -141,6 +146,7 @@ internal sealed class ActionAtManager(
     /// <summary>The user knows the outcome, and nothing is left to do here.</summary>
     public void Leave()
     {
+        action.State.Telemetry?.End(null); // a known outcome has ended it before
         action.Client.Ended(action.Id, isKnown: !IsUnknown);
         lease?.GiveBack();
     }
@@ -170,6 +176,7 @@ internal sealed class ActionAtManager(
 
     private async Task<CcrOutcome> AskToCommitAsync(CloseAnswer answer, CancellationToken cancellation)
     {
+        action.State.Telemetry?.IsDecidedByManager();
         TransClose message = new(session.NextReference(), action.Id, answer);
         Volatile.Write(ref _endingReference, message.Reference);
         SessionMessage said = await action.Client.RequestAsync(session, message, cancellation).ConfigureAwait(false);

@@ -23,6 +23,9 @@ internal sealed class ActionState(AtomicActionId id)
 
     public Lock Lock { get; } = new();
 
+    /// <summary>Null while nobody listens.</summary>
+    public ActionTelemetry? Telemetry { get; set; }
+
     /// <summary>How it ended, as soon as that is known.</summary>
     public CcrOutcome? Outcome
     {
@@ -145,6 +148,7 @@ internal sealed class ActionState(AtomicActionId id)
                 throw new InvalidOperationException($"The action {id} is closed already.");
             }
 
+            Telemetry?.Closing();
             _stage = Stage.Closing;
             return null;
         }
@@ -205,6 +209,8 @@ internal sealed class ActionState(AtomicActionId id)
             _stage = Stage.Ended;
             TellUndone(outcome);
         }
+
+        Telemetry?.End(outcome);
     }
 
     /// <summary>The manager rolled it back unasked; the user learns it from the next call.</summary>

@@ -55,6 +55,9 @@ public sealed class AtomicAction : IAsyncDisposable
 
     internal EnlistedBranches Enlisted { get; }
 
+    /// <summary>Set, under the lock, by the first branch whose database wants a database to decide.</summary>
+    internal IDeciderChoice? Choice { get; set; }
+
     internal Refusal Asked => new(RefusalCode.Asked, $"The rollback of {Id} was asked for.");
 
     /// <summary>The place of one Server of this action.</summary>
@@ -194,6 +197,20 @@ public sealed class AtomicAction : IAsyncDisposable
     public Task<CcrOutcome> TransCloseAsync(
         CloseAnswer answer = CloseAnswer.Done, CancellationToken cancellation = default) =>
         new ActionEnd(this).CloseAsync(answer, cancellation);
+
+    /// <summary>Commits the action, and throws unless it is committed.</summary>
+    /// <param name="cancellationToken">Ends the wait, not a commitment that was asked for.</param>
+    /// <returns>The outcome, always a commit; it lists the damage if somebody ended a branch by hand.</returns>
+    /// <exception cref="CcrRolledBackException">It was rolled back instead.</exception>
+    /// <exception cref="CcrOutcomeUnknownException">It may be committed or not: do not repeat the work.</exception>
+    /// <exception cref="CcrRefusedException">The manager would not take it; the action is still open.</exception>
+    /// <exception cref="OperationCanceledException">Cancelled before the call; the action is still open.</exception>
+    /// <exception cref="InvalidOperationException">Requests are outstanding, or it was closed before.</exception>
+    public async Task<CcrOutcome> CommitAsync(CancellationToken cancellationToken = default)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        return (await TransCloseAsync(CloseAnswer.Done, cancellationToken).ConfigureAwait(false)).EnsureCommitted();
+    }
 
     /// <summary>Undoes everything that was done in the action. Called again, it does nothing.</summary>
     /// <exception cref="InvalidOperationException">TransClose was called: the outcome is the manager's.</exception>

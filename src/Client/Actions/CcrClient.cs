@@ -27,7 +27,8 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     {
         _managerSocket = managerSocket;
         _options = options;
-        _connecting = Connecting.Pipeline(options.ConnectAttempts, options.Time, options.Log);
+        Lines = new LineLog(options.Log, options.LoggerFactory, "Ccr.Client");
+        _connecting = Connecting.Pipeline(options.ConnectAttempts, options.Time, Lines.Warn);
         _acknowledge = new AcknowledgeQueue(options.AcknowledgeDelay, options.Time, CurrentSession);
         _leases = new LeaseBook(SessionAsync);
         Proven = new ProvenDatabases(options.Time);
@@ -113,8 +114,23 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
         timeout = TimeLimit.OfAction(timeout, nameof(timeout));
         ObjectDisposedException.ThrowIf(_disposing.IsCancellationRequested, this);
         (LeaseBlock lease, AtomicActionId id) = await _leases.NextAsync(cancellation).ConfigureAwait(false);
-        return new AtomicAction(this, lease.Session, id, lease, timeout);
+        AtomicAction action = new(this, lease.Session, id, lease, timeout);
+        action.State.Telemetry = ActionTelemetry.Begin(id);
+        return action;
     }
+
+    /// <summary>
+    /// Begins an atomic action. End it with <see cref="AtomicAction.CommitAsync"/>; disposed of before, it is rolled
+    /// back.
+    /// </summary>
+    /// <exception cref="CcrManagerLostException">The manager is out of reach; nothing is open.</exception>
+    public ValueTask<AtomicAction> BeginAsync(CancellationToken cancellationToken = default) =>
+        OpenAsync(null, cancellationToken);
+
+    /// <summary>Begins an atomic action with a time limit, as <see cref="OpenAsync"/> takes it.</summary>
+    /// <exception cref="CcrManagerLostException">The manager is out of reach; nothing is open.</exception>
+    public ValueTask<AtomicAction> BeginAsync(TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        OpenAsync(timeout, cancellationToken);
 
     /// <summary>Makes a database known to the manager, durably, so that its branches are recovered by it.</summary>
     /// <param name="database">Its name, how it is reached, by which driver.</param>
@@ -241,12 +257,18 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
 
     internal EndsUnderWay Ends { get; } = new();
 
-    internal void Log(string line) => _options.Log?.Invoke(line);
+    internal LineLog Lines { get; }
+
+    internal void Log(string line) => Lines.Warn(line);
 
     internal TimeProvider Time => _options.Time;
 
     /// <summary>Its user was told that the outcome is unknown: it must not be forgotten.</summary>
-    internal void Left(AtomicActionId action) => _actions.TryRemove(action, out _);
+    internal void Left(AtomicAction action)
+    {
+        _actions.TryRemove(action.Id, out _);
+        action.State.Telemetry?.End(null);
+    }
 
     /// <summary>Commitment was asked for on a session that broke: asks for the outcome until it is told.</summary>
     internal async Task<CcrOutcome> AskUntilToldAsync(AtomicActionId action, CancellationToken cancellation)
@@ -315,6 +337,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     private async Task<AtomicAction> OpenedAsync(TransOpenAck ack)
     {
         AtomicAction action = _actions[ack.Action];
+        action.State.Telemetry = ActionTelemetry.Begin(action.Id); // here, where the caller's span is current
         try
         {
             action.AtServers.Add(ack.Places);

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Ccr.Client;
 
 /// <summary>How a Client treats its manager.</summary>
@@ -17,6 +19,9 @@ public sealed record CcrClientOptions
 
     /// <summary>Takes lines about failed attempts to connect and lost sessions.</summary>
     public Action<string>? Log { get; init; }
+
+    /// <summary>Gets the same lines as <see cref="Log"/>, in the category "Ccr.Client".</summary>
+    public ILoggerFactory? LoggerFactory { get; init; }
 
     /// <summary>The clock of every wait.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;

@@ -24,6 +24,10 @@ public sealed record CcrOutcome
     /// <summary>True when the session broke during TransClose, and the outcome was learnt by asking.</summary>
     public bool WasAskedFor { get; }
 
+    /// <summary>Returns this outcome if it is a commit, and throws otherwise.</summary>
+    /// <exception cref="CcrRolledBackException">The action was rolled back.</exception>
+    public CcrOutcome EnsureCommitted() => IsCommitted ? this : throw new CcrRolledBackException(this);
+
     /// <inheritdoc/>
     public override string ToString() => IsCommitted ? "committed" : $"rolled back: {Refusal!.Text}";
 

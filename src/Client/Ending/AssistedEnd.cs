@@ -60,6 +60,7 @@ internal sealed class AssistedEnd(AtomicAction action)
     public CcrOutcome Decide(Func<CcrOutcome> askDatabase)
     {
         CcrOutcome? known = action.State.StartClosing();
+        action.State.Telemetry?.IsDecidedByDatabase();
         try
         {
             CcrOutcome outcome = known

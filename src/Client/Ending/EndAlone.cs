@@ -74,7 +74,7 @@ internal sealed class EndAlone(AtomicAction action, EnlistedPhases phases)
         }
         catch (CcrOutcomeUnknownException)
         {
-            action.Client.Left(action.Id);
+            action.Client.Left(action);
             throw;
         }
 

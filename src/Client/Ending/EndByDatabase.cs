@@ -13,6 +13,7 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
     {
         if (action.Enlisted.FindDecider() is not { } decider)
         {
+            action.Choice?.FellBack(action);
             return null;
         }
 
@@ -35,6 +36,7 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
             return await alone.CommitAsync(decider, cancellation).ConfigureAwait(false);
         }
 
+        action.State.Telemetry?.IsDecidedByDatabase();
         AloneEnd end = await decider.DecideSafelyAsync(cancellation).ConfigureAwait(false);
         return end.Committed == true
             ? await CommitAsync(answer).ConfigureAwait(false)

@@ -100,7 +100,7 @@ internal sealed class EnlistedPhases(AtomicAction action)
     public async Task AbandonAsync()
     {
         await action.Enlisted.AbandonAsync().ConfigureAwait(false);
-        action.Client.Left(action.Id);
+        action.Client.Left(action);
     }
 
     /// <summary>What is not done when the session ends, the manager does.</summary>

@@ -143,6 +143,8 @@ public sealed class BranchContext
     /// <summary>The enlisted branches below this one.</summary>
     internal EnlistedWork Work { get; }
 
+    internal CcrServerOptions ServerOptions => _owner.Options;
+
     /// <summary>Where this Server keeps the branch.</summary>
     internal BranchSlot Slot { get; set; } = null!;
 
@@ -194,6 +196,8 @@ public sealed class BranchContext
 /// <summary>What a branch asks of the Server that has it.</summary>
 internal interface IBranchOwner
 {
+    CcrServerOptions Options { get; }
+
     bool Refuse(BranchContext branch, Refusal refusal);
 
     Task<ServerPlace> TransOpenSubAsync(BranchContext branch, string server, CancellationToken cancellation);

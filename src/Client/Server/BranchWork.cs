@@ -25,6 +25,8 @@ internal sealed class BranchWork : IBranchOwner
         _orders = new BranchOrders(options, resource, _table, _enlisted, stopping);
     }
 
+    public CcrServerOptions Options => _options;
+
     public bool TryEnter(
         AtomicActionId action, long incarnation, [NotNullWhen(true)] out BranchRequest? request,
         [NotNullWhen(false)] out Refusal? refusal)

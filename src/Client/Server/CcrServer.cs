@@ -51,7 +51,8 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         // What is wrong with a path is said now, not at each attempt.
         _ = Transport.FrameAddress.Parse("unix:" + options.ManagerSocket);
         _ = options.LocationSocket is null ? null : Transport.FrameAddress.Parse("unix:" + options.LocationSocket);
-        return new CcrServer(options, resource);
+        LineLog lines = new(options.Log, options.LoggerFactory, "Ccr.Server");
+        return new CcrServer(options with { Log = lines.Warn }, resource);
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using Ccr.Protocol.Names;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client;
 
@@ -59,6 +60,9 @@ public sealed record CcrServerOptions
 
     /// <summary>Takes lines about lost and found sessions and about calls of the resource that failed.</summary>
     public Action<string>? Log { get; init; }
+
+    /// <summary>Gets the same lines as <see cref="Log"/>, in the category "Ccr.Server".</summary>
+    public ILoggerFactory? LoggerFactory { get; init; }
 
     /// <summary>The clock of every wait.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;

@@ -28,7 +28,7 @@ internal sealed class AssistedDatabases : IDisposable
         _log = log;
         Name = NameOf(databases);
         Decider = databases.Count < 2 ? null : databases.FirstOrDefault(
-            decider => databases.All(one => one == decider || one.DecidedBy == decider));
+            decider => databases.All(one => one == decider || one.LetsDecide(decider)));
         _questions = [.. databases.Select(d => new PreparedQuestion(d, time))];
         _decider = _questions.FirstOrDefault(q => q.Database == Decider?.Name);
         _rounds = new Rounds<AssistedVote>(Serve, time);

@@ -17,14 +17,15 @@ internal sealed class ScopeAnswer(CcrTransactions owner, AtomicAction action, Si
         }
         else
         {
-            Aborted(outcome.Refusal!.Text);
+            Aborted(outcome.Refusal!.Text, new CcrRolledBackException(outcome));
         }
     }
 
     /// <summary>As the runtime had asked for.</summary>
     public void RolledBack() => Tell(enlistment.Aborted);
 
-    public void Aborted(string why) => Tell(() => enlistment.Aborted(new TransactionAbortedException(why)));
+    public void Aborted(string why, CcrException? cause = null) =>
+        Tell(() => enlistment.Aborted(new TransactionAbortedException(why, cause)));
 
     /// <summary>Nothing is prepared anywhere; only the database could tell, and it did not (SEM-5).</summary>
     public void InDoubt(CcrOutcomeUnknownException unknown)

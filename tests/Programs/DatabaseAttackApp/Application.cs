@@ -235,7 +235,7 @@ internal sealed partial class Application : IAsyncDisposable
         {
             BranchId id = action.NewBranch();
             XaBranch branch = await XaBranch.BeginAsync(
-                _databases[i], XaBranch.NameOf(action, id, _databases[i]), XaOpenOptions.Default,
+                _databases[i], XaBranch.NameOf(action, id, _databases[i].DecidedBy), XaOpenOptions.Default,
                 CancellationToken.None);
             action.Add(wrap(branch, i));
             await ExecuteAsync(branch.Connection, Number($"UPDATE t SET v = v + 1 WHERE id = {row}"));

@@ -16,7 +16,7 @@ public sealed partial class LayoutTests
         ["src/Artemis"],
         ["src/Ccrctl", "src/SystemTransactions", "src/Services/Hosting", "src/Resources/Databases"],
         ["src/Services/Manager", "src/Services/Location", "src/Services/Files", "src/Services/"],
-        ["src/Node", "src/Demo"],
+        ["src/Hosting", "src/Node", "src/Demo"],
     ];
 
     /// <summary>A module imports only from those before it.</summary>

@@ -25,6 +25,9 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
         .. typeof(CcrManagerOptions).GetProperties().Select(property => property.Name),
     ];
 
+    /// <summary>Settings of the same section that somebody else reads.</summary>
+    public IReadOnlyList<string> Others { get; init; } = [];
+
     /// <inheritdoc/>
     public ValidateOptionsResult Validate(string? name, DatabasesOptions options)
     {
@@ -36,9 +39,10 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
     {
         IConfigurationSection all = configuration.GetSection(DatabasesOptions.Section);
         IConfigurationSection databases = all.GetSection(nameof(DatabasesOptions.Databases));
-        foreach (IConfigurationSection setting in all.GetChildren().Where(one => !IsOf(OfAll, one.Key)))
+        string[] known = [.. Others, .. OfAll];
+        foreach (IConfigurationSection setting in all.GetChildren().Where(one => !IsOf(known, one.Key)))
         {
-            yield return NoSetting(setting, OfAll);
+            yield return NoSetting(setting, known);
         }
 
         foreach (IConfigurationSection one in databases.GetChildren())

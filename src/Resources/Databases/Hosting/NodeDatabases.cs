@@ -23,9 +23,32 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     private Task _sweeping = Task.CompletedTask;
     private DecisionSweep? _sweep;
     private bool _isOneMissing;
+    private volatile bool _isLeftClean;
 
     /// <inheritdoc/>
-    public bool IsSettled => _databases is { AreSettled: true } && !_isOneMissing && _configuring.IsCompleted;
+    public bool IsSettled =>
+        (_isLeftClean || _databases is { AreSettled: true }) && !_isOneMissing && _configuring.IsCompleted;
+
+    /// <summary>True when it runs the log of a dead process.</summary>
+    public bool IsAdopted => _around is { IsAdopted: true };
+
+    /// <summary>True from its start until it is disposed of.</summary>
+    public bool IsRunning => Volatile.Read(ref _sweep) is not null && !_stopping.IsCancellationRequested;
+
+    /// <summary>True once it is disposed of.</summary>
+    public bool IsOver => _stopping.IsCancellationRequested;
+
+    /// <summary>Waits until nothing of this log is prepared; returns a sentence for each exception.</summary>
+    /// <param name="isLast">The manager stops next, and has no Client any more.</param>
+    /// <param name="enough">Ends the wait.</param>
+    public async Task<IReadOnlyList<string>> FinishAsync(bool isLast, CancellationToken enough)
+    {
+        // A dead process's PREPARE may still be on its way: its log is left for good only after the second look.
+        Leftovers leftovers = new(_databases!, _around!.Time, untilSettled: isLast && IsAdopted);
+        IReadOnlyList<string> left = await leftovers.FinishAsync(() => IsOver, enough).ConfigureAwait(false);
+        _isLeftClean = isLast && left.Count == 0;
+        return left;
+    }
 
     /// <inheritdoc/>
     public async Task StartAsync(ManagerSurroundings surroundings, CancellationToken cancellation)

@@ -48,6 +48,9 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
     /// <summary>True when the manager waits for nothing here.</summary>
     public bool IsIdle => _orders.Count == 0;
 
+    /// <summary>True when all that is ordered here waits for a deciding database that could not be asked.</summary>
+    public bool WaitsForDecider => !IsIdle && _orders.All.All(order => order.WaitsForDecider);
+
     /// <summary>True when it was dropped, for certain: then nothing is prepared there.</summary>
     public async Task<bool> IsDroppedAsync(CancellationToken cancel) =>
         _parts.Registry.IdentityOf(Definition.Name) is { } identity

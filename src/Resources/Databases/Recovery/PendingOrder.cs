@@ -29,6 +29,9 @@ internal sealed class PendingOrder(Branch branch, bool commits, BranchNote note,
     /// <summary>Before the latest scan its owner's transaction was seen to be over: no PREPARE can follow.</summary>
     public bool IsOwnerOver { get; set; }
 
+    /// <summary>At the last try the database that decides about it could not be asked.</summary>
+    public bool WaitsForDecider { get; set; }
+
     /// <summary>Not tried again before this time.</summary>
     public long NotBeforeMs { get; private set; }
 

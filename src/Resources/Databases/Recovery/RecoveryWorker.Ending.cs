@@ -114,6 +114,7 @@ internal sealed partial class RecoveryWorker
         }
 
         (bool? commits, string whyNot) = await Deciders.AskAsync(names.DecidedAt, cancel).ConfigureAwait(false);
+        order.WaitsForDecider = commits is null;
         if (commits is null)
         {
             _refusals.Say($"{order.Branch} stays prepared: {whyNot}");

@@ -43,6 +43,11 @@ public static class XaActions
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(database);
+        if (database.Registration is { } registration)
+        {
+            await registration.EnsureAsync(context, cancellation).ConfigureAwait(false);
+        }
+
         IApplicationBranch branch = await context.FindOrAddAsync(database.Name, BeginAsync, cancellation)
             .ConfigureAwait(false);
         return ((XaBranch)branch).Connection;
@@ -71,9 +76,9 @@ public static class XaActions
     private static async ValueTask<XaBranch> BeginAsync(
         AtomicAction action, XaDatabase database, XaOpenOptions? options, CancellationToken cancellation)
     {
-        if (database.DecidedBy?.Decider.TakeWhyNot() is { } why)
+        if (database.Registration is { } registration)
         {
-            action.Client.Log(why);
+            await registration.EnsureAsync(action.Client, cancellation).ConfigureAwait(false);
         }
 
         XaOpenOptions asked = options ?? XaOpenOptions.Default;
@@ -82,8 +87,10 @@ public static class XaActions
             asked = asked with { Isolation = action.Isolation };
         }
 
+        XaDatabase? decider = database.Choice.For(action, asked.Mode);
+        decider?.Decider.SayWhyNot(action.Client);
         BranchId id = action.NewBranch();
         return await XaBranch.BeginAsync(
-            database, XaBranch.NameOf(action, id, database), asked, cancellation).ConfigureAwait(false);
+            database, XaBranch.NameOf(action, id, decider), asked, cancellation).ConfigureAwait(false);
     }
 }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
 
@@ -9,10 +10,13 @@ public sealed partial class XaBranch
     private const string NoTable = "42P01";
     private const string NoSchema = "3F000";
     private const string NoRight = "42501";
+    private const string ReadOnly = "25006";
+
+    internal XaDatabase Where => _database;
 
     /// <inheritdoc/>
     public bool DecidesFor(IApplicationBranch other) => other is XaBranch { _promised.DecidedBy: not 0 } its
-        && its._database.DecidedBy == _database && its._promised.DecidedBy == _database.Decider.Id;
+        && its._promised.DecidedBy == _database.Decider.KnownId;
 
     /// <inheritdoc/>
     public async ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation)
@@ -31,16 +35,29 @@ public sealed partial class XaBranch
             case OnePhaseOutcome.Committed:
                 return AloneEnd.Done;
             case OnePhaseOutcome.RolledBack:
-                if (result.Exception is DbException { SqlState: NoTable or NoSchema or NoRight })
-                {
-                    _database.Decider.Refused();
-                }
-
-                return new AloneEnd(false, Of(result.Refusal));
+                return new AloneEnd(false, Of(AfterRefusal(result)));
             default:
                 bool? found = await AskAsync(action).ConfigureAwait(false);
                 return new AloneEnd(found, Of(result.Refusal)) { IsPresumed = found == false };
         }
+    }
+
+    /// <summary>Where the table is the cause, the next action does without it, and so is worth trying.</summary>
+    private Refusal AfterRefusal(OnePhaseResult result)
+    {
+        if (result.Exception is not DbException { SqlState: NoTable or NoSchema or NoRight or ReadOnly } refused)
+        {
+            return result.Refusal;
+        }
+
+        _database.Decider.Refused();
+        if (_database.SharesDecisions && refused.SqlState is NoRight or ReadOnly)
+        {
+            // SET ROLE, for example, or SET TRANSACTION READ ONLY.
+            _database.Decider.GiveUp($"A transaction of the program could not write its decision: {refused.Message}");
+        }
+
+        return _database.SharesDecisions ? new Refusal(RefusalCode.RetryLater, result.Refusal.Text) : result.Refusal;
     }
 
     /// <summary>

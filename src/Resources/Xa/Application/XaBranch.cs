@@ -228,8 +228,8 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
 
     private Refusal Of(Refusal why) => new(why.Code, $"{Database}: {why.Text}");
 
-    internal static XaName NameOf(AtomicAction action, BranchId branch, XaDatabase database) =>
-        new(action.Id, branch, action.Manager) { DecidedBy = database.DecidedBy?.Decider.Id ?? 0 };
+    internal static XaName NameOf(AtomicAction action, BranchId branch, XaDatabase? decider) =>
+        new(action.Id, branch, action.Manager) { DecidedBy = decider?.Decider.Id ?? 0 };
 
     internal static XaName NameOf(BranchContext context, BranchId branch) =>
         new(context.Action, branch, context.Manager);

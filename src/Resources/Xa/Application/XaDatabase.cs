@@ -44,7 +44,33 @@ public sealed class XaDatabase
         Dialect = dialect;
         Time = time ?? TimeProvider.System;
         Decider = new Decider(this);
+        Choice = new DeciderChoice(this);
     }
+
+    /// <summary>
+    /// A PostgreSQL database, by Npgsql. The driver's own enlisting is turned off, and the database is registered with
+    /// the manager when it is first used. Disposing of <see cref="Source"/> closes its connections.
+    /// </summary>
+    /// <param name="name">Its name at the node. Keep it: recovery finds the database by it.</param>
+    /// <param name="connectionString">The driver's connection string; the manager keeps a copy.</param>
+    /// <param name="databasesDecide">
+    /// True: in an action over several such databases one of them keeps the decision, in a table that is made where the
+    /// role may. That is faster. False: the manager's log keeps it, and no table is made.
+    /// </param>
+    /// <exception cref="ArgumentException">The name or the connection string cannot be used.</exception>
+    /// <exception cref="DriverException">The program does not reference the driver.</exception>
+    public static XaDatabase PostgreSql(string name, string connectionString, bool databasesDecide = true) =>
+        UsualDriver.Npgsql.Make(name, connectionString, databasesDecide);
+
+    /// <summary>A MariaDB database, by MySqlConnector; otherwise as <see cref="PostgreSql"/>.</summary>
+    /// <inheritdoc cref="PostgreSql"/>
+    public static XaDatabase MariaDb(string name, string connectionString, bool databasesDecide = true) =>
+        UsualDriver.MySqlConnector.Make(name, connectionString, databasesDecide);
+
+    /// <summary>A MySQL database, by MySqlConnector; otherwise as <see cref="PostgreSql"/>.</summary>
+    /// <inheritdoc cref="PostgreSql"/>
+    public static XaDatabase MySql(string name, string connectionString, bool databasesDecide = true) =>
+        MariaDb(name, connectionString, databasesDecide);
 
     /// <summary>Its name, as its node's manager knows it.</summary>
     public string Name { get; }
@@ -58,7 +84,7 @@ public sealed class XaDatabase
     /// <summary>
     /// The database that decides for this one, in the place of the manager's log, wherever an action has changed both:
     /// one forced write less, and one round trip (ADR 0012). It gets a table, ccr.decisions. Null: the manager
-    /// decides.
+    /// decides. Databases made by <see cref="PostgreSql"/> and its siblings choose for each action instead.
     /// </summary>
     /// <exception cref="ArgumentException">Only PostgreSQL can decide, and no database for itself.</exception>
     public XaDatabase? DecidedBy
@@ -79,6 +105,16 @@ public sealed class XaDatabase
     public bool KeepsStatements { get; init; }
 
     internal Decider Decider { get; }
+
+    internal DeciderChoice Choice { get; }
+
+    /// <summary>Null: the program or the operator registers it.</summary>
+    internal Registration? Registration { get; init; }
+
+    /// <summary>True: it decides for others that say the same, and lets them decide for it.</summary>
+    internal bool SharesDecisions { get; init; }
+
+    internal bool LetsDecide(XaDatabase other) => DecidedBy == other || (SharesDecisions && other.SharesDecisions);
 
     /// <summary>True where what Ccr says may stay prepared; the first time the session is asked who it is.</summary>
     internal async ValueTask<bool> KeepsStatementsInAsync(DbConnection connection, CancellationToken cancel)

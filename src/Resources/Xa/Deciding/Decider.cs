@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -15,15 +16,16 @@ internal sealed class Decider(XaDatabase database)
     private Task _opening = Task.CompletedTask;
     private long _openedAt;
     private ulong _id;
-    private bool _hasFailed;
-    private string? _whyNot;
+    private volatile bool _hasGivenUp;
+    private volatile string? _objection;
+    private string? _unsaid;
 
-    /// <summary>What names of branches call it; 0 while it cannot decide.</summary>
+    /// <summary>What names of branches call it; 0 while it cannot decide, and then its table is looked after.</summary>
     public ulong Id
     {
         get
         {
-            ulong id = Volatile.Read(ref _id);
+            ulong id = KnownId;
             if (id == 0)
             {
                 Open();
@@ -33,8 +35,12 @@ internal sealed class Decider(XaDatabase database)
         }
     }
 
-    /// <summary>Why it cannot decide, once for each attempt; then null.</summary>
-    public string? TakeWhyNot() => Interlocked.Exchange(ref _whyNot, null);
+    /// <summary>The same, and nothing is made.</summary>
+    public ulong KnownId => _hasGivenUp ? 0 : Volatile.Read(ref _id);
+
+    /// <summary>Why it cannot decide; null when it can, or is worth another try.</summary>
+    public string? Objection => _objection is { } why
+        && (_hasGivenUp || database.Time.GetElapsedTime(Volatile.Read(ref _openedAt)) < Pause) ? why : null;
 
     /// <summary>Ends when the last attempt to make it known has.</summary>
     public Task Opened
@@ -48,17 +54,35 @@ internal sealed class Decider(XaDatabase database)
         }
     }
 
+    /// <summary>Why it cannot decide, once for each new reason; then null.</summary>
+    public string? TakeWhyNot() => Volatile.Read(ref _unsaid) is null ? null : Interlocked.Exchange(ref _unsaid, null);
+
+    /// <summary>Puts that into a Client's log.</summary>
+    public void SayWhyNot(CcrClient client)
+    {
+        if (TakeWhyNot() is { } why)
+        {
+            client.Log(why);
+        }
+    }
+
     /// <summary>Its table has refused a decision: it is looked after before the next one.</summary>
     public void Refused() => Volatile.Write(ref _id, 0);
+
+    /// <summary>For a reason that no look at the table shows, and that would cost one action after another.</summary>
+    public void GiveUp(string why)
+    {
+        _hasGivenUp = true;
+        Object(why);
+    }
 
     private void Open()
     {
         lock (_lock)
         {
-            bool isPausing = _hasFailed && database.Time.GetElapsedTime(_openedAt) < Pause;
-            if (_opening.IsCompleted && !isPausing)
+            if (_opening.IsCompleted && Objection is null)
             {
-                _openedAt = database.Time.GetTimestamp();
+                Volatile.Write(ref _openedAt, database.Time.GetTimestamp());
                 _opening = Task.Run(OpenAsync);
             }
         }
@@ -66,20 +90,42 @@ internal sealed class Decider(XaDatabase database)
 
     private async Task OpenAsync()
     {
+        if (!database.Dialect.CanDecide)
+        {
+            GiveUp($"{database.Dialect.Product} keeps no decisions.");
+            return;
+        }
+
         try
         {
             DbConnection connection = await database.Source.OpenConnectionAsync().ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
-                Volatile.Write(ref _id, await DecisionTable.OpenAsync(connection, database.Name).ConfigureAwait(false));
-                _hasFailed = false;
+                if (await DecisionTableSetup.ProvideAsync(connection, isAskedFor: !database.SharesDecisions)
+                    .ConfigureAwait(false) is { } why)
+                {
+                    Object(why);
+                    return;
+                }
+
+                Volatile.Write(
+                    ref _id, await DecisionTable.IdentityAsync(connection, database.Name).ConfigureAwait(false));
+                _objection = null;
             }
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
-            _hasFailed = true;
-            _whyNot = $"{database.Name} cannot decide for other databases, so the manager does. {e.Message} Where the "
-                + $"role may not make the table, a DBA does once, and says: {DecisionTable.Grants}";
+            Object(e.Message);
+        }
+    }
+
+    private void Object(string why)
+    {
+        if (_objection != why)
+        {
+            _unsaid = $"{database.Name} cannot decide for other databases, so the manager does"
+                + (database.SharesDecisions ? ", unless another one can. " : ". ") + why;
+            _objection = why;
         }
     }
 }

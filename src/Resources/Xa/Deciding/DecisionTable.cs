@@ -21,14 +21,6 @@ public static class DecisionTable
 
     private const string IsThere = "SELECT to_regclass('ccr.decisions') IS NOT NULL";
 
-    private const string Create = """
-        SELECT pg_advisory_xact_lock(1128486449);
-        CREATE SCHEMA IF NOT EXISTS ccr;
-        CREATE TABLE IF NOT EXISTS ccr.decisions (
-            action uuid PRIMARY KEY, committed boolean NOT NULL,
-            at timestamptz NOT NULL DEFAULT clock_timestamp(), forced text)
-        """;
-
     // The cluster's identifier is made when the cluster is, and its copies have it too: a copy that takes over decides
     // on.
     private const string Identity = """
@@ -56,7 +48,8 @@ public static class DecisionTable
     {
         if (await Sql.ScalarAsync(connection, IsThere, cancel).ConfigureAwait(false) is not true)
         {
-            await Sql.ExecuteAsync(connection, Create, cancel).ConfigureAwait(false);
+            await Sql.ExecuteAsync(connection, DecisionTableSetup.Create(withSchema: true), cancel)
+                .ConfigureAwait(false);
         }
 
         return await IdentityAsync(connection, database, cancel).ConfigureAwait(false);

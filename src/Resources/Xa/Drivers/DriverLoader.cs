@@ -3,11 +3,12 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
 /// <summary>A driver cannot be had; the message says why and what to do.</summary>
-public sealed class DriverException(string message, Exception? inner = null) : Exception(message, inner);
+public sealed class DriverException(string message, Exception? inner = null) : CcrException(message, inner);
 
 /// <summary>
 /// Finds the ADO.NET driver that an operator names, "TYPE, ASSEMBLY", for example

@@ -16,12 +16,14 @@ public sealed partial class PostgreSqlDialect
         """;
 
     // Where this database decides for others, the manager asks its table before it rolls one of these back, and clears
-    // it. Without the right to look into the schema nothing else can be asked by name.
-    private const string DecisionsQuery = """
+    // it. Without the right to look into the schema nothing else can be asked by name. A table that some program made
+    // by default shuts no other role out: a role that may not use it decides nothing there.
+    private const string DecisionsQuery = $"""
         SELECT has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')
                AND has_table_privilege(c.oid, 'INSERT') AND has_table_privilege(c.oid, 'DELETE')
         FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
         WHERE n.nspname = 'ccr' AND c.relname = 'decisions'
+            AND obj_description(c.oid, 'pg_class') IS DISTINCT FROM '{DecisionTableSetup.Unasked}'
         """;
 
     private sealed record Settings(

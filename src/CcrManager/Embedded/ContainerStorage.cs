@@ -1,0 +1,75 @@
+namespace Ccr.CcrManager;
+
+/// <summary>Finds out whether a folder goes away together with the container that this process runs in.</summary>
+internal static class ContainerStorage
+{
+    private const string OwnLayer = "in the container's own file system, and vanishes with the container";
+    private const int LinksMax = 40;
+
+    private static readonly string[] Files = ["/.dockerenv", "/run/.containerenv"];
+    private static readonly string[] Variables =
+        ["DOTNET_RUNNING_IN_CONTAINER", "KUBERNETES_SERVICE_HOST", "container"];
+
+    /// <summary>Where it lies, as the rest of a sentence; null when nothing says that it vanishes.</summary>
+    public static string? WhereVanishing(string folder)
+    {
+        bool isContainer = Files.Any(File.Exists) || Variables.Any(
+            name => Environment.GetEnvironmentVariable(name)?.ToUpperInvariant() is not (null or "" or "0" or "FALSE"));
+        try
+        {
+            if (!isContainer)
+            {
+                return null;
+            }
+
+            // In a Windows container a volume is a link, or another drive.
+            string real = WithoutLinks(folder, LinksMax);
+            return !OperatingSystem.IsWindows() ? WhereVanishing(real, File.ReadLines("/proc/self/mountinfo"))
+                : real.StartsWith(Path.GetPathRoot(Environment.SystemDirectory)!, StringComparison.OrdinalIgnoreCase)
+                    && real == Path.TrimEndingDirectorySeparator(folder) ? OwnLayer
+                : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // a warning that cannot be worked out stops no start
+        }
+    }
+
+    /// <summary>The same by the lines of a container's mountinfo, see proc(5).</summary>
+    internal static string? WhereVanishing(string folder, IEnumerable<string> mounts)
+    {
+        (string Source, string Point) found = ("", "");
+        foreach (string line in mounts)
+        {
+            if (line.Split(' ') is [_, _, _, { } source, { } escaped, ..])
+            {
+                string point = escaped.Replace(@"\040", " ", StringComparison.Ordinal).TrimEnd('/');
+                if (point.Length >= found.Point.Length
+                    && (folder + "/").StartsWith(point + "/", StringComparison.Ordinal))
+                {
+                    found = (source, point);
+                }
+            }
+        }
+
+        return found.Point.Length == 0 ? OwnLayer
+            : found.Source.Contains("kubernetes.io~empty-dir", StringComparison.Ordinal)
+                ? "in an emptyDir, and vanishes with the pod"
+            : null;
+    }
+
+    private static string WithoutLinks(string path, int linksLeft)
+    {
+        path = Path.TrimEndingDirectorySeparator(path);
+        if (Path.GetDirectoryName(path) is not { } parent)
+        {
+            return path;
+        }
+
+        parent = WithoutLinks(parent, linksLeft);
+        path = Path.Combine(parent, Path.GetFileName(path));
+        return linksLeft > 0 && new DirectoryInfo(path).LinkTarget is { } target
+            ? WithoutLinks(Path.GetFullPath(target, parent), linksLeft - 1)
+            : path;
+    }
+}

@@ -1,0 +1,165 @@
+using System.Data.Common;
+using Ccr.CcrManager;
+using Ccr.Resources.Xa;
+using Ccr.SystemTransactions;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+using Npgsql;
+
+namespace Ccr;
+
+/// <summary>
+/// Says which databases and services a program has, and where its manager is. The configuration section "Ccr" can say
+/// the same; where both do, the code counts.
+/// </summary>
+public sealed class CcrBuilder
+{
+    internal CcrBuilder()
+    {
+    }
+
+    internal CcrSettings Settings { get; } = new();
+
+    internal List<NamedDatabase> Databases { get; } = [];
+
+    internal IConfiguration? Configuration { get; private set; }
+
+    internal ILoggerFactory? LoggerFactory { get; private set; }
+
+    internal Action<CcrManagerOptions>? Manager { get; private set; }
+
+    internal CcrTransactionsOptions Scopes { get; private set; } = new();
+
+    /// <summary>Adds a PostgreSQL database. Its server needs max_prepared_transactions above 0.</summary>
+    /// <param name="name">Its name in your code. Keep it: recovery finds the database by it.</param>
+    /// <param name="connectionString">Null: the one of this name in the configuration's ConnectionStrings.</param>
+    /// <param name="configure">Sets up the program's data source: type mappings, for example.</param>
+    public CcrBuilder AddPostgreSql(
+        string name, string? connectionString = null, Action<NpgsqlDataSourceBuilder>? configure = null) =>
+        Add(new NamedDatabase(name, UsualDriver.Npgsql, connectionString, text =>
+        {
+            NpgsqlDataSourceBuilder source = new(text);
+            configure?.Invoke(source);
+            return source.Build();
+        }));
+
+    /// <summary>Adds a MariaDB database.</summary>
+    /// <inheritdoc cref="AddPostgreSql"/>
+    public CcrBuilder AddMariaDb(string name, string? connectionString = null) =>
+        Add(new NamedDatabase(name, UsualDriver.MySqlConnector, connectionString));
+
+    /// <summary>Adds a MySQL database.</summary>
+    /// <inheritdoc cref="AddPostgreSql"/>
+    public CcrBuilder AddMySql(string name, string? connectionString = null) => AddMariaDb(name, connectionString);
+
+    /// <summary>
+    /// Keeps the embedded manager's log in this folder, which has to outlive the program: in a container, a volume.
+    /// The program's processes share it. Without this call it is ccr/NAME in the user's local application data.
+    /// </summary>
+    public CcrBuilder UseLog(string folder)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(folder);
+        Settings.LogFolder = folder;
+        return this;
+    }
+
+    /// <summary>Uses the manager of a node that runs on this machine, instead of an embedded one.</summary>
+    /// <param name="path">The node's folder, or the manager.sock in it.</param>
+    public CcrBuilder UseNode(string path)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(path);
+        Settings.NodeFolder = path;
+        return this;
+    }
+
+    /// <summary>
+    /// Names the application: its embedded managers are the nodes NAME-1, NAME-2 and so on. Without this call the name
+    /// is that of the logs in the folder, or else the program's.
+    /// </summary>
+    public CcrBuilder UseName(string application)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(application);
+        Settings.Application = application;
+        return this;
+    }
+
+    /// <summary>Keeps every decision in the manager's log: slower, but no database gets a table of Ccr.</summary>
+    public CcrBuilder DecideInLog()
+    {
+        Settings.DatabasesDecide = false;
+        return this;
+    }
+
+    /// <summary>
+    /// Lets HTTP requests to this ASP.NET Core application work in their caller's action. A request has to prove that
+    /// it belongs to the action. Without this call no request joins one.
+    /// </summary>
+    /// <param name="name">The name by which callers know this service, unique over all nodes.</param>
+    public CcrBuilder ServeAs(string name)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        Settings.ServeAs = name;
+        return this;
+    }
+
+    /// <summary>
+    /// Sends the current action with the requests to a service, from every client of IHttpClientFactory. Requests to
+    /// other addresses carry nothing.
+    /// </summary>
+    /// <param name="name">The name that the service gave to <see cref="ServeAs"/>.</param>
+    /// <param name="address">Its base address: scheme, host, port, and perhaps a path.</param>
+    public CcrBuilder AddService(string name, string address)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        Settings.Services[name] = address;
+        return this;
+    }
+
+    /// <summary>Sets more of the embedded manager: its peers and its port, for example.</summary>
+    public CcrBuilder ConfigureManager(Action<CcrManagerOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        Manager += configure;
+        return this;
+    }
+
+    /// <summary>Sets how scopes end.</summary>
+    public CcrBuilder UseScopeOptions(CcrTransactionsOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        Scopes = options;
+        return this;
+    }
+
+    /// <summary>Reads the sections "Ccr" and "ConnectionStrings" of this configuration, not the host's.</summary>
+    public CcrBuilder UseConfiguration(IConfiguration configuration)
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        Configuration = configuration;
+        return this;
+    }
+
+    /// <summary>Logs here. Otherwise the host's loggers are used; without a host, warnings go to stderr.</summary>
+    public CcrBuilder UseLoggerFactory(ILoggerFactory loggerFactory)
+    {
+        ArgumentNullException.ThrowIfNull(loggerFactory);
+        LoggerFactory = loggerFactory;
+        return this;
+    }
+
+    private CcrBuilder Add(NamedDatabase database)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(database.Name, "name");
+        if (Databases.Exists(one => one.Name.Equals(database.Name, StringComparison.OrdinalIgnoreCase)))
+        {
+            throw new ArgumentException($"The database '{database.Name}' is added twice: give each its own name.");
+        }
+
+        Databases.Add(database);
+        return this;
+    }
+}
+
+/// <summary>A database as the code or the configuration names it.</summary>
+internal sealed record NamedDatabase(
+    string Name, UsualDriver Driver, string? Connection, Func<string, DbDataSource>? MakeSource = null);

@@ -1,0 +1,174 @@
+using System.Transactions;
+using Ccr.Client;
+using Ccr.Protocol;
+using Ccr.Resources.Xa;
+using Ccr.SystemTransactions;
+using Microsoft.Extensions.Hosting;
+
+namespace Ccr;
+
+/// <summary>
+/// Ccr in a program: its manager, its databases, and transactions over them. A process has one, for all its threads.
+/// Get it from the container after AddCcr, or from <see cref="StartAsync"/> without a host.
+/// </summary>
+public sealed class CcrRuntime : IAsyncDisposable, IDisposable
+{
+    private static readonly XaOpenOptions ReadOnly = new() { Mode = BranchMode.ReadOnly };
+
+    private readonly RunningParts _parts;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lazy<Task<RunningParts>> _started;
+    private readonly Lock _lock = new();
+    private volatile Task? _stopped;
+
+    internal CcrRuntime(CcrSetup setup, IHostApplicationLifetime? lifetime)
+    {
+        Setup = setup;
+        _parts = new RunningParts(setup, lifetime);
+        _started = new Lazy<Task<RunningParts>>(StartApart);
+    }
+
+    /// <summary>The session with the manager.</summary>
+    public CcrClient Client => Parts.Client;
+
+    /// <summary>The part that joins a TransactionScope, and reports damage.</summary>
+    public CcrTransactions Transactions => Parts.Transactions;
+
+    /// <summary>The folder of the manager's node, as "ccrctl --data" takes it.</summary>
+    public string NodeFolder => Parts.Layout.Root;
+
+    internal CcrSetup Setup { get; }
+
+    /// <summary>Blocks only code that comes before its host has started.</summary>
+    internal RunningParts Parts => PartsAsync(CancellationToken.None).GetAwaiter().GetResult();
+
+    /// <summary>
+    /// Starts Ccr in a program without a host. When it returns, an embedded manager has finished what earlier runs
+    /// left prepared, or has logged why it cannot yet.
+    /// </summary>
+    /// <exception cref="Microsoft.Extensions.Options.OptionsValidationException">A setting is wrong.</exception>
+    /// <exception cref="CcrException">A database cannot take part, or the node does not run.</exception>
+    /// <exception cref="IOException">The folder of the log cannot be used.</exception>
+    public static async Task<CcrRuntime> StartAsync(
+        Action<CcrBuilder> configure, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        CcrBuilder builder = new();
+        configure(builder);
+        CcrRuntime runtime = new(new CcrSetup(builder, null, null, null), null);
+        try
+        {
+            await runtime.PartsAsync(cancellationToken).ConfigureAwait(false);
+            return runtime;
+        }
+        catch
+        {
+            await runtime.StopAsync(cancellationToken).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>A database by its name. Its Source gives ordinary connections, outside any transaction.</summary>
+    /// <exception cref="ArgumentException">No such database was added.</exception>
+    public XaDatabase Database(string name) => Setup.Databases.GetValueOrDefault(name) ?? throw new ArgumentException(
+        NearestWord.Sentence(
+            $"There is no database '{name}'", name, [.. Setup.Databases.Keys],
+            "add it with AddPostgreSql or AddMariaDb, or in the section Ccr:Databases."),
+        nameof(name));
+
+    /// <summary>
+    /// An open connection that works in the current TransactionScope, or in the action of the service's caller. Each
+    /// call in one transaction returns the same connection; the transaction closes it.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">There is no transaction here.</exception>
+    /// <exception cref="TransactionAbortedException">The transaction is over.</exception>
+    /// <exception cref="CcrManagerLostException">The manager is out of reach: nothing was done.</exception>
+    public ValueTask<XaConnection> OpenAsync(string database, CancellationToken cancellationToken = default) =>
+        OpenAsync(database, BranchMode.ReadWrite, cancellationToken);
+
+    /// <summary>The same; a read-only branch takes no part in the commit.</summary>
+    public async ValueTask<XaConnection> OpenAsync(
+        string database, BranchMode mode, CancellationToken cancellationToken = default)
+    {
+        XaDatabase known = Database(database);
+        RunningParts parts = await PartsAsync(cancellationToken).ConfigureAwait(false);
+        return Transaction.Current is null && (CcrAmbient.Branch is not null || CcrAmbient.Action is not null)
+            ? await known.OpenAsync(mode == BranchMode.ReadOnly ? ReadOnly : null, cancellationToken)
+                .ConfigureAwait(false)
+            : await parts.Transactions.OpenAsync(known.Name, mode, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>The same for synchronous code.</summary>
+    public XaConnection Open(string database, BranchMode mode = BranchMode.ReadWrite)
+    {
+        _ = Parts; // a scope may be bound to this thread
+        return Blocking.Run(OpenAsync(database, mode));
+    }
+
+    /// <summary>
+    /// Lets the program's own Npgsql connections to these databases work in the current TransactionScope. Call it
+    /// directly after the scope is made.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">There is no scope, or a connection was opened before.</exception>
+    public async ValueTask AssistAsync(IReadOnlyList<string> databases, CancellationToken cancellationToken = default)
+    {
+        RunningParts parts = await PartsAsync(cancellationToken).ConfigureAwait(false);
+        await parts.Transactions.AssistAsync(NamesOf(databases), cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>The same for synchronous code.</summary>
+    public void Assist(params IReadOnlyList<string> databases) => Transactions.Assist(NamesOf(databases));
+
+    /// <inheritdoc cref="CcrClient.BeginAsync(CancellationToken)"/>
+    public async ValueTask<AtomicAction> BeginAsync(CancellationToken cancellationToken = default)
+    {
+        RunningParts parts = await PartsAsync(cancellationToken).ConfigureAwait(false);
+        return await parts.Client.BeginAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Finishes what is decided, closes the connections, and stops an embedded manager.</summary>
+    public ValueTask DisposeAsync() => new(StopAsync(CancellationToken.None));
+
+    /// <inheritdoc cref="DisposeAsync"/>
+    public void Dispose() => StopAsync(CancellationToken.None).GetAwaiter().GetResult();
+
+    /// <summary>The first caller starts it: the host, or code that runs before the host, such as a migration.</summary>
+    internal Task<RunningParts> PartsAsync(CancellationToken cancellation)
+    {
+        ObjectDisposedException.ThrowIf(_stopped is not null, this);
+        return _started.Value.WaitAsync(cancellation);
+    }
+
+    internal Task StopAsync(CancellationToken hurry)
+    {
+        lock (_lock)
+        {
+            return _stopped ??= Task.Run(EndAsync, CancellationToken.None);
+        }
+
+        async Task EndAsync()
+        {
+            await _stopping.CancelAsync().ConfigureAwait(false);
+            await ((Task)_started.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _parts.StopAsync(hurry).ConfigureAwait(false);
+            _stopping.Dispose();
+        }
+    }
+
+    private string[] NamesOf(IReadOnlyList<string> databases) => [.. databases.Select(name => Database(name).Name)];
+
+    /// <summary>The manager's loops must not inherit the scope or the span of the first caller.</summary>
+    private Task<RunningParts> StartApart()
+    {
+        using (ExecutionContext.SuppressFlow())
+        {
+            return Task.Run(
+                async () =>
+                {
+                    await _parts.StartAsync(_stopping.Token).ConfigureAwait(false);
+                    return _parts;
+                },
+                _stopping.Token);
+        }
+    }
+}

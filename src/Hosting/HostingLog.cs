@@ -1,0 +1,19 @@
+using Microsoft.Extensions.Logging;
+
+namespace Ccr;
+
+/// <summary>What the operator is told.</summary>
+internal static partial class HostingLog
+{
+    [LoggerMessage(1, LogLevel.Warning, "Recovery is not finished, and goes on while the program runs. {Left}")]
+    public static partial void NotRecovered(ILogger logger, string left);
+
+    [LoggerMessage(2, LogLevel.Warning, "Rows may stay locked until the program runs again. {Left}")]
+    public static partial void LeftBehind(ILogger logger, string left);
+
+    [LoggerMessage(
+        3, LogLevel.Warning,
+        "{Root} holds logs of {Others}, which {Application} does not recover. If the application was renamed, run it "
+        + "once more with its old name (UseName).")]
+    public static partial void OtherLogs(ILogger logger, string root, string others, string application);
+}

@@ -1,0 +1,41 @@
+using Ccr.Client;
+using Ccr.Http;
+using Ccr.Protocol.Messages;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Diagnostics;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+
+namespace Ccr;
+
+/// <summary>Puts the middleware of a service at the head of the pipeline, where the program is one.</summary>
+internal sealed class IncomingRequests(CcrRuntime runtime) : IStartupFilter
+{
+    public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app =>
+    {
+        if (runtime.Parts.Service is { } service)
+        {
+            app.Use(rest =>
+            {
+                CcrActionMiddleware joining = new(http => WorkAsync(http, rest, service), service);
+                return http => http.Request.Headers.ContainsKey(RequestContext.Header)
+                    && !ServiceAddresses.IsGrpc(http.Request.ContentType) ? joining.InvokeAsync(http) : rest(http);
+            });
+        }
+
+        next(app);
+    };
+
+    private static async Task WorkAsync(HttpContext http, RequestDelegate rest, CcrService service)
+    {
+        // It is used up: no proxy passes it on, and UseCcrActions does not wait for this very request.
+        http.Request.Headers.Remove(RequestContext.Header);
+        await rest(http).ConfigureAwait(false);
+        if (http.Features.Get<IExceptionHandlerFeature>() is not null)
+        {
+            // The program's exception handler lies within, and may have answered half-done work with a 4xx.
+            CcrAmbient.Branch!.Refuse(
+                new Refusal(RefusalCode.Resource, $"A request to {service.Name} ended with an exception."));
+        }
+    }
+}

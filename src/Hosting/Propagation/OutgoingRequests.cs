@@ -1,0 +1,41 @@
+using System.Collections.Concurrent;
+using Ccr.Http;
+using Microsoft.Extensions.Http;
+
+namespace Ccr;
+
+/// <summary>Lets every client of IHttpClientFactory carry the action to the named services, and to no others.</summary>
+internal sealed class OutgoingRequests(ServiceAddresses services) : IHttpMessageHandlerBuilderFilter
+{
+    public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) => builder =>
+    {
+        next(builder);
+        if (!services.IsEmpty && !builder.AdditionalHandlers.Any(handler => handler is CcrActionHandler))
+        {
+            // Above handlers that repeat a request, so that the service works on it once.
+            builder.AdditionalHandlers.Insert(0, new Router(services));
+        }
+    };
+
+    private sealed class Router(ServiceAddresses services) : DelegatingHandler
+    {
+        private readonly ConcurrentDictionary<string, HttpMessageInvoker> _ways = new(StringComparer.Ordinal);
+
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken) =>
+            WayOf(request)?.SendAsync(request, cancellationToken) ?? base.SendAsync(request, cancellationToken);
+
+        protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            WayOf(request)?.Send(request, cancellationToken) ?? base.Send(request, cancellationToken);
+
+        private HttpMessageInvoker? WayOf(HttpRequestMessage request) =>
+            services.Find(request.RequestUri) is { } name
+            && !ServiceAddresses.IsGrpc(request.Content?.Headers.ContentType?.MediaType)
+                ? _ways.GetOrAdd(
+                    name,
+                    static (server, inner) => new HttpMessageInvoker(
+                        new CcrActionHandler(server) { InnerHandler = inner }, disposeHandler: false),
+                    InnerHandler!)
+                : null;
+    }
+}

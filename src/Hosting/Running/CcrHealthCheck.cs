@@ -1,0 +1,85 @@
+using System.Data.Common;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Ccr;
+
+/// <summary>
+/// Unhealthy while the manager or a database does not answer. Degraded while the manager holds an action that needs
+/// an operator.
+/// </summary>
+internal sealed class CcrHealthCheck(CcrRuntime runtime) : IHealthCheck
+{
+    /// <summary>Every branch of a service is in doubt for a moment.</summary>
+    private const int InDoubtMsMax = 60_000;
+    private const int HeldAskedFor = 100;
+
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        RunningParts parts = await runtime.PartsAsync(cancellationToken).ConfigureAwait(false);
+        HealthCheckResult[] all = await Task.WhenAll(
+        [
+            AskAsync("The manager", stop => OfManagerAsync(parts, stop), cancellationToken),
+            .. runtime.Setup.Databases.Values.Select(
+                one => AskAsync($"The database {one.Name}", stop => OfDatabaseAsync(one, stop), cancellationToken)),
+        ]).ConfigureAwait(false);
+        string found = string.Join(' ', all.Select(one => one.Description).OfType<string>());
+        return new HealthCheckResult(all.Min(one => one.Status), found.Length > 0 ? found : null);
+    }
+
+    private static async Task<HealthCheckResult> AskAsync(
+        string whom, Func<CancellationToken, Task<HealthCheckResult>> ask, CancellationToken cancellation)
+    {
+        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        enough.CancelAfter(DatabaseLimits.Patience);
+        try
+        {
+            return await ask(enough.Token).WaitAsync(enough.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            return HealthCheckResult.Unhealthy($"{whom} does not answer in time.");
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e) || e is CcrException)
+        {
+            return HealthCheckResult.Unhealthy($"{whom} does not answer: {e.Message.TrimEnd('.')}.");
+        }
+    }
+
+    private static async Task<HealthCheckResult> OfManagerAsync(RunningParts parts, CancellationToken cancellation)
+    {
+        if (parts.Manager?.Failure is { } failure)
+        {
+            return HealthCheckResult.Unhealthy(failure);
+        }
+
+        try
+        {
+            Actions held = await parts.Questions.AskAsync<Actions, AskActions>(
+                static reference => new AskActions(reference, null, Held: true, HeldAskedFor), cancellation)
+                .ConfigureAwait(false);
+            return held.Items.Any(one => one.Damages.Count > 0 || one.AgeMs > InDoubtMsMax)
+                ? HealthCheckResult.Degraded(
+                    $"An action is damaged, or long in doubt: see 'ccrctl --data {parts.Layout.Root} list --held'.")
+                : HealthCheckResult.Healthy();
+        }
+        catch (CcrRefusedException e) when (e.Refusal.Code == RefusalCode.NotPermitted)
+        {
+            return HealthCheckResult.Healthy("The manager answers; this user may not look at its actions.");
+        }
+    }
+
+    private static async Task<HealthCheckResult> OfDatabaseAsync(XaDatabase database, CancellationToken cancellation)
+    {
+        DbConnection connection = await database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
+        await using (connection.ConfigureAwait(false))
+        {
+            await database.Dialect.RequirePrimaryAsync(connection, cancellation).ConfigureAwait(false);
+            return HealthCheckResult.Healthy();
+        }
+    }
+}

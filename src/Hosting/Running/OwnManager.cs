@@ -1,0 +1,95 @@
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Resources.Databases;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Internal;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Ccr;
+
+/// <summary>The manager inside the program, with the databases of its own log and of the logs that it adopts.</summary>
+internal sealed class OwnManager : IManagerCompanionFactory, IAsyncDisposable
+{
+    private readonly CcrSetup _setup;
+    private readonly EmbeddedCcrManager _manager;
+    private readonly List<NodeDatabases> _databases = [];
+    private readonly Lock _lock = new();
+
+    public OwnManager(CcrSetup setup, IHostApplicationLifetime? lifetime)
+    {
+        _setup = setup;
+        // Not the container's clock: a program's tests stop that one.
+        _manager = new EmbeddedCcrManager(
+            Options.Create(LogPlace.Of(setup)),
+            lifetime ?? new ApplicationLifetime(setup.Loggers.CreateLogger<ApplicationLifetime>()),
+            setup.Loggers.CreateLogger<EmbeddedCcrManager>(), TimeProvider.System,
+            [this, new OwnLocationServer.Factory(setup)], setup.Configuration)
+        {
+            AdoptsAtStart = true,
+        };
+    }
+
+    /// <summary>Why it could not go on, or null.</summary>
+    public string? Failure => _manager.Failure;
+
+    /// <summary>Starts it, and finishes what earlier runs left prepared.</summary>
+    public async Task<NodeLayout> StartAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await _manager.StartAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (IOException e) when (e.InnerException is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"{e.Message} UseLog, or the setting Ccr:LogFolder, names that folder.", e);
+        }
+
+        string left = await FinishAsync(isLast: false, cancellation).ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        if (left.Length > 0)
+        {
+            HostingLog.NotRecovered(_setup.Logger, left);
+        }
+
+        return _manager.Layout!;
+    }
+
+    /// <summary>Finishes what the program has left to it, and stops.</summary>
+    public async Task StopAsync(CancellationToken hurry)
+    {
+        if (Failure is null && await FinishAsync(isLast: true, hurry).ConfigureAwait(false) is [_, ..] left)
+        {
+            HostingLog.LeftBehind(_setup.Logger, left);
+        }
+
+        await _manager.StopAsync(hurry).ConfigureAwait(false);
+    }
+
+    public ValueTask DisposeAsync() => _manager.DisposeAsync();
+
+    IManagerCompanion IManagerCompanionFactory.Create()
+    {
+        lock (_lock)
+        {
+            _databases.RemoveAll(one => one.IsOver);
+            _databases.Add(new NodeDatabases(_setup.Recovery));
+            return _databases[^1];
+        }
+    }
+
+    private async Task<string> FinishAsync(bool isLast, CancellationToken cancellation)
+    {
+        NodeDatabases[] running;
+        lock (_lock)
+        {
+            running = [.. _databases.Where(one => one.IsRunning)];
+        }
+
+        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        enough.CancelAfter(_setup.Settings.RecoveryTimeoutMs);
+        IReadOnlyList<string>[] left =
+            await Task.WhenAll(running.Select(one => one.FinishAsync(isLast, enough.Token))).ConfigureAwait(false);
+        return string.Join(' ', left.SelectMany(one => one).Distinct());
+    }
+}

@@ -1,0 +1,150 @@
+using System.Data.Common;
+using Ccr.Client;
+using Ccr.Http;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+using Ccr.SystemTransactions;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Ccr;
+
+/// <summary>The parts of a <see cref="CcrRuntime"/>: started in order, and stopped in reverse.</summary>
+internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lifetime)
+{
+    private readonly Stack<IAsyncDisposable> _started = new();
+
+    /// <summary>Null where a node's manager is used.</summary>
+    public OwnManager? Manager { get; private set; }
+
+    public NodeLayout Layout { get; private set; } = null!;
+
+    public CcrClient Client { get; private set; } = null!;
+
+    public CcrTransactions Transactions { get; private set; } = null!;
+
+    public ManagerQuestions Questions { get; private set; } = null!;
+
+    /// <summary>Null where the program serves nobody.</summary>
+    public CcrService? Service { get; private set; }
+
+    /// <summary>Whatever it throws, <see cref="StopAsync"/> has to follow.</summary>
+    public async Task StartAsync(CancellationToken cancellation)
+    {
+        if (setup.Settings.NodeFolder is { } node)
+        {
+            Layout = new NodeLayout(Path.GetFileName(node) == "manager.sock" ? Path.GetDirectoryName(node)! : node);
+        }
+        else
+        {
+            Manager = new OwnManager(setup, lifetime);
+            Layout = await Manager.StartAsync(cancellation).ConfigureAwait(false);
+            await Task.WhenAll(setup.Databases.Values.Select(one => CheckAsync(one, cancellation)))
+                .ConfigureAwait(false);
+        }
+
+        CcrClientOptions options = new() { Program = setup.Program, LoggerFactory = setup.Loggers };
+        Client = Keep(await CcrClient.ConnectAsync(Layout.ManagerSocket, options, cancellation).ConfigureAwait(false));
+        await Task.WhenAll(setup.Databases.Values.Select(one => RegisterAsync(one, cancellation)))
+            .ConfigureAwait(false);
+        CcrTransactionsOptions scopes = setup.Code.Scopes;
+        Transactions = Keep(new CcrTransactions(
+            Client, setup.Databases.Values, scopes with { LoggerFactory = scopes.LoggerFactory ?? setup.Loggers }));
+        Questions = Keep(new ManagerQuestions(Layout.ManagerSocket, TimeProvider.System));
+        if (setup.Settings.ServeAs is { } name)
+        {
+            await ServeAsync(name, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    public async Task StopAsync(CancellationToken hurry)
+    {
+        try
+        {
+            while (_started.TryPop(out IAsyncDisposable? part))
+            {
+                await part.DisposeAsync().ConfigureAwait(false);
+            }
+
+            // Before the manager's last look: MariaDB keeps a prepared branch for the connection that made it.
+            foreach (XaDatabase database in setup.Databases.Values)
+            {
+                await database.Source.DisposeAsync().ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            if (Manager is not null)
+            {
+                await using (Manager.ConfigureAwait(false))
+                {
+                    await Manager.StopAsync(hurry).ConfigureAwait(false);
+                }
+            }
+        }
+    }
+
+    private T Keep<T>(T part)
+        where T : IAsyncDisposable
+    {
+        _started.Push(part);
+        return part;
+    }
+
+    /// <summary>The manager only warns of these; a program that can never commit should not start.</summary>
+    private static async Task CheckAsync(XaDatabase database, CancellationToken cancellation)
+    {
+        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        enough.CancelAfter(DatabaseLimits.Patience);
+        try
+        {
+            DbConnection connection = await database.Source.OpenConnectionAsync(enough.Token).ConfigureAwait(false);
+            await using (connection.ConfigureAwait(false))
+            {
+                IReadOnlyList<RegistrationFinding> findings = await database.Dialect
+                    .CheckAtRegistrationAsync(connection, DatabaseLimits.BranchesExpected, enough.Token)
+                    .ConfigureAwait(false);
+                if (string.Join(' ', findings.Where(one => one.Blocks).Select(one => one.Sentence)) is [_, ..] why)
+                {
+                    throw new CcrRefusedException(new Refusal(RefusalCode.Resource, $"{database.Name}: {why}"));
+                }
+            }
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
+        {
+            // It is down, or a migration is yet to make it. The manager has said so, and checks it when it is there.
+            cancellation.ThrowIfCancellationRequested();
+        }
+    }
+
+    private async Task RegisterAsync(XaDatabase database, CancellationToken cancellation)
+    {
+        try
+        {
+            await database.Registration!.EnsureAsync(Client, cancellation).ConfigureAwait(false);
+        }
+        catch (CcrRefusedException e) when (Manager is not null && e.Refusal.Code == RefusalCode.RetryLater)
+        {
+            // The advice in it needs a running manager, and this one ends with the failed start.
+            throw new CcrRefusedException(
+                new Refusal(e.Refusal.Code, $"{e.Message} (while a node runs on {Layout.Root}). If all databases "
+                    + "of that log are gone, as after a test, delete that folder instead."), e);
+        }
+    }
+
+    private async Task ServeAsync(string name, CancellationToken cancellation)
+    {
+        CcrServiceOptions options = new() { ProvenRequestsOnly = true };
+        setup.Configuration.GetSection(CcrServiceOptions.Section).Bind(options);
+        (options.Name, options.NodeData) = (name, Layout.Root);
+        Service = Keep(
+            new CcrService(Options.Create(options), TimeProvider.System, setup.Loggers.CreateLogger<CcrService>()));
+        await Service.StartAsync(cancellation).ConfigureAwait(false);
+        // If the manager does not take it now, it says why and tries on.
+        await Service.Server!.Registered.WaitAsync(DatabaseLimits.Patience, cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

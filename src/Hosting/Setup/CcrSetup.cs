@@ -1,0 +1,135 @@
+using Ccr.CcrManager;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Ccr;
+
+/// <summary>Code and configuration, merged and checked before anything is opened.</summary>
+internal sealed class CcrSetup
+{
+    private const string Section = CcrManagerOptions.Section;
+
+    private static readonly UsualDriver[] Drivers = [UsualDriver.Npgsql, UsualDriver.MySqlConnector];
+
+    /// <exception cref="OptionsValidationException">Something is wrong; the message says what to do.</exception>
+    public CcrSetup(CcrBuilder code, IConfiguration? configuration, ILoggerFactory? loggers, string? program)
+    {
+        Code = code;
+        Configuration = code.Configuration ?? configuration ?? new ConfigurationBuilder().Build();
+        Loggers = code.LoggerFactory ?? loggers ?? new StandardErrorLog();
+        Logger = Loggers.CreateLogger("Ccr");
+        Program = string.IsNullOrWhiteSpace(program) ? AppDomain.CurrentDomain.FriendlyName : program;
+        Settings = CcrSettings.Of(code, Configuration);
+        Configuration.GetSection(Section).Bind(Recovery);
+        MergeDatabases();
+        if (Complaints().ToArray() is [_, ..] complaints)
+        {
+            throw Wrong(complaints);
+        }
+
+        Services = new ServiceAddresses(Settings.Services);
+        Databases = Recovery.Databases.ToDictionary(
+            one => one.Key, one => Make(one.Key, one.Value), StringComparer.OrdinalIgnoreCase);
+    }
+
+    public CcrBuilder Code { get; }
+
+    public IConfiguration Configuration { get; }
+
+    public ILoggerFactory Loggers { get; }
+
+    public ILogger Logger { get; }
+
+    public string Program { get; }
+
+    public CcrSettings Settings { get; }
+
+    /// <summary>The databases as an embedded manager takes them.</summary>
+    public DatabasesOptions Recovery { get; } = new();
+
+    /// <summary>As keys of a configuration, their names mean the same in capitals.</summary>
+    public IReadOnlyDictionary<string, XaDatabase> Databases { get; }
+
+    public ServiceAddresses Services { get; }
+
+    public static OptionsValidationException Wrong(params IEnumerable<string> complaints) =>
+        new(Section, typeof(CcrBuilder), complaints);
+
+    private void MergeDatabases()
+    {
+        foreach (NamedDatabase named in Code.Databases)
+        {
+            string? key = Recovery.Databases.Keys
+                .FirstOrDefault(name => name.Equals(named.Name, StringComparison.OrdinalIgnoreCase));
+            Recovery.Databases.Remove(key ?? named.Name, out DatabaseOptions? configured);
+            Recovery.Databases[named.Name] = new DatabaseOptions
+            {
+                Kind = named.Driver.Kind,
+                Connection = named.Connection ?? configured?.Connection ?? "",
+            };
+        }
+
+        foreach ((string name, DatabaseOptions database) in Recovery.Databases)
+        {
+            if (string.IsNullOrWhiteSpace(database.Connection))
+            {
+                database.Connection = Configuration.GetConnectionString(name) ?? "";
+            }
+        }
+
+        Array.ForEach(Drivers, driver => Recovery.Drivers[driver.Kind] = driver.Load());
+    }
+
+    private IEnumerable<string> Complaints()
+    {
+        foreach ((string name, DatabaseOptions database) in Recovery.Databases)
+        {
+            if (string.IsNullOrWhiteSpace(database.Connection))
+            {
+                yield return $"The database '{name}' has no connection string: pass one, or set "
+                    + $"ConnectionStrings:{name}.";
+            }
+
+            if (!string.IsNullOrEmpty(database.Driver + database.Path))
+            {
+                yield return $"{Section}:Databases:{name} names a driver, and AddCcr uses the program's own Npgsql or "
+                    + "MySqlConnector: leave Driver and Path out.";
+            }
+        }
+
+        DatabasesOptionsValidator validator = new(Configuration)
+        {
+            Others = [.. typeof(CcrSettings).GetProperties().Select(setting => setting.Name)],
+        };
+        foreach (string complaint in validator.Validate(null, Recovery).Failures ?? [])
+        {
+            yield return complaint;
+        }
+
+        if (!string.IsNullOrEmpty(Configuration[$"{Section}:Node"] + Configuration[$"{Section}:Data"]))
+        {
+            yield return $"{Section}:Node and {Section}:Data are settings of a node. Set {Section}:NodeFolder to use a "
+                + $"node, or {Section}:LogFolder and {Section}:Application for an embedded manager.";
+        }
+
+        if (Settings is { LogFolder: not null, NodeFolder: not null })
+        {
+            yield return "Both a log (UseLog, LogFolder) and a node (UseNode, NodeFolder) are named, and a node has "
+                + "its own log: leave one out.";
+        }
+
+        if (Settings.RecoveryTimeoutMs < Timeout.Infinite)
+        {
+            yield return $"{Section}:RecoveryTimeoutMs is {Settings.RecoveryTimeoutMs}: write milliseconds, or -1 for "
+                + "no limit.";
+        }
+    }
+
+    private XaDatabase Make(string name, DatabaseOptions database) =>
+        Drivers.Single(driver => driver.Kind == Recovery.Kinds.Find(database.Kind)!.Name).Make(
+            name, database.Connection, Settings.DatabasesDecide ?? true,
+            Code.Databases.Find(one => one.Name == name)?.MakeSource);
+}

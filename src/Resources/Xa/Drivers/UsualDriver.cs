@@ -1,0 +1,65 @@
+using System.Data.Common;
+using Ccr.Client;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>The driver that a connection string is meant for when the program names none.</summary>
+/// <param name="Kind">What a registration calls the database's kind.</param>
+/// <param name="Package">The driver's package, assembly and namespace.</param>
+/// <param name="Dialect">The database's words.</param>
+internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialect)
+{
+    public static UsualDriver Npgsql { get; } = new("postgresql", "Npgsql", PostgreSqlDialect.Instance);
+
+    public static UsualDriver MySqlConnector { get; } = new("mysql", "MySqlConnector", MySqlDialect.Instance);
+
+    private string Provider => $"{Package}.{Package}Factory, {Package}";
+
+    /// <summary>A database that registers itself, with a source that does not enlist.</summary>
+    public XaDatabase Make(
+        string name, string connectionString, bool databasesDecide, Func<string, DbDataSource>? makeSource = null)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        if (string.IsNullOrWhiteSpace(connectionString))
+        {
+            throw new ArgumentException($"The database '{name}' has no connection string.", nameof(connectionString));
+        }
+
+        DbDataSource source;
+        try
+        {
+            DbProviderFactory factory = Load();
+            DbConnectionStringBuilder settings = factory.CreateConnectionStringBuilder()!;
+            settings.ConnectionString = connectionString;
+            settings[Dialect.EnlistSettingOf(Package)!] = false;
+            source = (makeSource ?? factory.CreateDataSource)(settings.ConnectionString);
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException)
+        {
+            // The driver's message is left out where it may repeat a password.
+            string why = connectionString.Contains("://", StringComparison.Ordinal)
+                ? "It is a URL: write Host=...;Database=...;Username=...;Password=... instead."
+                : e.Message;
+            throw new ArgumentException($"{Package} does not understand the connection string of '{name}'. {why}");
+        }
+
+        return new XaDatabase(name, source, Dialect)
+        {
+            Registration = new Registration(new CcrDatabase(name, Kind, connectionString), Provider),
+            SharesDecisions = databasesDecide,
+        };
+    }
+
+    public DbProviderFactory Load()
+    {
+        try
+        {
+            return DriverLoader.Load(Provider);
+        }
+        catch (DriverException e)
+        {
+            throw new DriverException(
+                $"This program has no driver for {Dialect.Product}: run 'dotnet add package {Package}'.", e);
+        }
+    }
+}

@@ -1,0 +1,36 @@
+// A program without a host, to be killed. Its arguments are its configuration. For each line "ROW DATABASE..." it
+// writes that row into those databases in one scope, and answers with who decided.
+using System.Data.Common;
+using System.Diagnostics;
+using System.Transactions;
+using Ccr;
+using Microsoft.Extensions.Configuration;
+
+object? decider = null;
+using ActivityListener listener = new()
+{
+    ShouldListenTo = source => source.Name == "Ccr",
+    Sample = (ref _) => ActivitySamplingResult.AllData,
+    ActivityStopped = span => decider = span.GetTagItem("ccr.decider"),
+};
+ActivitySource.AddActivityListener(listener);
+
+await using CcrRuntime ccr = await CcrRuntime.StartAsync(
+    ccr => ccr.UseConfiguration(new ConfigurationBuilder().AddCommandLine(args).Build()));
+Console.WriteLine(ccr.NodeFolder);
+while (Console.ReadLine()?.Split(' ') is [string row, .. string[] databases])
+{
+    using (TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled))
+    {
+        foreach (string database in databases)
+        {
+            await using DbCommand insert = (await ccr.OpenAsync(database)).CreateCommand();
+            insert.CommandText = $"INSERT INTO t VALUES ({row})";
+            await insert.ExecuteNonQueryAsync();
+        }
+
+        scope.Complete();
+    }
+
+    Console.WriteLine(decider);
+}

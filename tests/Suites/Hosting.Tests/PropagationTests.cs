@@ -1,0 +1,119 @@
+using System.Net;
+using System.Transactions;
+using Ccr.Client;
+using Ccr.Http;
+using Ccr.Protocol.Messages;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Xunit.Abstractions;
+
+namespace Ccr.Hosting.Tests;
+
+/// <summary>Two applications, each with AddCcr alone and an embedded manager.</summary>
+public sealed class PropagationTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_scope_goes_on_in_a_named_service(bool alsoByHand)
+    {
+        Db orders = await DatabaseAsync("orders"), bills = await DatabaseAsync("bills");
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing", .. bills.Settings], alsoByHand);
+        using IHost shop = await CallAsync(billing, orders.Settings, alsoByHand);
+        using HttpClient http = ClientOf(shop, billing);
+
+        await OrderAsync(1, completes: false);
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => OrderAsync(-1, completes: true));
+        await OrderAsync(2, completes: true);
+
+        await AssertEndedAsync(2, isThere: true, orders, bills);
+        await AssertEndedAsync(1, isThere: false, orders, bills);
+        await AssertEndedAsync(-1, isThere: false, orders, bills);
+        Assert.Single(Seen.Lines("a service or another resource takes part"));
+
+        async Task OrderAsync(int row, bool completes)
+        {
+            using TransactionScope scope = Scope();
+            await InsertAsync(await shop.Services.GetRequiredService<CcrRuntime>().OpenAsync("orders"), row);
+            using HttpResponseMessage answer = await http.PostAsync($"/api/bill/{row}", null);
+            if (completes)
+            {
+                scope.Complete();
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Outsiders_get_no_context_and_are_not_believed()
+    {
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing"]);
+        await using WebApplication outsider = await ServeAsync([$"Ccr:LogFolder={Folder}/outsider"]);
+        using IHost shop = await CallAsync(billing, []);
+        using HttpClient http = ClientOf(shop, billing), stranger = new();
+        await using AtomicAction action = await shop.Services.GetRequiredService<CcrRuntime>().BeginAsync();
+        using IDisposable entered = CcrAmbient.Enter(action);
+
+        Assert.Equal("joined", await http.GetStringAsync("/api/who"));
+        Assert.Equal("nothing", await http.GetStringAsync("/apiary/who"));
+        Assert.Equal("nothing", await http.GetStringAsync($"{outsider.Urls.Single()}/api/who"));
+
+        RequestContext guessed = await action.RequestContextAsync("billing") with { Proof = null };
+        stranger.DefaultRequestHeaders.Add(RequestContext.Header, guessed.ToText());
+        using HttpResponseMessage refused = await stranger.GetAsync($"{billing.Urls.Single()}/api/who");
+        Assert.Equal(HttpStatusCode.Forbidden, refused.StatusCode);
+        Assert.Equal("ignored", await stranger.GetStringAsync($"{outsider.Urls.Single()}/api/who"));
+    }
+
+    private static HttpClient ClientOf(IHost caller, WebApplication service)
+    {
+        HttpClient http = caller.Services.GetRequiredService<IHttpClientFactory>().CreateClient("any");
+        http.BaseAddress = new Uri(service.Urls.Single());
+        return http;
+    }
+
+    private async Task<IHost> CallAsync(WebApplication service, string[] settings, bool alsoByHand = false)
+    {
+        NodeLayout its = new(service.Services.GetRequiredService<CcrRuntime>().NodeFolder);
+        IHost host = HostOf(
+            services =>
+            {
+                services.AddCcr(ccr => ccr.UseLog($"{Folder}/shop")
+                    .AddService("billing", $"{service.Urls.Single()}/api"));
+                if (alsoByHand)
+                {
+                    services.AddHttpClient("any").AddCcrActions("billing");
+                }
+            },
+            [$"Ccr:Peers:billing-1={NodeLayout.ReadAddress(its.ManagerAddressFile)}", .. settings]);
+        await host.StartAsync();
+        return host;
+    }
+
+    private async Task<WebApplication> ServeAsync(string[] settings, bool alsoByHand = false)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(
+            new() { Args = [$"Ccr:LogFolder={Folder}/billing", "Ccr:Application=Billing", .. settings] });
+        builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
+        builder.Services.AddRoutingCore().AddSingleton<ILoggerFactory>(Seen).AddCcr();
+        WebApplication app = builder.Build();
+        app.UseExceptionHandler(failed => failed.Run(http => Results.BadRequest().ExecuteAsync(http)));
+        if (alsoByHand)
+        {
+            app.UseCcrActions();
+        }
+
+        app.MapPost("/api/bill/{row}", async (int row, CcrRuntime ccr) =>
+        {
+            await InsertAsync(await ccr.OpenAsync("bills"), row);
+            ArgumentOutOfRangeException.ThrowIfNegative(row);
+        });
+        app.MapGet("/{any}/who", (HttpRequest request) => CcrAmbient.Branch is not null ? "joined"
+            : request.Headers.ContainsKey(RequestContext.Header) ? "ignored" : "nothing");
+        await app.StartAsync();
+        return app;
+    }
+}

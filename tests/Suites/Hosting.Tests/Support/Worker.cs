@@ -1,0 +1,61 @@
+using System.Diagnostics;
+
+namespace Ccr.Hosting.Tests;
+
+/// <summary>A process of the program HostingWorker.</summary>
+public sealed class Worker : IAsyncDisposable
+{
+    private readonly Process _process;
+
+    private Worker(Process process) => (_process, Errors) = (process, process.StandardError.ReadToEndAsync());
+
+    public string NodeFolder { get; private set; } = "";
+
+    /// <summary>Its standard error, when it has ended.</summary>
+    public Task<string> Errors { get; }
+
+    public static async Task<Worker> StartAsync(
+        IEnumerable<string> settings, params (string Name, string Value)[] environment)
+    {
+        string program = Path.Combine(AppContext.BaseDirectory, "Ccr.HostingWorker.dll");
+        ProcessStartInfo start = new("dotnet", [program, .. settings])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        Array.ForEach(environment, one => start.Environment[one.Name] = one.Value);
+        Worker worker = new(Process.Start(start)!);
+        worker.NodeFolder = await worker.AnswerAsync();
+        return worker;
+    }
+
+    /// <summary>Has it begin a scope.</summary>
+    public void Write(int row, params Db[] databases) =>
+        _process.StandardInput.WriteLine($"{row} {string.Join(' ', databases.Select(one => one.Name))}");
+
+    /// <summary>Commits scopes until one of the databases decides.</summary>
+    public Task WarmUpAsync(params Db[] databases) => Until.TrueAsync(
+        async () =>
+        {
+            Write(0, databases);
+            return await AnswerAsync() == "database";
+        },
+        "a database decides");
+
+    public Task KillAsync()
+    {
+        _process.Kill();
+        return _process.WaitForExitAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await KillAsync();
+        _process.Dispose();
+    }
+
+    private async Task<string> AnswerAsync() =>
+        await _process.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromMinutes(2))
+            ?? throw new InvalidOperationException($"The worker has ended: {await Errors}");
+}
