@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
-using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Http;
@@ -21,96 +20,51 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
         HttpRequestMessage request, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(request);
-        if (CcrAmbient.Branch is { } branch)
-        {
-            ServerPlace below = await branch.TransOpenSubAsync(server, cancellationToken).ConfigureAwait(false);
-            return await SendBelowAsync(below, request, branch, cancellationToken).ConfigureAwait(false);
-        }
-
-        if (CcrAmbient.Action is not { } action)
+        if (request.Headers.Contains(ServiceRequest.GrpcHeader) || ServiceRequest.Begin(server) is not { } underWay)
         {
             return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
         }
 
-        RequestContext context = await action.RequestContextAsync(server, cancellationToken).ConfigureAwait(false);
-
-        // Unless an answer comes, what the request did is unknown, and the action can only be rolled back (SEM-8).
-        using ActionRequest underWay = action.BeginRequest();
-        Carry(request, underWay.Numbered(context));
-        (HttpResponseMessage response, Refusal? refused) = await underWay.WaitAsync(
-            stop => AnswerAsync(request, stop), cancellationToken).ConfigureAwait(false);
-        if (UnknownBy(response, refused) is { } unknown)
+        try
         {
-            underWay.Unknown(unknown);
-        }
+            Carry(request, await underWay.ContextAsync(cancellationToken).ConfigureAwait(false));
+            (HttpResponseMessage response, Refusal? refused) = await underWay.WaitAsync(
+                stop => AnswerAsync(request, stop), cancellationToken).ConfigureAwait(false);
+            if (refused is not null)
+            {
+                throw underWay.Refused(refused);
+            }
 
-        underWay.Answered();
-        return refused is null ? response : throw new CcrRefusedException(refused);
+            // The service may have worked before a gateway answered in its place.
+            if (response.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable
+                or HttpStatusCode.GatewayTimeout)
+            {
+                underWay.Lost($"was answered with {(int)response.StatusCode}");
+            }
+
+            underWay.Answered();
+            return response;
+        }
+        catch (Exception e)
+        {
+            underWay.Lost($"had no answer ({e.Message})");
+            throw;
+        }
     }
 
     /// <summary>Nothing is sent in silence outside the action.</summary>
     /// <exception cref="NotSupportedException">The calling code works for an action.</exception>
     protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
-        CcrAmbient.Branch is null && CcrAmbient.Action is null
+        !ServiceRequest.IsWithinAction
             ? base.Send(request, cancellationToken)
             : throw new NotSupportedException(
                 "A synchronous request cannot join an atomic action: use SendAsync, or CcrAmbient.EnterNothing().");
-
-    private async Task<HttpResponseMessage> SendBelowAsync(
-        ServerPlace place, HttpRequestMessage request, BranchContext branch, CancellationToken cancellation)
-    {
-        RequestNumbers numbers = RequestNumbers.Of(branch);
-        RequestNumber number = numbers.Next();
-        try
-        {
-            Carry(request, RequestProof.Numbered(RequestProof.Context(branch.Action, place), number));
-            using CancellationTokenSource either =
-                CancellationTokenSource.CreateLinkedTokenSource(cancellation, branch.Stopped);
-            (HttpResponseMessage response, Refusal? refused) =
-                await AnswerAsync(request, either.Token).ConfigureAwait(false);
-            if (UnknownBy(response, refused) is { } unknown)
-            {
-                branch.Refuse(unknown);
-            }
-
-            return refused is null ? response : throw new CcrRefusedException(refused);
-        }
-        catch (Exception e) when (e is not CcrRefusedException)
-        {
-            branch.Refuse(new Refusal(RefusalCode.AssociationLost,
-                $"A request to {server} had no answer, so its effect is unknown: {e.Message}"));
-            throw;
-        }
-        finally
-        {
-            numbers.Over(number);
-        }
-    }
 
     private async Task<(HttpResponseMessage Response, Refusal? Refused)> AnswerAsync(
         HttpRequestMessage request, CancellationToken cancellation)
     {
         HttpResponseMessage response = await base.SendAsync(request, cancellation).ConfigureAwait(false);
         return (response, await RefusalOfAsync(response, cancellation).ConfigureAwait(false));
-    }
-
-    /// <summary>
-    /// Why the answer does not say what the request did, or null. The service may have worked at it before a gateway
-    /// answered in its place, or before the request arrived once more and its first answer was not kept.
-    /// </summary>
-    private Refusal? UnknownBy(HttpResponseMessage response, Refusal? refused)
-    {
-        if (refused is not null)
-        {
-            return refused.Code == RefusalCode.AssociationLost ? refused : null;
-        }
-
-        return response.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable
-            or HttpStatusCode.GatewayTimeout
-            ? new Refusal(RefusalCode.AssociationLost,
-                $"A request to {server} was answered with {(int)response.StatusCode}, so its effect is unknown: try "
-                + "again as a new action.")
-            : null;
     }
 
     /// <summary>A request that is sent again has the header already.</summary>

@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Extensions;
 using Microsoft.AspNetCore.Http.Features;
@@ -8,22 +5,19 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Ccr.Http;
 
 /// <summary>Keeps what a request is answered while it goes to the caller.</summary>
-internal sealed class AnswerRecorder(HttpContext http)
+internal sealed class AnswerRecorder(HttpContext http) : IAnswerRecorder
 {
-    /// <summary>The answer, when it is complete and short enough to be kept.</summary>
-    public KeptAnswer? Kept { get; private set; }
+    /// <inheritdoc/>
+    public IKeptAnswer? Kept { get; private set; }
 
     /// <summary>
-    /// What the request is apart from its number: one that was sent on to another address, or again with credentials,
-    /// has the number of the first, and is another request.
+    /// A request that was sent on to another address, or again with credentials, has the number of the first, and is
+    /// another request.
     /// </summary>
-    public UInt128 Target()
-    {
-        string text = $"{http.Request.Method} {http.Request.GetEncodedUrl()} {http.Request.Headers.Authorization}";
-        return BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
-    }
+    public string Target =>
+        $"{http.Request.Method} {http.Request.GetEncodedUrl()} {http.Request.Headers.Authorization}";
 
-    /// <summary>Lets the work answer.</summary>
+    /// <inheritdoc/>
     public async Task RecordAsync(Func<Task> work)
     {
         IHttpResponseBodyFeature before = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
@@ -43,7 +37,7 @@ internal sealed class AnswerRecorder(HttpContext http)
         }
     }
 
-    /// <summary>Gives the first one's answer.</summary>
-    public Task GiveAsync(KeptAnswer answer, CancellationToken cancellation) =>
-        answer.GiveAsync(http.Response, cancellation);
+    /// <inheritdoc/>
+    public Task GiveAsync(IKeptAnswer answer, CancellationToken cancellation) =>
+        ((KeptAnswer)answer).GiveAsync(http.Response, cancellation);
 }

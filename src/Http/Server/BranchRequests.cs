@@ -61,7 +61,7 @@ internal sealed class BranchRequests(AnswerSpace space)
     }
 
     /// <summary>The first one has ended: refused before it worked, or answered.</summary>
-    public void Ended(Run run, Refusal? refused, KeptAnswer? answer)
+    public void Ended(Run run, Refusal? refused, IKeptAnswer? answer)
     {
         lock (_lock)
         {
@@ -106,12 +106,12 @@ internal sealed class BranchRequests(AnswerSpace space)
         public Refusal? Refused { get; private set; }
 
         /// <summary>What it was answered; null where that was not kept.</summary>
-        public KeptAnswer? Answer { get; private set; }
+        public IKeptAnswer? Answer { get; private set; }
 
         /// <summary>Its caller waits for no answer any more.</summary>
         public bool IsForgotten { get; set; }
 
-        internal void End(Refusal? refused, KeptAnswer? answer)
+        internal void End(Refusal? refused, IKeptAnswer? answer)
         {
             Refused = refused;
             Answer = answer;

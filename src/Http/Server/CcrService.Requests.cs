@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 
@@ -31,7 +34,7 @@ public sealed partial class CcrService
 
     /// <summary>The same for a request whose answer can be given once more.</summary>
     internal async Task<Refusal?> TryRunAsync(
-        RequestContext context, Func<BranchContext, CancellationToken, Task> work, AnswerRecorder? answer,
+        RequestContext context, Func<BranchContext, CancellationToken, Task> work, IAnswerRecorder? answer,
         CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(context);
@@ -77,10 +80,10 @@ public sealed partial class CcrService
     /// </summary>
     private async Task<Refusal?> OnceAsync(
         BranchContext branch, RequestNumber number, Func<BranchContext, CancellationToken, Task> work,
-        AnswerRecorder? answer, CancellationToken either, CancellationToken callers)
+        IAnswerRecorder? answer, CancellationToken either, CancellationToken callers)
     {
         BranchRequests requests = (BranchRequests)branch.Tag!;
-        if (requests.Enter(number, answer?.Target() ?? default, out bool isFirst) is not { } run)
+        if (requests.Enter(number, TargetOf(answer), out bool isFirst) is not { } run)
         {
             return new Refusal(RefusalCode.Limit,
                 $"{Name} keeps {BranchRequests.KnownMax} requests of {branch.Action} whose answers nobody has taken: "
@@ -105,8 +108,12 @@ public sealed partial class CcrService
         }
     }
 
+    private static UInt128 TargetOf(IAnswerRecorder? answer) => answer is null
+        ? default
+        : BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(answer.Target)));
+
     private async Task<Refusal?> AgainAsync(
-        BranchContext branch, BranchRequests.Run run, AnswerRecorder? answer, CancellationToken either,
+        BranchContext branch, BranchRequests.Run run, IAnswerRecorder? answer, CancellationToken either,
         CancellationToken callers)
     {
         try
@@ -170,12 +177,14 @@ public sealed partial class CcrService
         }
         catch (Exception e)
         {
-            branch.Refuse(e is CcrRefusedException refused
-                ? refused.Refusal
-                : new Refusal(RefusalCode.Resource, $"A request to {Name} failed: {e.Message}"));
+            branch.Refuse(Failed(e));
             throw;
         }
     }
+
+    internal Refusal Failed(Exception e) => e is CcrRefusedException refused
+        ? refused.Refusal
+        : new Refusal(RefusalCode.Resource, $"A request to {Name} failed: {e.Message}");
 
     internal Refusal RolledBack(BranchContext branch) => new(RefusalCode.NotBegun,
         $"The branch of {branch.Action} at {Name} was rolled back while the request worked in it or waited.");

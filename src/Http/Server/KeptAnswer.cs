@@ -4,15 +4,15 @@ using Microsoft.Extensions.Primitives;
 
 namespace Ccr.Http;
 
-/// <summary>What a request was answered, for the case that it arrives once more.</summary>
+/// <summary>What an HTTP request was answered, for the case that it arrives once more.</summary>
 internal sealed record KeptAnswer(
     int Status, KeyValuePair<string, StringValues>[] Headers, KeyValuePair<string, StringValues>[] Trailers,
-    byte[] Body)
+    byte[] Body) : IKeptAnswer
 {
     /// <summary>What belongs to one connection, and is made anew.</summary>
     private static readonly string[] OfConnection = ["Connection", "Date", "Keep-Alive", "Server", "Transfer-Encoding"];
 
-    /// <summary>About what it takes of the memory.</summary>
+    /// <inheritdoc/>
     public int Octets =>
         256 + Body.Length + Headers.Concat(Trailers).Sum(h => 2 * (h.Key.Length + $"{h.Value}".Length));
 

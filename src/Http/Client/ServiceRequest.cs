@@ -1,0 +1,124 @@
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Http;
+
+/// <summary>
+/// One request to a service within the action or the branch that the calling code works for, over HTTP or gRPC. Unless
+/// an answer comes, what it did is unknown, and the action can only be rolled back (SEM-8). Its first end counts.
+/// </summary>
+internal abstract class ServiceRequest(string server)
+{
+    /// <summary>The metadata in which a gRPC call carries its context; the middleware of HTTP passes it by.</summary>
+    public const string GrpcHeader = RequestContext.Header + "-bin";
+
+    private int _ended;
+
+    /// <summary>True when the calling code works for an action.</summary>
+    public static bool IsWithinAction => CcrAmbient.Branch is not null || CcrAmbient.Action is not null;
+
+    /// <summary>The service's name as a Server.</summary>
+    public string Server => server;
+
+    /// <summary>Null outside an action.</summary>
+    /// <exception cref="CcrRefusedException">The action is rolled back already, or can only be.</exception>
+    public static ServiceRequest? Begin(string server) =>
+        CcrAmbient.Branch is { } branch ? new OfBranch(server, branch)
+        : CcrAmbient.Action is { } action ? new OfAction(server, action)
+        : null;
+
+    /// <summary>Extends the action to the service, and returns what this one request has to carry.</summary>
+    public async Task<RequestContext> ContextAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await NumberedAsync(cancellation).ConfigureAwait(false);
+        }
+        catch
+        {
+            End(unknown: null); // nothing was sent
+            throw;
+        }
+    }
+
+    /// <summary>Waits for the service, no longer than the action can commit.</summary>
+    public abstract Task<T> WaitAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken cancellation);
+
+    /// <summary>The service has answered, be it with a failure: it knows what the request did.</summary>
+    public void Answered() => End(unknown: null);
+
+    /// <summary>The service refused it. It may have worked before, if the request came a second time.</summary>
+    public CcrRefusedException Refused(Refusal why)
+    {
+        End(why.Code == RefusalCode.AssociationLost ? why : null);
+        return new CcrRefusedException(why);
+    }
+
+    /// <summary>No word of the service came.</summary>
+    /// <param name="instead">What happened: "was answered with 502".</param>
+    public void Lost(string instead) => End(new Refusal(RefusalCode.AssociationLost,
+        $"A request to {server} {instead}, so its effect is unknown: try again as a new action."));
+
+    /// <summary>Ends it; with a reason, the action can only be rolled back.</summary>
+    public void End(Refusal? unknown)
+    {
+        if (Interlocked.Exchange(ref _ended, 1) == 0)
+        {
+            Ended(unknown);
+        }
+    }
+
+    protected abstract Task<RequestContext> NumberedAsync(CancellationToken cancellation);
+
+    protected abstract void Ended(Refusal? unknown);
+
+    private sealed class OfAction(string server, AtomicAction action) : ServiceRequest(server)
+    {
+        private readonly ActionRequest _request = action.BeginRequest();
+
+        public override Task<T> WaitAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken cancellation) =>
+            _request.WaitAsync(ask, cancellation);
+
+        protected override async Task<RequestContext> NumberedAsync(CancellationToken cancellation) =>
+            _request.Numbered(await action.RequestContextAsync(Server, cancellation).ConfigureAwait(false));
+
+        protected override void Ended(Refusal? unknown)
+        {
+            if (unknown is null)
+            {
+                _request.Answered();
+            }
+            else
+            {
+                _request.Unknown(unknown);
+            }
+        }
+    }
+
+    private sealed class OfBranch(string server, BranchContext branch) : ServiceRequest(server)
+    {
+        private readonly RequestNumber _number = RequestNumbers.Of(branch).Next();
+
+        public override async Task<T> WaitAsync<T>(
+            Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
+        {
+            using CancellationTokenSource either =
+                CancellationTokenSource.CreateLinkedTokenSource(cancellation, branch.Stopped);
+            return await ask(either.Token).ConfigureAwait(false);
+        }
+
+        protected override async Task<RequestContext> NumberedAsync(CancellationToken cancellation) =>
+            RequestProof.Numbered(
+                await branch.RequestContextAsync(Server, cancellation).ConfigureAwait(false), _number);
+
+        protected override void Ended(Refusal? unknown)
+        {
+            if (unknown is not null)
+            {
+                branch.Refuse(unknown);
+            }
+
+            RequestNumbers.Of(branch).Over(_number);
+        }
+    }
+}
