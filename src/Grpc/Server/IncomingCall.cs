@@ -1,0 +1,83 @@
+using System.Runtime.ExceptionServices;
+using Ccr.Client;
+using Ccr.Http;
+using Ccr.Protocol.Messages;
+using Grpc.Core;
+
+namespace Ccr.Grpc;
+
+/// <summary>A call that came within an action: lets its handler work in the branch, and judges how it ended.</summary>
+internal sealed class IncomingCall<TResponse>(
+    CcrService service, ServerCallContext call, CallRecorder<TResponse> recorder, Func<BranchCallContext, Task> handler)
+{
+    public async Task RunAsync()
+    {
+        if (CcrAmbient.Branch is { } entered)
+        {
+            // The caller used the handler of HTTP. The middleware has let it in, but takes every gRPC status for 200.
+            await HandleAsync(entered, call.CancellationToken).ConfigureAwait(false);
+        }
+        else if (await TryRunAsync().ConfigureAwait(false) is { } why)
+        {
+            throw CallEnd.Of(why);
+        }
+
+        if (recorder.Thrown is { } answer)
+        {
+            ExceptionDispatchInfo.Throw(answer);
+        }
+    }
+
+    private async Task<Refusal?> TryRunAsync() => Context() switch
+    {
+        null => CcrService.Unreadable($"The metadata {ServiceRequest.GrpcHeader}"),
+        // HTTP lets in callers from before there were proofs; gRPC has none such.
+        { Proof: null } guessed => new Refusal(RefusalCode.NotPermitted,
+            $"The call does not prove that it belongs to {guessed.Action}: make it with CcrClientInterceptor."),
+        { } context => await service.TryRunAsync(context, HandleAsync, recorder, call.CancellationToken)
+            .ConfigureAwait(false),
+    };
+
+    private RequestContext? Context() =>
+        call.RequestHeaders.GetAll(ServiceRequest.GrpcHeader).ToArray() is [{ } only]
+        && RequestContext.TryRead(only.ValueBytes, out RequestContext? context)
+            ? context
+            : null;
+
+    private async Task HandleAsync(BranchContext branch, CancellationToken either)
+    {
+        try
+        {
+            recorder.Stopped = either;
+            await handler(new BranchCallContext(call, recorder.WriteHeadersAsync, either)).ConfigureAwait(false);
+        }
+        catch (RpcException answer) when (CallEnd.IsAnswer(answer.StatusCode))
+        {
+            recorder.Thrown = answer; // gRPC's way to say "not found": no failure
+        }
+        catch (OperationCanceledException) when (branch.Stopped.IsCancellationRequested)
+        {
+            throw CallEnd.Of(service.RolledBack(branch));
+        }
+        catch (Exception e)
+        {
+            GiveUp(branch, service.Failed(e));
+            throw;
+        }
+
+        if (CallEnd.IsAnswer(call.Status.StatusCode))
+        {
+            call.ResponseTrailers.Add(CallEnd.Trailer, CallEnd.Joined);
+        }
+        else
+        {
+            GiveUp(branch, service.Failed(new RpcException(call.Status)));
+        }
+    }
+
+    private void GiveUp(BranchContext branch, Refusal why)
+    {
+        branch.Refuse(why);
+        call.ResponseTrailers.Add(CallEnd.Trailer, CallEnd.GivenUp);
+    }
+}
