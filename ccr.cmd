@@ -12,18 +12,15 @@ set "PROJECT="
 if /i "%COMMAND%"=="demo" set "PROJECT=src\Demo"
 if /i "%COMMAND%"=="up" set "PROJECT=src\Node"
 if /i "%COMMAND%"=="ctl" set "PROJECT=src\Ccrctl"
-if /i "%COMMAND%"=="bench" set "PROJECT=bench"
-if /i "%COMMAND%"=="test" (dotnet test "%ROOT%Ccr.sln" -c Release --nologo & exit /b)
 if "%PROJECT%"=="" (
-  echo usage: ccr demo [--json] ^| test ^| bench NAME ^| up --node NAME --data DIR ^| ctl ARGS
+  echo usage: ccr demo [--json] ^| up --node NAME --data DIR ^| ctl ARGS
+  echo Tests and benchmarks need Linux; eng\windows-check.ps1 checks this machine.
   if /i "%COMMAND%"=="help" exit /b 0
   exit /b 2
 )
-set "REST="
-:next
-shift
-if "%~1"=="" goto ready
-set REST=%REST% %1
-goto next
-:ready
-dotnet run -c Release --project "%ROOT%%PROJECT%" -v q -- %REST%
+set "CCR_INVOKED_AS=%~0"
+if /i "%COMMAND%"=="ctl" set "CCR_INVOKED_AS=%~0 ctl"
+rem All behind the command, as it was typed: shift would part the words at '=' and ','.
+set REST=%*
+setlocal EnableDelayedExpansion
+dotnet run -c Release --project "!ROOT!%PROJECT%" -v q -- !REST:*%1=!

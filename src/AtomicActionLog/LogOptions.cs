@@ -49,10 +49,10 @@ public sealed class LogOptions
     /// <summary>Refuses what no log can be opened with.</summary>
     internal void Check()
     {
-        if (!OperatingSystem.IsLinux())
+        if (!OperatingSystem.IsLinux() && !OperatingSystem.IsWindows())
         {
             throw new LogFailedException(
-                "The atomic-action log forces its records through Linux system calls: run the manager on Linux.");
+                "The atomic-action log can force its records on Linux and Windows alone: run the manager there.");
         }
 
         if (Node.IsNone)

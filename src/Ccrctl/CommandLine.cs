@@ -19,6 +19,13 @@ public static class CommandLine
     {
         RootCommand root = Create(terminal);
         ParseResult parse = root.Parse(args);
+        if (!OperatingSystem.IsLinux() && PathOf(parse.CommandResult.Command).Split(' ') is ["artemis", ..])
+        {
+            terminal.Error.WriteLine(
+                "ccrctl: ARTEMIS checkpoints Linux processes, and runs on Linux alone: use it on such a machine.");
+            return ExitCodes.Refused;
+        }
+
         if (parse.Errors.Count > 0 && parse.Action is not HelpWithExamples)
         {
             foreach (ParseError error in parse.Errors)
@@ -83,6 +90,7 @@ public static class CommandLine
             HeuristicCommands.ResolveOrphan(context),
             HeuristicCommands.Forget(context),
             NodeCommands.Create(context),
+            new ServiceCommands(context).Create(),
             DecodeCommand.Create(context),
             EncodeCommand.Create(context),
             RunCommand.Create(context),

@@ -30,7 +30,8 @@ public static class Examples
             "resolve" => ["resolve tokyo:3.42 --rollback"],
             _ => [],
         };
-        string[] all = [.. lines.Select(l => $"  {invokedAs} --data {Data} {l}\n")];
+        char quote = OperatingSystem.IsWindows() ? '"' : '\''; // cmd knows no other
+        string[] all = [.. lines.Select(l => $"  {invokedAs} --data {Data} {l.Replace('\'', quote)}\n")];
         return all.Length == 0 ? "" : $"Examples:\n{string.Concat(all)}\n";
     }
 }

@@ -44,7 +44,7 @@ public sealed class Terminal
     }
 
     /// <summary>The terminal of this process.</summary>
-    public static Terminal OfProcess { get; } = new(
+    public static Terminal OfProcess => field ??= new(
         System.Console.Out,
         System.Console.Error,
         System.Console.In,

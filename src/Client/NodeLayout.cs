@@ -9,13 +9,11 @@ namespace Ccr.Client;
 /// </summary>
 public sealed class NodeLayout
 {
-    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
     /// <summary>The layout of the node whose data lie in <paramref name="directory"/>.</summary>
     public NodeLayout(string directory)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(directory);
-        Root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
+        Root = NodeFiles.WholePath(directory);
     }
 
     /// <summary>The node's folder, as a full path.</summary>
@@ -66,7 +64,7 @@ public sealed class NodeLayout
     {
         try
         {
-            CreatePrivate(Root);
+            NodeFiles.MakePrivateFolder(Root);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -82,7 +80,7 @@ public sealed class NodeLayout
         {
             foreach (string folder in new[] { Root, LogDirectory, TraceDirectory, FilesDirectory, FilesStateDirectory })
             {
-                CreatePrivate(folder);
+                NodeFiles.MakePrivateFolder(folder);
             }
 
             string probe = In($".probe-{Environment.ProcessId}");
@@ -134,7 +132,7 @@ public sealed class NodeLayout
         string fresh = $"{path}.{Environment.ProcessId}.new";
         File.WriteAllText(fresh, address + "\n");
         FolderOwner.Take(fresh);
-        File.Move(fresh, path, overwrite: true);
+        NodeFiles.Replace(fresh, path);
     }
 
     /// <summary>The line of an address file, or null when there is none (yet).</summary>
@@ -142,32 +140,13 @@ public sealed class NodeLayout
     {
         try
         {
-            string line = File.ReadAllText(path).Trim();
+            string line = NodeFiles.ReadText(path).Trim();
             return line.Length == 0 ? null : line;
         }
         catch (Exception absent) when (absent is FileNotFoundException or DirectoryNotFoundException)
         {
             return null;
         }
-    }
-
-    private static void CreatePrivate(string folder)
-    {
-        if (Directory.Exists(folder))
-        {
-            return;
-        }
-
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(folder);
-        }
-        else
-        {
-            Directory.CreateDirectory(folder, Private);
-        }
-
-        FolderOwner.Take(folder);
     }
 
     private string In(string name) => Path.Combine(Root, name);

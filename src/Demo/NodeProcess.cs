@@ -2,13 +2,14 @@ using Ccr.Ccrctl;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
+using Ccr.Transport;
 
 namespace Ccr.Demo;
 
 /// <summary>One node: its folder, and its CCR Manager, Location Server and file Server as three processes.</summary>
 internal sealed class NodeProcess : IDisposable
 {
-    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(120);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     // A quarter of the transfers cross each other: a deadlock is to be noticed soon (SEM-12).
@@ -85,7 +86,7 @@ internal sealed class NodeProcess : IDisposable
     public string LastWords(string service)
     {
         string path = LogPath(service);
-        return File.Exists(path) ? string.Join('\n', File.ReadLines(path).TakeLast(5)) : "";
+        return File.Exists(path) ? string.Join('\n', NodeFiles.ReadText(path).TrimEnd().Split('\n').TakeLast(5)) : "";
     }
 
     public void Dispose()

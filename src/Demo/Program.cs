@@ -1,5 +1,15 @@
 using System.Runtime.InteropServices;
 using Ccr.Demo;
+using Ccr.Os;
+
+ConsoleText.UseUnicode();
+if (OperatingSystem.IsWindows())
+{
+    // Each of the two outputs of the six services holds a thread of the pool there.
+    const int Outputs = 12;
+    ThreadPool.GetMinThreads(out int workers, out int completions);
+    ThreadPool.SetMinThreads(workers + Outputs, completions);
+}
 
 DemoOptions? options = DemoOptions.Read(args, Console.Error);
 if (options is null)

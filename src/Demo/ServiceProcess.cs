@@ -5,7 +5,7 @@ namespace Ccr.Demo;
 /// <summary>One service of a node as a process of its own, its output in a file.</summary>
 internal sealed class ServiceProcess : IDisposable
 {
-    private const int KilledExitCode = 128 + 9;
+    private static readonly int KilledExitCode = OperatingSystem.IsWindows() ? -1 : 128 + 9;
 
     private readonly Process _process;
     private readonly StreamWriter _log;
@@ -29,12 +29,12 @@ internal sealed class ServiceProcess : IDisposable
     public bool HasExited => _process.HasExited;
 
     /// <summary>True when it ended as by kill -9.</summary>
-    public bool WasKilled => HasExited && (_process.ExitCode == KilledExitCode || OperatingSystem.IsWindows());
+    public bool WasKilled => HasExited && _process.ExitCode == KilledExitCode;
 
     /// <summary>The exit code; only once it has ended.</summary>
     public int ExitCode => _process.ExitCode;
 
-    /// <summary>A folder of services in native code (./ccr native): these are started instead.</summary>
+    /// <summary>A folder of published services (./ccr native): these are started instead.</summary>
     private const string NativeVariable = "CCR_NATIVE";
 
     /// <summary>Starts one of the service executables that were built beside this program.</summary>

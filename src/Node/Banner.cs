@@ -21,7 +21,7 @@ internal static class Banner
         FilesHostedService files = services.GetRequiredService<FilesHostedService>();
         bool registered = await IsRegisteredAsync(files).ConfigureAwait(false);
         string other = options.Node == "osaka" ? "tokyo" : "osaka";
-        string ccr = Environment.GetEnvironmentVariable("CCR_INVOKED_AS") is { Length: > 0 } word ? word : "./ccr";
+        (string ctl, string up) = Commands();
         string data = Path.GetRelativePath(Directory.GetCurrentDirectory(), layout.Root);
         string otherData = Path.Combine(Path.GetDirectoryName(data) ?? "", other);
         await Console.Out.WriteLineAsync($"""
@@ -32,11 +32,17 @@ internal static class Banner
               for programs     {Printable.Of(layout.ManagerSocket)} (CcrClient.ConnectAsync)
             {(registered ? "" : "  (the file Server is still waiting for the manager)\n")}
             In another terminal:
-              {ccr} ctl --data {ShellWord.Quoted(data)} status
-              {ccr} up --node {other} --data {ShellWord.Quoted(otherData)} --peer {options.Node}={manager.Address}
+              {ctl} --data {ShellWord.Quoted(data)} status
+              {up} --node {other} --data {ShellWord.Quoted(otherData)} --peer {options.Node}={manager.Address}
             Ctrl-C stops this node.
             """).ConfigureAwait(false);
     }
+
+    /// <summary>In a checkout ./ccr has dotnet run the programs; installed ones have their own names.</summary>
+    private static (string Ctl, string Up) Commands() =>
+        Environment.GetEnvironmentVariable("CCR_INVOKED_AS") is { Length: > 0 } ccr ? ($"{ccr} ctl", $"{ccr} up")
+        : Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet" ? ("./ccr ctl", "./ccr up")
+        : ("ccrctl", "ccr-node");
 
     private static async Task<bool> IsRegisteredAsync(FilesHostedService files)
     {

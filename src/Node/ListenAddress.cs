@@ -9,7 +9,7 @@ internal static class ListenAddress
 {
     private const int FirstPort = 7400;
     private const int LastPort = 7499;
-    private static readonly List<Socket> Claims = [];
+    private static readonly List<IDisposable> Claims = [];
 
     /// <summary>An address that is free now.</summary>
     /// <param name="layout">The node's folder, which remembers the last one.</param>
@@ -59,6 +59,11 @@ internal static class ListenAddress
     /// </summary>
     private static bool TryClaim(IPEndPoint address)
     {
+        if (OperatingSystem.IsWindows())
+        {
+            return TryClaimOnWindows(address);
+        }
+
         if (!OperatingSystem.IsLinux())
         {
             return IsFree(address);
@@ -80,6 +85,27 @@ internal static class ListenAddress
         }
 
         claim.Dispose();
+        return false;
+    }
+
+    private static bool TryClaimOnWindows(IPEndPoint address)
+    {
+        try
+        {
+            Mutex claim = new(initiallyOwned: false, $@"Global\ccr-up-{address.Port}", out bool isNew);
+            if (isNew && IsFree(address))
+            {
+                Claims.Add(claim);
+                return true;
+            }
+
+            claim.Dispose();
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // A node of another user has it.
+        }
+
         return false;
     }
 

@@ -7,6 +7,9 @@ namespace Ccr.Node;
 /// <summary><c>up</c>: runs one node in the foreground until Ctrl-C or SIGTERM.</summary>
 internal static class UpCommand
 {
+    /// <summary>With this option the node takes the settings and arguments of the three services.</summary>
+    public const string Config = "--config";
+
     public static Command Create()
     {
         Option<string> node = new("--node")
@@ -44,9 +47,14 @@ internal static class UpCommand
                 + "serve=USERS and resolve=USERS grant more (NAME or @GROUP, with commas); may be repeated",
             HelpName = "NAME=VALUE",
         };
+        Option<string?> config = new(Config)
+        {
+            Description = "in the place of all of these: the node.json of the three services",
+            HelpName = "FILE",
+        };
         Command up = new("up", "Runs one node in the foreground until Ctrl-C or SIGTERM.")
         {
-            node, data, listen, host, peers, access,
+            node, data, listen, host, peers, access, config,
         };
         up.SetAction((parsed, _) => ServiceProgram.ReportAsync("ccr up", () => NodeRun.RunAsync(new NodeOptions(
             parsed.GetRequiredValue(node),

@@ -26,6 +26,9 @@ internal enum Problem
     /// <summary>This user may not, or nobody may: the file system is mounted for reading alone.</summary>
     Denied,
 
+    /// <summary>Windows: another program has it open, and keeps others out meanwhile.</summary>
+    InUse,
+
     /// <summary>This process, or the system, has too many files open.</summary>
     TooManyOpen,
 
@@ -50,7 +53,7 @@ internal readonly record struct SystemError(int Number)
     internal Problem Problem => OperatingSystem.IsWindows() ? Win32.ProblemOf(Number) : Libc.ProblemOf(Number);
 
     /// <summary>For people, in the system's words.</summary>
-    internal string Text => Marshal.GetPInvokeErrorMessage(Number);
+    internal string Text => Marshal.GetPInvokeErrorMessage(Number).TrimEnd().TrimEnd('.');
 
     /// <summary>The error that an exception was made of.</summary>
     internal static SystemError Of(IOException failure) =>

@@ -14,6 +14,14 @@ public static class ShellWord
     public static string Quoted(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
+        if (OperatingSystem.IsWindows())
+        {
+            // What cmd and PowerShell have in common.
+            return text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '\\' or ':' or '.' or '-')
+                ? text
+                : $"\"{Printable.Of(text).Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+        }
+
         if (text.Length > 0
             && text.All(c => char.IsAsciiLetterOrDigit(c) || Plain.Contains(c, StringComparison.Ordinal)))
         {

@@ -18,7 +18,7 @@ public static class FolderOwner
     {
         if (!OperatingSystem.IsLinux())
         {
-            return $"this user may not write '{path}'";
+            return $"this user may not write '{path}': run it as the node's user, or as an administrator";
         }
 
         int own = SocketPeer.OwnUserId;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Ccr.Protocol;
 
 namespace Ccr.Transport;
 
@@ -115,10 +116,14 @@ public sealed record FrameAddress
             throw new FormatException("'unix:' names no socket: write unix:PATH.");
         }
 
-        if (octets > TransportLimits.UnixPathOctetsMax)
+        // Windows has no limit of its own, but the address has to fit into a message.
+        int most = OperatingSystem.IsWindows()
+            ? Limits.AddressOctetsMax - "unix:".Length
+            : TransportLimits.UnixPathOctetsMax;
+        if (octets > most)
         {
             throw new FormatException(
-                $"The socket path '{path}' has {octets} bytes; the system allows {TransportLimits.UnixPathOctetsMax}. "
+                $"The socket path '{path}' has {octets} bytes; the system allows {most}. "
                 + "Choose a data folder with a shorter path.");
         }
 

@@ -51,7 +51,7 @@ public static class FrameDialer
     /// <inheritdoc cref="ConnectAsync"/>
     public static async Task<Carrier> ConnectToServiceAsync(string path, CancellationToken cancellation) =>
         OperatingSystem.IsWindows()
-            ? await PipeDoor.ConnectAsync(path, cancellation).ConfigureAwait(false)
+            ? await PipeDialer.ConnectAsync(path, cancellation).ConfigureAwait(false)
             : new SocketCarrier(await ConnectAsync("unix:" + path, cancellation).ConfigureAwait(false));
 
     /// <summary>

@@ -7,7 +7,7 @@ namespace Ccr.Transport;
 /// <summary>
 /// Accepts connections on a Unix socket (mode 0600, the peer's user id checked; or 0660 for a group) or on a TCP port
 /// (under TLS with both ends proved; else of the loopback interface, the user's id checked), and gives the frames of
-/// all of them to one sink. On Windows a named pipe of this user stands for the Unix socket.
+/// all of them to one sink. On Windows a named pipe stands for the Unix socket.
 /// </summary>
 public sealed class FrameListener : IAsyncDisposable
 {
@@ -38,7 +38,9 @@ public sealed class FrameListener : IAsyncDisposable
             _loopback = _door is null ? LoopbackDoor.Of(socket, options) : null;
         }
 
-        _pipes = OperatingSystem.IsWindows() && address.IsUnix ? new PipeDoor(address.Path, Admit) : null;
+        _pipes = OperatingSystem.IsWindows() && address.IsUnix
+            ? new PipeDoor(address.Path, options.GroupId, _words, Admit)
+            : null;
         _accepting = socket is null ? Task.CompletedTask : Task.Run(() => AcceptAsync(socket));
     }
 
@@ -203,12 +205,11 @@ public sealed class FrameListener : IAsyncDisposable
 
     private void Admit(Socket socket)
     {
-        int? userAtPort = null;
+        SocketOwner? userAtPort = null;
         string? objection = Objection(socket);
         if (objection is null && _loopback is not null)
         {
-            objection = _loopback.Objection(socket, out int user);
-            userAtPort = user;
+            objection = _loopback.Objection(socket, out userAtPort);
         }
 
         if (objection is not null)

@@ -35,6 +35,7 @@ public sealed class FramedConnection : IAsyncDisposable
     public object? Tag { get; set; }
 
     /// <summary>The user id of the process at the other end of a Unix socket; null for TCP.</summary>
+    /// <remarks>On Windows 0 is an administrator, and other numbers hold within this process alone.</remarks>
     public int? PeerUserId => _carrier.PeerUserId;
 
     /// <summary>

@@ -5,7 +5,7 @@ namespace Ccr.Transport;
 /// <summary>The listeners of this process that take connections from within it without a socket.</summary>
 internal static class OwnListeners
 {
-    private static readonly ConcurrentDictionary<string, FrameListener> s_listeners = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<string, FrameListener> s_listeners = new(FileName.Comparer);
 
     internal static void Add(string path, FrameListener listener) => s_listeners[Path.GetFullPath(path)] = listener;
 

@@ -7,19 +7,19 @@ namespace Ccr.Transport;
 internal sealed class SocketCarrier : Carrier
 {
     private readonly Socket _socket;
-    private readonly int? _userAtPort;
+    private readonly SocketOwner? _userAtPort;
     private NodeName? _called;
 
     /// <param name="socket">A connected socket.</param>
     /// <param name="userAtPort">Over TCP: whose the other end is, where that was asked.</param>
     /// <param name="called">The node that was called, and has to speak first; null: nobody is expected to.</param>
-    internal SocketCarrier(Socket socket, int? userAtPort = null, NodeName? called = null)
+    internal SocketCarrier(Socket socket, SocketOwner? userAtPort = null, NodeName? called = null)
     {
         _socket = socket;
         _userAtPort = userAtPort;
         _called = called;
         socket.Blocking = false; // so that a flush never waits; asynchronous receives and sends are not touched by it
-        PeerUserId = userAtPort ?? SocketPeer.UserIdOf(socket);
+        PeerUserId = userAtPort?.UserId ?? SocketPeer.UserIdOf(socket);
         Description = SocketPeer.Describe(socket, PeerUserId);
     }
 
@@ -27,8 +27,7 @@ internal sealed class SocketCarrier : Carrier
     internal override int? PeerUserId { get; }
 
     /// <inheritdoc/>
-    internal override IReadOnlyList<int> PeerGroupIds() =>
-        _userAtPort is { } user ? Accounts.GroupIdsOf(user) : SocketPeer.GroupIdsOf(_socket);
+    internal override IReadOnlyList<int> PeerGroupIds() => _userAtPort?.GroupIds() ?? SocketPeer.GroupIdsOf(_socket);
 
     /// <inheritdoc/>
     internal override string Description { get; }

@@ -35,6 +35,12 @@ public static class TransportLimits
     /// <summary>How long it is waited for a free place where a named pipe of Windows has none.</summary>
     internal static readonly TimeSpan PipeWaitMax = TimeSpan.FromSeconds(5);
 
+    /// <summary>The pause before it is tried again.</summary>
+    internal static readonly TimeSpan PipePause = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>Clients that can connect to a named pipe at the same moment.</summary>
+    internal const int PipePlaces = 8;
+
     /// <summary>How long a closed pipe is kept for a peer that has not read all yet.</summary>
     internal static readonly TimeSpan LastWordsMax = TimeSpan.FromSeconds(5);
 

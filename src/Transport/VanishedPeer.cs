@@ -11,6 +11,7 @@ internal static class VanishedPeer
 {
     private const int LevelTcp = 6; // IPPROTO_TCP
     private const int UserTimeout = 18; // TCP_USER_TIMEOUT, of Linux
+    private const SocketOptionName RetransmitSeconds = (SocketOptionName)5; // TCP_MAXRT, of Windows
 
     /// <summary>For connections over TCP; those of a Unix socket end with their process.</summary>
     internal static void Watch(Socket socket)
@@ -25,6 +26,10 @@ internal static class VanishedPeer
             BinaryPrimitives.WriteInt32LittleEndian(limitMs, TransportLimits.UnacknowledgedMsMax);
             socket.SetRawSocketOption(LevelTcp, UserTimeout, limitMs);
         }
+        else if (OperatingSystem.IsWindows())
+        {
+            Set(socket, RetransmitSeconds, TransportLimits.UnacknowledgedMsMax / 1_000);
+        }
     }
 
     private static void Set(Socket socket, SocketOptionName option, int value)
@@ -33,8 +38,8 @@ internal static class VanishedPeer
         {
             socket.SetSocketOption(SocketOptionLevel.Tcp, option, value);
         }
-        catch (SocketException unknown) when (
-            OperatingSystem.IsWindows() && unknown.SocketErrorCode == SocketError.ProtocolOption)
+        catch (SocketException unknown) when (OperatingSystem.IsWindows()
+            && unknown.SocketErrorCode is SocketError.ProtocolOption or SocketError.InvalidArgument)
         {
             // An older Windows keeps to its own number.
         }

@@ -29,7 +29,8 @@ internal static class LogDirectory
         if (!options.AllowVolatileDirectory && Disk.WhyVolatile(files.Root) is { } why)
         {
             throw new LogFailedException(
-                $"The log directory '{files.Root}' {why}, so nothing could be promised. Name a directory on a disk.");
+                $"The log directory '{files.Root}' {why}, so nothing could be promised. Name a directory on a "
+                + (OperatingSystem.IsWindows() ? "local disk with NTFS or ReFS." : "disk."));
         }
     }
 

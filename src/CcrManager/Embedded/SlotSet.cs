@@ -1,5 +1,6 @@
 using System.Globalization;
 using Ccr.Client;
+using Ccr.Transport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
 
@@ -8,7 +9,7 @@ namespace Ccr.CcrManager;
 /// <summary>The slots of one root: their names, their folders, and the options of a manager that runs in one.</summary>
 internal sealed class SlotSet(EmbeddedCcrManagerOptions options, IConfiguration? configuration)
 {
-    private readonly string _root = Path.GetFullPath(options.Root);
+    private readonly string _root = NodeFiles.WholePath(options.Root);
 
     /// <summary>All that there may be, lowest first.</summary>
     public IEnumerable<string> Nodes => Enumerable.Range(1, options.SlotsMax)
@@ -64,16 +65,7 @@ internal sealed class SlotSet(EmbeddedCcrManagerOptions options, IConfiguration?
     {
         try
         {
-            if (OperatingSystem.IsWindows())
-            {
-                Directory.CreateDirectory(_root);
-            }
-            else
-            {
-                Directory.CreateDirectory(
-                    _root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            }
-
+            NodeFiles.MakePrivateFolder(_root);
             string probe = Path.Combine(_root, $".probe-{Environment.ProcessId}-{Environment.CurrentManagedThreadId}");
             File.WriteAllText(probe, "");
             File.Delete(probe);

@@ -80,7 +80,7 @@ public sealed record FileStep(
         }
 
         string server = words.Name[..colon];
-        string path = words.Name[(colon + 1)..];
+        string path = words.Name[(colon + 1)..].Replace(System.IO.Path.DirectorySeparatorChar, '/');
         (_, string verb, string? rest) = words;
         (step, error) = verb switch
         {

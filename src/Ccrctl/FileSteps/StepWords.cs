@@ -11,6 +11,7 @@ internal sealed record StepWords(string Name, string Verb, string? Rest)
     /// <summary>
     /// A name with spaces stands in quotes, as in a shell: single ones take everything as it is, between double ones
     /// and outside a backslash does so for the next character. A quote within a word is a part of it, as in o'brien.
+    /// On Windows a backslash stands between folders.
     /// </summary>
     /// <param name="text">The step.</param>
     /// <param name="isVerb">Knows the verbs.</param>
@@ -58,7 +59,8 @@ internal sealed record StepWords(string Name, string Verb, string? Rest)
             }
             else
             {
-                bool mayEscape = open == '\0' ? next != '\0' : open == '"' && next is '"' or '\\';
+                bool mayEscape = !OperatingSystem.IsWindows()
+                    && (open == '\0' ? next != '\0' : open == '"' && next is '"' or '\\');
                 i += text[i] == '\\' && mayEscape ? 1 : 0;
                 name.Append(text[i]);
             }

@@ -21,7 +21,10 @@ internal static partial class Disk
         /// It returns when the new name is on the disk. The first way takes the name also from a file that somebody has
         /// open; not every Windows knows it.
         /// </summary>
-        internal static SystemError Rename(string from, string to)
+        internal static SystemError Rename(string from, string to) =>
+            Win32.Patiently(() => TryRename(Win32.OfAnyLength(from), Win32.OfAnyLength(to)));
+
+        private static SystemError TryRename(string from, string to)
         {
             using (SafeFileHandle? file = Win32.Open(
                 from, Win32.Delete, Win32.OpenIt, Win32.LinkItself | Win32.WriteThrough, out SystemError error))
@@ -31,7 +34,7 @@ internal static partial class Disk
                     return error;
                 }
 
-                if (Win32.Rename(file, Path.GetFullPath(to)))
+                if (Win32.Rename(file, to))
                 {
                     return default;
                 }
@@ -41,8 +44,12 @@ internal static partial class Disk
         }
 
         /// <summary>The file system gives it back when the file is closed: it holds as long as this process.</summary>
-        internal static unsafe SystemError Reserve(SafeFileHandle file, long octets) =>
-            Win32.Result(Win32.SetFileInformationByHandle(file, AllocationKind, &octets, sizeof(long)));
+        internal static unsafe SystemError Reserve(SafeFileHandle file, long octets)
+        {
+            // A sparse or compressed file has less space than length; asking for less than its length would cut it.
+            long room = Math.Max(octets, RandomAccess.GetLength(file));
+            return Win32.Result(Win32.SetFileInformationByHandle(file, AllocationKind, &room, sizeof(long)));
+        }
 
         /// <summary>NTFS and ReFS alone promise that names are durable once their folder was forced.</summary>
         internal static unsafe string? WhyVolatile(string path)
@@ -61,7 +68,7 @@ internal static partial class Disk
                 : "an unknown file system";
             return name is "NTFS" or "ReFS"
                 ? null
-                : $"lies on {name}: names that are made there may not survive the machine, as on NTFS and ReFS";
+                : $"lies on {name}: only NTFS and ReFS keep what was forced when the machine stops";
         }
     }
 }

@@ -12,23 +12,12 @@ internal static class DurableFile
     /// <param name="path">The file.</param>
     /// <param name="content">Its new content.</param>
     /// <param name="mode">Who may do what with it; null: what the process' mask says.</param>
+    /// <remarks>On Windows any mode means its owner alone, and null what its folder says.</remarks>
     /// <exception cref="IOException">It could not be written or forced; the old content may still stand.</exception>
     internal static void Replace(string path, ReadOnlySpan<byte> content, UnixFileMode? mode = null)
     {
         string fresh = path + ".new";
-        FileStreamOptions options = new()
-        {
-            Mode = FileMode.Create,
-            Access = FileAccess.Write,
-            Share = FileShare.None,
-            BufferSize = 0,
-        };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = mode;
-        }
-
-        using (FileStream file = new(fresh, options))
+        using (FileStream file = Create(fresh, mode))
         {
             file.Write(content);
             Disk.Force(file.SafeFileHandle, fresh);
@@ -37,5 +26,23 @@ internal static class DurableFile
         FileOwner.TakeFromFolder(fresh);
         Disk.Rename(fresh, path);
         Folder.Force(Path.GetDirectoryName(path)!);
+    }
+
+    private static FileStream Create(string path, UnixFileMode? mode)
+    {
+        FileStreamOptions options = new()
+        {
+            Mode = FileMode.Create,
+            Access = FileAccess.Write,
+            Share = FileShare.None,
+            BufferSize = 0,
+        };
+        if (OperatingSystem.IsWindows())
+        {
+            return mode is null ? new FileStream(path, options) : AccessLists.MakeFile(path);
+        }
+
+        options.UnixCreateMode = mode;
+        return new FileStream(path, options);
     }
 }

@@ -28,6 +28,12 @@ internal static class FileName
             return "on Windows a name does not end with a dot or a space";
         }
 
+        if (name.Split('.') is ([_] or [_, { Length: <= 3 }]) and [{ Length: <= 8 } first, ..]
+            && first.Split('~') is [_, .., { Length: > 0 } number] && number.All(char.IsAsciiDigit))
+        {
+            return "on Windows it may be the short name of another file";
+        }
+
         string stem = name.Split('.')[0].TrimEnd().ToUpperInvariant();
         bool isPort = stem.Length == 4 && "0123456789\u00b9\u00b2\u00b3".Contains(stem[3], StringComparison.Ordinal)
             && (stem.StartsWith("COM", StringComparison.Ordinal) || stem.StartsWith("LPT", StringComparison.Ordinal));

@@ -1,6 +1,4 @@
 using System.Runtime.Versioning;
-using System.Security.AccessControl;
-using System.Security.Principal;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Os;
@@ -14,30 +12,6 @@ internal static partial class Folder
         private const uint Look = Win32.ReadData | Win32.Traverse | Win32.ReadAttributes;
         private const uint Change = Look | Win32.AddFile | Win32.AddFolder;
         private const int DispositionKind = 4, DispositionExKind = 21;
-
-        /// <summary>For this user, the system and its administrators; what is made in it has the same rights.</summary>
-        internal static void MakePrivate(string path)
-        {
-            if (Directory.Exists(path))
-            {
-                return;
-            }
-
-            using WindowsIdentity user = WindowsIdentity.GetCurrent();
-            DirectorySecurity rights = new();
-            rights.SetAccessRuleProtection(isProtected: true, preserveInheritance: false);
-            SecurityIdentifier system = new(WellKnownSidType.LocalSystemSid, null);
-            SecurityIdentifier administrators = new(WellKnownSidType.BuiltinAdministratorsSid, null);
-            foreach (SecurityIdentifier one in (SecurityIdentifier[])[user.User!, system, administrators])
-            {
-                rights.AddAccessRule(new FileSystemAccessRule(
-                    one, FileSystemRights.FullControl,
-                    InheritanceFlags.ContainerInherit | InheritanceFlags.ObjectInherit, PropagationFlags.None,
-                    AccessControlType.Allow));
-            }
-
-            rights.CreateDirectory(path);
-        }
 
         /// <summary>For changes, where this user may: a folder can be forced through such a handle alone.</summary>
         internal static SafeFileHandle? Open(string path, out SystemError error)
@@ -74,23 +48,29 @@ internal static partial class Folder
             return error;
         }
 
-        /// <summary>The name goes at once, also while somebody has it open, where the system knows how.</summary>
-        internal static SystemError Remove(SafeFileHandle folder, string name) => Remove(folder, name, NtNames.File);
+        /// <summary>The name goes at once, also while somebody has it open.</summary>
+        internal static SystemError Remove(SafeFileHandle folder, string name) =>
+            Win32.Patiently(() => Remove(folder, name, NtNames.File));
 
         internal static bool RemoveEmpty(SafeFileHandle folder, string name) =>
             Remove(folder, name, NtNames.Folder).Number == 0;
 
         internal static SystemError Rename(SafeFileHandle folder, string from, string to, bool mayReplace) =>
-            Name(folder, from, to, NtNames.Rename, mayReplace);
+            Win32.Patiently(() => Name(folder, from, to, NtNames.Rename, mayReplace));
 
         internal static SystemError Link(SafeFileHandle folder, string from, string to) =>
             Name(folder, from, to, NtNames.Link, mayReplace: false);
 
-        internal static bool MayChange(SafeFileHandle folder)
+        /// <summary>Its folder has to be forced afterwards, which takes the right to change that.</summary>
+        internal static Problem WhyNotRemovable(SafeFileHandle folder, string name)
         {
-            using SafeFileHandle? again = NtNames.Open(
-                folder, ".", Win32.AddFile | Win32.DeleteChild, NtNames.OpenIt, NtNames.Folder, out _);
-            return again is not null;
+            NtNames.Open(folder, ".", Change, NtNames.OpenIt, NtNames.Folder, out SystemError error)?.Dispose();
+            if (error.Problem == Problem.None)
+            {
+                NtNames.Open(folder, name, Win32.Delete, NtNames.OpenIt, NtNames.File, out error)?.Dispose();
+            }
+
+            return error.Problem;
         }
 
         /// <summary>What the folder was told of its names, and the disk's own cache.</summary>
@@ -109,6 +89,14 @@ internal static partial class Folder
             if (Win32.SetFileInformationByHandle(gone, DispositionExKind, &atOnce, sizeof(int)))
             {
                 return default;
+            }
+
+            // Else the name would stay until the file is closed by all, which may be after the folder was forced.
+            error = SystemError.Last;
+            if (error.Problem != Problem.Unknown || (kind == NtNames.File && (error = NtNames.Name(
+                gone, folder, $".ccr-{Guid.NewGuid():n}", NtNames.Rename, mayReplace: false)).Number != 0))
+            {
+                return error;
             }
 
             byte plainly = 1;

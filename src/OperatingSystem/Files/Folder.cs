@@ -28,7 +28,7 @@ internal static partial class Folder
     {
         if (OperatingSystem.IsWindows())
         {
-            OnWindows.MakePrivate(path);
+            AccessLists.MakeFolder(path);
         }
         else
         {
@@ -105,9 +105,11 @@ internal static partial class Folder
     internal static SystemError Link(SafeFileHandle folder, string from, string to) =>
         OperatingSystem.IsWindows() ? OnWindows.Link(folder, from, to) : OnLinux.Link(folder, from, to);
 
-    /// <summary>True where this user may make and remove names.</summary>
-    internal static bool MayChange(SafeFileHandle folder) =>
-        OperatingSystem.IsWindows() ? OnWindows.MayChange(folder) : OnLinux.MayChange(folder);
+    /// <summary>What would keep this user from removing a file's name now; None where nothing is seen.</summary>
+    internal static Problem WhyNotRemovable(SafeFileHandle folder, string name) =>
+        OperatingSystem.IsWindows() ? OnWindows.WhyNotRemovable(folder, name)
+        : OnLinux.MayChange(folder) ? Problem.None
+        : Problem.Denied;
 
     /// <summary>The names in it are durable when it returns.</summary>
     /// <exception cref="ForceFailedException">Whether they are is unknown.</exception>

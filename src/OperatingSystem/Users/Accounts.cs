@@ -15,16 +15,20 @@ internal static class Accounts
     private delegate int Ask<in TKey>(TKey key, Span<byte> entry, Span<byte> room, nint size, out nint found);
 
     /// <summary>The number of a user, who is named or already a number; null: there is no such user.</summary>
-    public static int? UserId(string name) => Number(name) ?? IdIn(Find(Libc.getpwnam_r, name));
+    public static int? UserId(string name) =>
+        OperatingSystem.IsWindows() ? Sids.NumberOf(name) : Number(name) ?? IdIn(Find(Libc.getpwnam_r, name));
 
     /// <summary>The number of a group, which is named or already a number; null: there is no such group.</summary>
-    public static int? GroupId(string name) => Number(name) ?? IdIn(Find(Libc.getgrnam_r, name));
+    public static int? GroupId(string name) =>
+        OperatingSystem.IsWindows() ? Sids.NumberOf(name) : Number(name) ?? IdIn(Find(Libc.getgrnam_r, name));
 
     /// <summary>The name of a user, or the number where it has none.</summary>
-    public static string NameOfUser(int id) => NameIn(Find(Libc.getpwuid_r, (uint)id), id);
+    public static string NameOfUser(int id) =>
+        OperatingSystem.IsWindows() ? Sids.NameOf(Sids.Of(id)) : NameIn(Find(Libc.getpwuid_r, (uint)id), id);
 
     /// <summary>The name of a group, or the number where it has none.</summary>
-    public static string NameOfGroup(int id) => NameIn(Find(Libc.getgrgid_r, (uint)id), id);
+    public static string NameOfGroup(int id) =>
+        OperatingSystem.IsWindows() ? Sids.NameOf(Sids.Of(id)) : NameIn(Find(Libc.getgrgid_r, (uint)id), id);
 
     /// <summary>The groups that a user is in, as the system's accounts have it; none for an unknown one.</summary>
     public static IReadOnlyList<int> GroupIdsOf(int user)

@@ -12,8 +12,9 @@ internal static class SocketPeer
     private const int GroupsUsual = 64;
     private const int GroupsMax = 65_536; // NGROUPS_MAX
 
-    /// <summary>The effective user id of this process; 0 where there is none (Windows).</summary>
-    public static int OwnUserId => OperatingSystem.IsLinux() ? (int)Libc.geteuid() : 0;
+    /// <summary>The effective user id of this process; 0 for root, and for an administrator.</summary>
+    public static int OwnUserId =>
+        OperatingSystem.IsWindows() ? WindowsUser.Own.Id : OperatingSystem.IsLinux() ? (int)Libc.geteuid() : 0;
 
     /// <summary>The user id of the peer of a Unix socket, as the kernel tells it; null for anything else.</summary>
     public static int? UserIdOf(Socket socket) => Credentials(socket) is { } peer ? peer.UserId : null;

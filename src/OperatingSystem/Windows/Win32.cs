@@ -34,6 +34,7 @@ internal static unsafe partial class Win32
     internal const uint WriteThrough = 0x8000_0000;
 
     private const int RenameExKind = 22;
+    private const int PauseMsMax = 1_024;
     private const uint ShareAll = 7;
     private const uint ForFoldersToo = 0x200_0000; // FILE_FLAG_BACKUP_SEMANTICS
 
@@ -46,7 +47,8 @@ internal static unsafe partial class Win32
         IsLink => Problem.Link,
         267 => Problem.NoFolder, // ERROR_DIRECTORY
         IsFolder => Problem.NoFile,
-        5 or 19 or 32 => Problem.Denied, // ERROR_ACCESS_DENIED, ERROR_WRITE_PROTECT, ERROR_SHARING_VIOLATION
+        5 or 19 => Problem.Denied, // ERROR_ACCESS_DENIED, ERROR_WRITE_PROTECT
+        32 or 231 => Problem.InUse, // ERROR_SHARING_VIOLATION, ERROR_PIPE_BUSY
         4 => Problem.TooManyOpen, // ERROR_TOO_MANY_OPEN_FILES
         // ERROR_INVALID_FUNCTION, _NOT_SUPPORTED, _INVALID_PARAMETER, _CALL_NOT_IMPLEMENTED
         1 or 50 or 87 or 120 => Problem.Unknown,
@@ -56,14 +58,34 @@ internal static unsafe partial class Win32
     /// <summary>Opens a file or a folder; others may do with it what they like meanwhile.</summary>
     internal static SafeFileHandle? Open(string path, uint access, uint how, uint links, out SystemError error)
     {
-        SafeFileHandle file = CreateFile(path, access | Synchronize, ShareAll, 0, how, ForFoldersToo | links, 0);
+        SafeFileHandle file = CreateFile(
+            OfAnyLength(path), access | Synchronize, ShareAll, 0, how, ForFoldersToo | links, 0);
         error = file.IsInvalid ? SystemError.Last : default;
         return file.IsInvalid ? null : file;
     }
 
-    /// <summary>True when somebody listens at a named pipe, though all its places may be taken.</summary>
-    internal static bool HasPipe(string name) =>
-        WaitNamedPipe(@"\\.\pipe\" + name, 1) || SystemError.Last.Problem != Problem.Missing;
+    /// <summary>The form of a path that may have more than 260 characters.</summary>
+    internal static string OfAnyLength(string path) => Path.GetFullPath(path) switch
+    {
+        ['\\', '\\', '?' or '.', '\\', ..] device => device,
+        ['\\', '\\', .. string share] => @"\\?\UNC\" + share,
+        string whole => @"\\?\" + whole,
+    };
+
+    /// <summary>
+    /// Renames or removes, and tries for two seconds: a reader or a virus scanner keeps a file's name as it is.
+    /// </summary>
+    internal static SystemError Patiently(Func<SystemError> change)
+    {
+        SystemError error = change();
+        for (int pauseMs = 1; error.Problem is Problem.InUse or Problem.Denied && pauseMs <= PauseMsMax; pauseMs *= 2)
+        {
+            Thread.Sleep(pauseMs);
+            error = change();
+        }
+
+        return error;
+    }
 
     /// <summary>Renames at once, in the place of whatever has the name.</summary>
     internal static bool Rename(SafeFileHandle file, string path)
@@ -125,11 +147,6 @@ internal static unsafe partial class Win32
     [return: MarshalAs(UnmanagedType.Bool)]
     internal static partial bool GetVolumeInformationByHandle(
         SafeFileHandle file, nint label, int labelRoom, nint serial, nint nameMax, nint flags, char* kind, int room);
-
-    [LibraryImport("kernel32", EntryPoint = "WaitNamedPipeW", SetLastError = true,
-        StringMarshalling = StringMarshalling.Utf16)]
-    [return: MarshalAs(UnmanagedType.Bool)]
-    private static partial bool WaitNamedPipe(string name, int limitMs);
 
     [LibraryImport("kernel32")]
     internal static partial nint GetCurrentProcess();

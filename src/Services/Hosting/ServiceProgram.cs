@@ -1,9 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.Os;
 using Ccr.Protocol;
+using Ccr.Transport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.WindowsServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
 using Microsoft.Extensions.Options;
@@ -22,51 +25,19 @@ public static class ServiceProgram
     /// <summary>It cannot run as it was asked to: somebody has to correct something first.</summary>
     public const int ExitMisconfigured = 2;
 
-    /// <summary>Configures a service by file, environment and arguments, and runs it until told to stop.</summary>
-    /// <typeparam name="TOptions">The options that the service's section sets.</typeparam>
-    /// <param name="service">"location": the program is ccr-location, its section Location.</param>
-    /// <param name="args">The program's arguments.</param>
-    /// <param name="add">Adds the service to the host.</param>
+    /// <summary>Configures services by file, environment and arguments, and runs them until told to stop.</summary>
+    /// <param name="program">The program's name.</param>
+    /// <param name="args">Its arguments; those that name no section are for the last service.</param>
+    /// <param name="parts">Its services: they start in this order, and stop in the other.</param>
     /// <returns>The exit code.</returns>
-    public static async Task<int> RunAsync<[DynamicallyAccessedMembers(ServiceSettings.Settings)] TOptions>(
-        string service, string[] args, Action<IServiceCollection, ServiceSettings> add)
+    public static Task<int> RunAsync(string program, string[] args, params ServicePart[] parts)
     {
-        string program = "ccr-" + service;
-        string section = char.ToUpperInvariant(service[0]) + service[1..];
-        return await ReportAsync(program, async () =>
-        {
-            ServiceArguments arguments = ServiceArguments.Read(args, section);
-            if (arguments.Help)
-            {
-                await Console.Out.WriteLineAsync(Usage(program, section, typeof(TOptions))).ConfigureAwait(false);
-                return;
-            }
+        return OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService()
+            ? Task.FromResult(WindowsService.Run(program, ServeAndReportAsync))
+            : ReportAsync(program, () => ServeAsync(program, args, parts, null, CancellationToken.None));
 
-            HostApplicationBuilder builder = NewBuilder(LogLevel.Information);
-            builder.Services.AddWindowsService(windows => windows.ServiceName = program);
-            Configure(builder.Configuration, arguments, section, typeof(TOptions));
-            ServiceSettings settings = new(builder.Configuration, section);
-            NodeLayout layout = new(settings.Data is { Length: > 0 } data
-                ? data
-                : throw new ArgumentException("The node has no data directory: name one with --data DIRECTORY."));
-            layout.Prepare();
-            using IDisposable claim = layout.Claim(service);
-            add(builder.Services, settings);
-            if (InputWatch.IsAskedFor)
-            {
-                builder.Services.AddHostedService<InputWatch>();
-            }
-
-            IHost host = builder.Build();
-            ILogger logger = host.Services.GetRequiredService<ILoggerFactory>().CreateLogger(program);
-            IEnumerable<string> variables = Environment.GetEnvironmentVariables().Keys.Cast<string>();
-            foreach (string sentence in ServiceSettings.Misspelt(variables, section, typeof(TOptions)))
-            {
-                ServiceLog.Doubtful(logger, sentence);
-            }
-
-            await RunHostAsync(host).ConfigureAwait(false);
-        }).ConfigureAwait(false);
+        Task<int> ServeAndReportAsync(ILoggerProvider events, CancellationToken stop) =>
+            ExitCodeAsync(program, () => ServeAsync(program, args, parts, events, stop));
     }
 
     /// <summary>A host that logs to standard error and tells systemd; it has no configuration yet.</summary>
@@ -110,6 +81,73 @@ public static class ServiceProgram
     /// <summary>Runs a program; what goes wrong becomes one sentence on standard error and an exit code.</summary>
     public static async Task<int> ReportAsync(string program, Func<Task> run)
     {
+        ConsoleText.UseUnicode();
+        return await ExitCodeAsync(program, run).ConfigureAwait(false);
+    }
+
+    private static async Task ServeAsync(
+        string program, string[] args, ServicePart[] parts, ILoggerProvider? events, CancellationToken stop)
+    {
+        ServicePart last = parts[^1];
+        ServiceArguments arguments = ServiceArguments.Read(args, last.Section);
+        if (arguments.Help)
+        {
+            await Console.Out.WriteLineAsync(Usage(program, last.Section, last.Options)).ConfigureAwait(false);
+            return;
+        }
+
+        HostApplicationBuilder builder = NewBuilder(LogLevel.Information);
+        if (events is not null)
+        {
+            builder.Logging.ClearProviders().AddProvider(events);
+        }
+
+        Configure(builder.Configuration, arguments, parts);
+        NodeLayout layout = new(builder.Configuration["Data"] is { Length: > 0 } data
+            ? data
+            : throw new ArgumentException("The node has no data directory: name one with --data DIRECTORY."));
+        layout.Prepare();
+        List<IDisposable> claims = [];
+        try
+        {
+            claims.AddRange(parts.Select(part => layout.Claim(part.Name)));
+            IHost host = Build(builder, program, parts);
+            using CancellationTokenRegistration told = stop.Register(
+                host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication);
+            await RunHostAsync(host).ConfigureAwait(false);
+        }
+        finally
+        {
+            claims.ForEach(claim => claim.Dispose());
+        }
+    }
+
+    private static IHost Build(HostApplicationBuilder builder, string program, ServicePart[] parts)
+    {
+        foreach (ServicePart part in parts)
+        {
+            part.Add(builder.Services, new ServiceSettings(builder.Configuration, part.Section));
+        }
+
+        if (InputWatch.IsAskedFor)
+        {
+            builder.Services.AddHostedService<InputWatch>();
+        }
+
+        IHost host = builder.Build();
+        ILogger logger = host.Services.GetRequiredService<ILoggerFactory>().CreateLogger(program);
+        IEnumerable<string> variables = Environment.GetEnvironmentVariables().Keys.Cast<string>();
+        foreach (string sentence in parts
+            .SelectMany(part => ServiceSettings.Misspelt(variables, part.Section, part.Options)).Distinct())
+        {
+            ServiceLog.Doubtful(logger, sentence);
+        }
+
+        return host;
+    }
+
+    private static async Task<int> ExitCodeAsync(string program, Func<Task> run)
+    {
         try
         {
             await run().ConfigureAwait(false);
@@ -125,18 +163,14 @@ public static class ServiceProgram
     private static string Sentence(Exception failure) =>
         Printable.Of(failure is OptionsValidationException wrong ? wrong.Failures.First() : failure.Message);
 
-    private static void Configure(
-        ConfigurationManager configuration,
-        ServiceArguments arguments,
-        string section,
-        [DynamicallyAccessedMembers(ServiceSettings.Settings)] Type options)
+    private static void Configure(ConfigurationManager configuration, ServiceArguments arguments, ServicePart[] parts)
     {
         ConfigurationBuilder stated = new();
         stated.SetBasePath(Directory.GetCurrentDirectory());
         stated.AddJsonFile("appsettings.json", optional: true);
         if (arguments.ConfigFile is { } file)
         {
-            string path = Path.GetFullPath(file);
+            string path = NodeFiles.WholePath(file);
             if (!File.Exists(path))
             {
                 throw new ArgumentException($"The configuration file '{path}' does not exist.");
@@ -149,14 +183,14 @@ public static class ServiceProgram
         given.AddInMemoryCollection(arguments.Settings);
         try
         {
-            ServiceSettings.Check(stated.Build(), section, options);
+            Check(stated.Build());
         }
         catch (InvalidDataException wrong)
         {
             throw new ArgumentException($"{wrong.Message} {wrong.GetBaseException().Message}", wrong);
         }
 
-        ServiceSettings.Check(given.Build(), section, options);
+        Check(given.Build());
         foreach (IConfigurationSource source in stated.Sources)
         {
             configuration.Sources.Add(source);
@@ -165,6 +199,9 @@ public static class ServiceProgram
         configuration.AddEnvironmentVariables(ServiceSettings.Variables);
         configuration.AddInMemoryCollection(arguments.Settings);
         ServiceSettings.CheckLogLevels(configuration);
+
+        void Check(IConfiguration source) =>
+            Array.ForEach(parts, part => ServiceSettings.Check(source, part.Section, part.Options));
     }
 
     private static string Usage(

@@ -60,9 +60,9 @@ public sealed class AccessOptions
     /// <summary>What is wrong with these options, in a sentence that says what to do; null when nothing is.</summary>
     public string? Complaint()
     {
-        if (Group.Length > 0 && !OperatingSystem.IsLinux())
+        if (Group.Length > 0 && !OperatingSystem.IsLinux() && !OperatingSystem.IsWindows())
         {
-            return "Access:Group works on Linux alone, where the system tells who connects: leave it out, and run "
+            return "Access:Group works on Linux and Windows alone, which tell who connects: leave it out, and run "
                 + "everything that uses this node as one user.";
         }
 

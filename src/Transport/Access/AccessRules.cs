@@ -46,9 +46,9 @@ internal sealed class AccessRules
                 + "a group that they are members of.");
         }
 
+        string make = OperatingSystem.IsWindows() ? $"net localgroup \"{groupName}\" /add" : $"groupadd {groupName}";
         int group = groupId(groupName) ?? throw new FormatException(
-            $"Access:Group is '{groupName}', and there is no such group: make it (groupadd {groupName}), or "
-            + "name another.");
+            $"Access:Group is '{groupName}', and there is no such group: make it ({make}), or name another.");
         AccessRules rules = new(options.Owner, group);
         foreach ((Rights right, string? who) in lists)
         {

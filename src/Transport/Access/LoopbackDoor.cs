@@ -9,7 +9,6 @@ namespace Ccr.Transport;
 /// </summary>
 internal sealed class LoopbackDoor
 {
-    private const int NoUser = -1;
     private const int LevelTcp = 6, TcpInfo = 11; // its first octet is the state
 
     private readonly SocketOwner.Ask _ask;
@@ -26,14 +25,14 @@ internal sealed class LoopbackDoor
     /// <summary>The door of a listening socket; null, and a line in the log, where the system tells no users.</summary>
     internal static LoopbackDoor? Of(Socket listening, FrameListenerOptions options)
     {
-        if (OperatingSystem.IsLinux() && SocketOwner.WayFor(listening) is { } ask)
+        if (SocketOwner.WayFor(listening) is { } ask)
         {
             return new LoopbackDoor(ask, options);
         }
 
         string why = OperatingSystem.IsLinux()
             ? "neither sock_diag nor /proc/net/tcp can be read"
-            : "that is known on Linux alone";
+            : "that is known on Linux and Windows alone";
         options.Log?.Invoke(
             $"tcp:{listening.LocalEndPoint} cannot tell whose the connections are ({why}): every user of this machine "
             + "may speak there as another node would. Where there are others, make certificates with 'ccrctl node "
@@ -43,17 +42,19 @@ internal sealed class LoopbackDoor
 
     /// <summary>Why whoever has connected is turned away, a sentence; null: it may come in.</summary>
     /// <param name="accepted">The connection.</param>
-    /// <param name="user">Whose it is, where that is known.</param>
-    internal string? Objection(Socket accepted, out int user)
+    /// <param name="found">Whose it is, where that is known.</param>
+    internal string? Objection(Socket accepted, out SocketOwner? found)
     {
-        user = NoUser;
-        if (OwnerOf(accepted) is not { } owner)
+        found = OwnerOf(accepted);
+        if (found is not { } owner)
         {
-            return "The system does not tell whose it is: it ended at once, or comes out of another container.";
+            return "The system does not tell whose it is: it ended at once, or " + (OperatingSystem.IsWindows()
+                ? "is another user's. Nodes of different users need certificates ('ccrctl node init')."
+                : "comes out of another container.");
         }
 
-        user = owner.UserId;
-        return _access is not null ? _access.ObjectionAtPort(user, _needed)
+        int user = owner.UserId;
+        return _access is not null ? _access.ObjectionAtPort(owner, _needed)
             : user == SocketPeer.OwnUserId || user == AccessRules.Root ? null
             : AccessRules.SentenceAtPort(Accounts.NameOfUser(user), _needed);
     }
@@ -75,6 +76,11 @@ internal sealed class LoopbackDoor
 
     private static bool IsConnected(Socket socket)
     {
+        if (OperatingSystem.IsWindows())
+        {
+            return !socket.Poll(0, SelectMode.SelectError); // a reset; that also drops what was not read
+        }
+
         Span<byte> state = stackalloc byte[1];
         return socket.GetRawSocketOption(LevelTcp, TcpInfo, state) == 1
             && state[0] is SocketOwner.Established or SocketOwner.CloseWait;

@@ -35,9 +35,9 @@ public sealed class SocketAccess
     }
 
     /// <summary>Why a user may not connect to a port of the loopback, a sentence; null: he may.</summary>
-    internal string? ObjectionAtPort(int user, Rights needed) =>
-        _rules.Of(user, []).HasFlag(needed) // the services' own, most often: no account is looked up for them
-        || _rules.Of(user, Accounts.GroupIdsOf(user)).HasFlag(needed)
+    internal string? ObjectionAtPort(SocketOwner owner, Rights needed) =>
+        _rules.Of(owner.UserId, []).HasFlag(needed) // the services' own, most often: no account is looked up
+        || _rules.Of(owner.UserId, owner.GroupIds()).HasFlag(needed)
             ? null
-            : AccessRules.SentenceAtPort(Accounts.NameOfUser(user), needed);
+            : AccessRules.SentenceAtPort(Accounts.NameOfUser(owner.UserId), needed);
 }

@@ -3,27 +3,32 @@ using System.Net.Sockets;
 
 namespace Ccr.Transport;
 
-/// <summary>
-/// A named pipe of Windows as carrier, in the place of a Unix socket. Both ends were made for their own user alone, so
-/// that it is known who is there.
-/// </summary>
+/// <summary>A named pipe of Windows as carrier, in the place of a Unix socket.</summary>
 internal sealed class PipeCarrier : Carrier
 {
     private readonly PipeStream _pipe;
+    private readonly IReadOnlyList<int> _groups;
     private readonly CancellationTokenSource _closing = new();
     private Task _leaving = Task.CompletedTask;
     private int _closed;
 
     /// <param name="pipe">A connected pipe.</param>
-    /// <param name="path">The path that it stands for.</param>
-    internal PipeCarrier(PipeStream pipe, string path)
+    /// <param name="description">For people.</param>
+    /// <param name="user">The user at the other end.</param>
+    /// <param name="groups">That user's groups.</param>
+    internal PipeCarrier(PipeStream pipe, string description, int user, IReadOnlyList<int> groups)
     {
         _pipe = pipe;
-        Description = $"unix:{path} (this user's)";
+        _groups = groups;
+        Description = description;
+        PeerUserId = user;
     }
 
     /// <inheritdoc/>
-    internal override int? PeerUserId => SocketPeer.OwnUserId;
+    internal override int? PeerUserId { get; }
+
+    /// <inheritdoc/>
+    internal override IReadOnlyList<int> PeerGroupIds() => _groups;
 
     /// <inheritdoc/>
     internal override string Description { get; }
@@ -32,7 +37,7 @@ internal sealed class PipeCarrier : Carrier
     internal override SocketError TrySend(ReadOnlySpan<byte> octets, out int sent)
     {
         sent = 0;
-        if (_leaving.IsCompletedSuccessfully)
+        if (_leaving.IsCompletedSuccessfully && !octets.IsEmpty)
         {
             _leaving = WriteAsync(octets.ToArray());
             sent = octets.Length;
@@ -89,7 +94,7 @@ internal sealed class PipeCarrier : Carrier
         {
             await _pipe.WriteAsync(octets).ConfigureAwait(false);
         }
-        catch (Exception broken) when (broken is IOException
+        catch (Exception broken) when (broken is IOException or OperationCanceledException
             or InvalidOperationException and not ObjectDisposedException)
         {
             throw new SocketException((int)SocketError.ConnectionReset, broken.Message);

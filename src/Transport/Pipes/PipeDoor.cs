@@ -1,119 +1,133 @@
 using System.IO.Pipes;
-using System.Net.Sockets;
 using System.Runtime.Versioning;
-using System.Security.Cryptography;
-using System.Text;
+using System.Security.Principal;
 
 namespace Ccr.Transport;
 
 /// <summary>
-/// The named pipe that stands for the path of a Unix socket on Windows. Its own user alone can connect, and whoever
-/// connects finds out that it is that user's: so both know who is there, which a Unix socket does not tell on Windows.
+/// The named pipe that stands for a Unix socket on Windows, where such a socket does not tell who connects. The same
+/// users are let in: this one, administrators, and the members of a group.
 /// </summary>
 [SupportedOSPlatform("windows")]
 internal sealed class PipeDoor : IAsyncDisposable
 {
-    private const int BufferOctets = 64 << 10; // without one, a write waits for its reader
-    private const PipeOptions OwnUserAlone = PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly;
+    /// <summary>Windows tells who a client is once something was read from it: so each begins with a zero.</summary>
+    internal const int GreetingOctets = 1;
 
     private readonly string _path;
+    private readonly SecurityIdentifier? _group;
+    private readonly RareWords _words;
     private readonly Action<Carrier> _take;
+    private readonly PipeFile _file;
     private readonly CancellationTokenSource _closing = new();
     private readonly Task _accepting;
 
-    /// <param name="path">The path.</param>
+    /// <param name="path">The socket's path.</param>
+    /// <param name="group">Its members may connect.</param>
+    /// <param name="words">Is told who was turned away.</param>
     /// <param name="take">Is given each connection.</param>
     /// <exception cref="IOException">Another process listens there; the message says what to do.</exception>
-    internal PipeDoor(string path, Action<Carrier> take)
+    internal PipeDoor(string path, int? group, RareWords words, Action<Carrier> take)
     {
         _path = path;
+        _group = group is { } members ? Sids.Of(members) : null;
+        _words = words;
         _take = take;
-        NamedPipeServerStream first;
+        _file = new PipeFile(path, _group);
+        List<NamedPipeServerStream> places = [];
         try
         {
-            first = Next(PipeOptions.FirstPipeInstance);
-        }
-        catch (Exception taken) when (taken is IOException or UnauthorizedAccessException)
-        {
-            throw new IOException(
-                $"Cannot listen on unix:{path}: another process listens there. Stop it, or use another data folder.",
-                taken);
-        }
-
-        _accepting = Task.Run(() => AcceptAsync(first));
-    }
-
-    /// <summary>Connects to the process that listens there.</summary>
-    /// <exception cref="IOException">Nobody does, or another user; the message says so.</exception>
-    internal static async Task<Carrier> ConnectAsync(string path, CancellationToken cancellation)
-    {
-        string name = NameOf(path);
-        if (!Win32.HasPipe(name))
-        {
-            throw new IOException(
-                $"Nobody answers at unix:{path}: there is no such socket. Is the service started, and is this its data "
-                + "folder?");
-        }
-
-        NamedPipeClientStream pipe = new(".", name, PipeDirection.InOut, OwnUserAlone);
-        try
-        {
-            await pipe.ConnectAsync(TransportLimits.PipeWaitMax, cancellation).ConfigureAwait(false);
-            return new PipeCarrier(pipe, path);
-        }
-        catch (Exception failure)
-        {
-            await pipe.DisposeAsync().ConfigureAwait(false);
-            throw failure switch
+            while (places.Count < TransportLimits.PipePlaces)
             {
-                UnauthorizedAccessException => new IOException(
-                    $"Nobody answers at unix:{path}: another user listens there. Run as the user who started the "
-                    + "service.", failure),
-                TimeoutException or IOException => new IOException(
-                    $"Nobody answers at unix:{path}: {failure.Message}", failure),
-                _ => failure,
-            };
+                places.Add(NamedPipe.Make(_file.Pipe, _group, isFirst: places.Count == 0));
+            }
+
+            _file.Publish();
         }
+        catch (IOException)
+        {
+            places.ForEach(place => place.Dispose());
+            _file.Dispose();
+            throw;
+        }
+
+        _accepting = Task.WhenAll(places.Select(place => Task.Run(() => AcceptAsync(place))));
     }
 
     /// <summary>Nobody is let in any more, once this has ended.</summary>
     public async ValueTask DisposeAsync()
     {
+        _file.Dispose();
         await _closing.CancelAsync().ConfigureAwait(false);
         await _accepting.ConfigureAwait(false);
         _closing.Dispose();
     }
 
-    /// <summary>One name for each path, however it is written.</summary>
-    private static string NameOf(string path) => "ccr-" + Convert.ToHexStringLower(SHA256.HashData(
-        Encoding.UTF8.GetBytes(Path.GetFullPath(path).ToUpperInvariant())).AsSpan(0, 16));
+    private async Task AcceptAsync(NamedPipeServerStream place)
+    {
+        List<Task> greetings = [];
+        try
+        {
+            while (true)
+            {
+                // Where the client is gone already, its greeting fails.
+                await place.WaitForConnectionAsync(_closing.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                NamedPipeServerStream taken = place;
+                place = await NextPlaceAsync().ConfigureAwait(false); // first, so that the name never vanishes
+                greetings.RemoveAll(greeting => greeting.IsCompleted);
+                greetings.Add(GreetAsync(taken));
+                if (greetings.Count >= TransportLimits.Backlog)
+                {
+                    await Task.WhenAny(greetings).ConfigureAwait(false);
+                }
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            await place.DisposeAsync().ConfigureAwait(false);
+            await Task.WhenAll(greetings).ConfigureAwait(false);
+        }
+    }
 
-    private NamedPipeServerStream Next(PipeOptions also) => new(
-        NameOf(_path), PipeDirection.InOut, NamedPipeServerStream.MaxAllowedServerInstances,
-        PipeTransmissionMode.Byte, OwnUserAlone | also, BufferOctets, BufferOctets);
-
-    private async Task AcceptAsync(NamedPipeServerStream next)
+    private async Task<NamedPipeServerStream> NextPlaceAsync()
     {
         while (true)
         {
+            _closing.Token.ThrowIfCancellationRequested();
             try
             {
-                await next.WaitForConnectionAsync(_closing.Token).ConfigureAwait(false);
-                NamedPipeServerStream connected = next;
-                next = Next(PipeOptions.None); // before anything else, so that the name never vanishes
-                _take(new PipeCarrier(connected, _path));
+                return NamedPipe.Make(_file.Pipe, _group, isFirst: false);
             }
-            catch (OperationCanceledException)
+            catch (IOException failure)
             {
-                await next.DisposeAsync().ConfigureAwait(false);
-                return;
-            }
-            catch (IOException)
-            {
-                // Who had connected is gone already.
-                await next.DisposeAsync().ConfigureAwait(false);
-                next = Next(PipeOptions.None);
+                _words.Say($"unix:{_path}: a connection could not be accepted. {failure.Message}");
+                await Task.Delay(TransportLimits.AcceptPauseMs, _closing.Token).ConfigureAwait(false);
             }
         }
+    }
+
+    private async Task GreetAsync(NamedPipeServerStream pipe)
+    {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
+        limit.CancelAfter(TransportLimits.GreetingMax);
+        try
+        {
+            await pipe.ReadExactlyAsync(new byte[GreetingOctets], limit.Token).ConfigureAwait(false);
+            if (WindowsUser.OfClient(pipe.SafePipeHandle) is { } user)
+            {
+                _ = Win32.GetNamedPipeClientProcessId(pipe.SafePipeHandle, out int process);
+                _take(new PipeCarrier(pipe, $"unix:{_path} ({user.Account}, pid {process})", user.Id, user.Groups));
+                return;
+            }
+
+            _words.Say($"unix:{_path}: a connection was turned away. It does not tell whose it is.");
+        }
+        catch (Exception gone) when (gone is IOException or OperationCanceledException or InvalidOperationException)
+        {
+            // It has ended, or says nothing.
+        }
+
+        await pipe.DisposeAsync().ConfigureAwait(false);
     }
 }

@@ -21,26 +21,32 @@ internal static class TlsFiles
     /// <summary>The keys alone are secret: applications of other users read the rest.</summary>
     internal static void CreateFolder(string path) => Do(path, () =>
     {
+        if (OperatingSystem.IsWindows())
+        {
+            AccessLists.MakeFolder(path, Sids.Everybody);
+            return;
+        }
+
         if (!Directory.Exists(path))
         {
             Directory.CreateDirectory(path);
             FolderOwner.Take(path);
         }
 
-        if (!OperatingSystem.IsWindows() && File.GetUnixFileMode(path) != Folder)
+        if (File.GetUnixFileMode(path) != Folder)
         {
             File.SetUnixFileMode(path, Folder);
         }
     });
 
-    internal static void WriteCertificate(string path, string pem) => Replace(path, pem, All);
+    internal static void WriteCertificate(string path, string pem) => Replace(path, pem, All, group: null);
 
     /// <param name="path">The file.</param>
     /// <param name="pem">One key, or several.</param>
     /// <param name="group">May read it too.</param>
     internal static void WriteKey(string path, string pem, int? group)
     {
-        Replace(path, pem, OwnerAlone);
+        Replace(path, pem, OwnerAlone, group);
         if (group is { } members && !OperatingSystem.IsWindows())
         {
             SocketGroup.LetRead(path, members);
@@ -49,9 +55,9 @@ internal static class TlsFiles
 
     /// <summary>The group that may read a key; null: none.</summary>
     internal static int? GroupOfKey(string path) =>
-        !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.GroupRead)
-            ? FileOwner.Of(path).Group
-            : null;
+        OperatingSystem.IsWindows() ? (AccessLists.ReadersOf(path) is { } readers ? Sids.NumberOf(readers) : null)
+        : File.GetUnixFileMode(path).HasFlag(UnixFileMode.GroupRead) ? FileOwner.Of(path).Group
+        : null;
 
     /// <exception cref="IOException">It cannot be done; the message is a sentence.</exception>
     internal static void Do(string path, Action act)
@@ -72,7 +78,7 @@ internal static class TlsFiles
         try
         {
             // As text first: an editor may have saved it with another encoding.
-            string text = File.ReadAllText(file);
+            string text = NodeFiles.ReadText(file);
             return text.Contains("-----BEGIN CERTIFICATE-----", StringComparison.Ordinal)
                 ? X509Certificate2.CreateFromPem(text)
                 : X509CertificateLoader.LoadCertificateFromFile(file);
@@ -105,20 +111,41 @@ internal static class TlsFiles
 
     private static X509Certificate2? Fitting(string certificate, string key)
     {
-        string certificatePem = File.ReadAllText(certificate);
-        ReadOnlySpan<char> keys = File.ReadAllText(key);
+        string certificatePem = NodeFiles.ReadText(certificate);
+        ReadOnlySpan<char> keys = NodeFiles.ReadText(key);
         using X509Certificate2 bare = X509Certificate2.CreateFromPem(certificatePem);
         while (PemEncoding.TryFind(keys, out PemFields found))
         {
             if (keys[found.Label] is KeyLabel && Fits(bare, keys[found.Location]))
             {
-                return X509Certificate2.CreateFromPem(certificatePem, keys[found.Location]);
+                X509Certificate2 whole = X509Certificate2.CreateFromPem(certificatePem, keys[found.Location]);
+                return OperatingSystem.IsWindows() ? InKeyStore(whole) : whole;
             }
 
             keys = keys[found.Location.End..];
         }
 
         return null;
+    }
+
+    /// <summary>The TLS of Windows runs in another process, and cannot use a key that is in our memory alone.</summary>
+    private static X509Certificate2 InKeyStore(X509Certificate2 inMemory)
+    {
+        byte[] both = inMemory.Export(X509ContentType.Pkcs12);
+        try
+        {
+            return X509CertificateLoader.LoadPkcs12(both, null, X509KeyStorageFlags.UserKeySet);
+        }
+        catch (CryptographicException)
+        {
+            // An account without a profile has no store of its own.
+            return X509CertificateLoader.LoadPkcs12(both, null, X509KeyStorageFlags.MachineKeySet);
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(both);
+            inMemory.Dispose();
+        }
     }
 
     private static bool Fits(X509Certificate2 certificate, ReadOnlySpan<char> keyPem)
@@ -134,16 +161,18 @@ internal static class TlsFiles
         return own.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(theirs.ExportSubjectPublicKeyInfo());
     }
 
-    private static void Replace(string path, string text, UnixFileMode mode) => Do(path, () =>
+    private static void Replace(string path, string text, UnixFileMode mode, int? group) => Do(path, () =>
     {
         string fresh = $"{path}.{Environment.ProcessId}.new";
-        FileStreamOptions options = new() { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = OwnerAlone;
-        }
-
-        using (StreamWriter writer = new(fresh, options))
+        FileStream file = OperatingSystem.IsWindows()
+            ? AccessLists.MakeFile(fresh, mode == All ? Sids.Everybody : group is { } members ? Sids.Of(members) : null)
+            : new FileStream(fresh, new FileStreamOptions
+            {
+                Mode = FileMode.Create,
+                Access = FileAccess.Write,
+                UnixCreateMode = OwnerAlone,
+            });
+        using (StreamWriter writer = new(file))
         {
             writer.Write(text);
         }
@@ -154,6 +183,6 @@ internal static class TlsFiles
         }
 
         FolderOwner.Take(fresh);
-        File.Move(fresh, path, overwrite: true);
+        NodeFiles.Replace(fresh, path);
     });
 }

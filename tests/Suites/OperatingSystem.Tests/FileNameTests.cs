@@ -13,6 +13,8 @@ public sealed class FileNameTests
     [InlineData("a\\b")]
     [InlineData("what?")]
     [InlineData("a.")]
+    [InlineData("CCR-0A~1")]
+    [InlineData("accoun~2.txt")]
     [InlineData("a ")]
     public void What_Windows_takes_for_something_else_is_refused(string name) =>
         Assert.NotNull(FileName.ObjectionOnWindows(name));
@@ -21,6 +23,8 @@ public sealed class FileNameTests
     [InlineData("console")]
     [InlineData("com10")]
     [InlineData("COM")]
+    [InlineData("notes.txt~")]
+    [InlineData("accounts~2.txt")]
     [InlineData("a.nul")]
     [InlineData(".hidden")]
     [InlineData("\u00e4 b.txt")]

@@ -97,8 +97,8 @@ public sealed class LoopbackDoorTests
         Socket gone = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await gone.ConnectAsync(listening.LocalEndPoint!);
         using Socket accepted = await listening.AcceptAsync();
-        Assert.Null(door.Objection(accepted, out int user));
-        Assert.Equal(SocketPeer.OwnUserId, user);
+        Assert.Null(door.Objection(accepted, out SocketOwner? owner));
+        Assert.Equal(SocketPeer.OwnUserId, owner?.UserId);
 
         gone.Dispose();
         Assert.StartsWith(

@@ -31,7 +31,16 @@ internal sealed class FileLocker(RootFolder root)
     {
         for (int i = 0; i < ReopenTriesMax; i++)
         {
-            OpenedFile? opened = root.Open(file.Path);
+            OpenedFile? opened;
+            try
+            {
+                opened = root.Open(file.Path);
+            }
+            catch (IOException held) when (SystemError.Of(held).Problem == Problem.InUse)
+            {
+                return OsLockResult.Busy; // the way in which most programs of Windows lock
+            }
+
             if (opened is null)
             {
                 return OsLockResult.Taken;

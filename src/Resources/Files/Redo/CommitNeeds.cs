@@ -43,7 +43,7 @@ internal sealed class CommitNeeds(NewName names)
 
         FileStat around = FileStat.Of(folder);
         int user = SocketPeer.OwnUserId;
-        bool mayChange = Folder.MayChange(folder);
+        Problem problem = Folder.WhyNotRemovable(folder, path.Name);
         bool isOwn = user == 0 || user == (int)file.Owner || user == (int)around.Owner;
         if (file.IsMountRoot)
         {
@@ -51,7 +51,13 @@ internal sealed class CommitNeeds(NewName names)
                 RefusalCode.Resource, $"'{path}' cannot be deleted: it is mounted there. Unmount it, or write to it.");
         }
 
-        if (!mayChange || around.IsAppendOnly || (around.IsSticky && !isOwn))
+        if (problem == Problem.InUse)
+        {
+            throw new StoreRefusedException(
+                RefusalCode.Resource, $"'{path}' cannot be deleted: another program has it open. Close it there.");
+        }
+
+        if (problem != Problem.None || around.IsAppendOnly || (around.IsSticky && !isOwn))
         {
             throw new StoreRefusedException(
                 RefusalCode.Resource,

@@ -15,7 +15,7 @@ internal sealed class FilePath
         Parts = parts;
     }
 
-    /// <summary>The path as it was given.</summary>
+    /// <summary>The path as it was given, with '/' between its parts.</summary>
     internal string Text { get; }
 
     /// <summary>Folders, then the file's name.</summary>
@@ -37,6 +37,7 @@ internal sealed class FilePath
                 RefusalCode.Limit, $"The path is longer than {FileLimits.PathOctetsMax} bytes: use a shorter one.");
         }
 
+        text = text.Replace(Path.DirectorySeparatorChar, '/');
         string[] parts = text.Split('/');
         if (parts.Length > FileLimits.PathPartsMax)
         {
@@ -69,7 +70,7 @@ internal sealed class FilePath
             return $"'{part}' is not allowed";
         }
 
-        if (part.StartsWith(OwnPrefix, StringComparison.Ordinal))
+        if (part.Length >= OwnPrefix.Length && FileName.Comparer.Equals(part[..OwnPrefix.Length], OwnPrefix))
         {
             return $"names that begin with '{OwnPrefix}' are the Server's own";
         }

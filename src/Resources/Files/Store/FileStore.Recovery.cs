@@ -21,13 +21,16 @@ internal sealed partial class FileStore
     /// <exception cref="IOException">It cannot be opened; the message is a sentence.</exception>
     internal static async Task<FileStore> OpenAsync(FileStoreOptions options, CancellationToken stop = default)
     {
-        if (!OperatingSystem.IsLinux())
+        if (OperatingSystem.IsLinux())
+        {
+            Libc.Bind();
+        }
+        else if (!OperatingSystem.IsWindows())
         {
             throw new PlatformNotSupportedException(
-                "The file Server needs Linux: it holds flock and open-file-description locks. Run it on a Linux node.");
+                "The file Server can lock and force files on Linux and Windows alone: run it there.");
         }
 
-        Libc.Bind();
         RefuseOverlap(options);
         RootFolder root = new(options.Root);
         StateFolder? state = null;
@@ -35,6 +38,8 @@ internal sealed partial class FileStore
         try
         {
             state = new StateFolder(options.StateFolder, options.Fault);
+            RefuseVolatile(options.Root);
+            RefuseVolatile(options.StateFolder);
             store = new FileStore(options, root, state);
             await store.RecoverAsync(stop).ConfigureAwait(false);
             return store;
@@ -75,13 +80,22 @@ internal sealed partial class FileStore
 
     private static void RefuseOverlap(FileStoreOptions options)
     {
-        string root = WholePath(options.Root) + Path.DirectorySeparatorChar;
+        string root = WholePath(options.Root).TrimEnd(Path.DirectorySeparatorChar) + Path.DirectorySeparatorChar;
         string state = WholePath(options.StateFolder) + Path.DirectorySeparatorChar;
         if (state.Length >= root.Length && FileName.Comparer.Equals(state[..root.Length], root))
         {
             throw new IOException(
                 $"The state folder '{options.StateFolder}' lies below the root '{options.Root}', where Clients could "
                 + "reach it: name one outside.");
+        }
+    }
+
+    /// <summary>Other file systems of Windows say that they have forced a folder, and have not.</summary>
+    private static void RefuseVolatile(string folder)
+    {
+        if (OperatingSystem.IsWindows() && Disk.WhyVolatile(folder) is { } why)
+        {
+            throw new IOException($"The folder '{folder}' {why}. Name one on a local disk with NTFS or ReFS.");
         }
     }
 

@@ -23,9 +23,10 @@ internal sealed class PromisedRoot(RootFolder root, StateFolder state, string ro
             return null;
         }
 
-        string link = Directory.Exists(wasRoot)
-            ? ""
-            : $" If it is the same one, moved, say so: ln -s {Quoted(rootPath)} {Quoted(wasRoot)}";
+        string command = OperatingSystem.IsWindows()
+            ? $"cmd /c mklink /J \"{wasRoot}\" \"{rootPath}\""
+            : $"ln -s {Quoted(rootPath)} {Quoted(wasRoot)}";
+        string link = Directory.Exists(wasRoot) ? "" : $" If it is the same one, moved, say so: {command}";
         return $"The state folder '{statePath}' holds prepared branches of the root '{wasRoot}', not of '{rootPath}', "
             + $"where {misfit}: start the Server with that root.{link}";
     }

@@ -1,0 +1,19 @@
+using Ccr.LocationServer;
+using Ccr.Services.Hosting;
+using Microsoft.Extensions.Configuration;
+
+namespace Ccr.Services.Location;
+
+/// <summary>What ccr-location runs; ccr-node does so too.</summary>
+internal static class LocationPart
+{
+    public static ServicePart Create() => new("location", typeof(LocationOptions), (services, settings) =>
+        services.AddCcrLocationServer(options =>
+        {
+            settings.Bind(section => section.Bind(options));
+            options.Node = settings.Node;
+            options.Data = settings.Data;
+            options.Host = settings.Host;
+            options.Access = settings.Access;
+        }));
+}
