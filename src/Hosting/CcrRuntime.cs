@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Protocol;
@@ -75,6 +76,9 @@ public sealed class CcrRuntime : IAsyncDisposable, IDisposable
             $"There is no database '{name}'", name, [.. Setup.Databases.Keys],
             "add it with AddPostgreSql or AddMariaDb, or in the section Ccr:Databases."),
         nameof(name));
+
+    /// <inheritdoc cref="XaActions.CreateConnection"/>
+    public DbConnection CreateConnection(string database) => Database(database).CreateConnection();
 
     /// <summary>
     /// An open connection that works in the current TransactionScope, or in the action of the service's caller. Each

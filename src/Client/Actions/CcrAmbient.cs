@@ -38,6 +38,9 @@ public static class CcrAmbient
     /// <summary>The Server's branch that the running request works in, or null.</summary>
     public static BranchContext? Branch => Entered.Value as BranchContext;
 
+    /// <summary>False where <see cref="Action"/> asks the sources.</summary>
+    internal static bool IsEntered => Entered.Value is not null;
+
     /// <summary>From here on the code works for this action, until the result is disposed of.</summary>
     public static IDisposable Enter(AtomicAction action)
     {

@@ -23,7 +23,8 @@ internal static class AmbientScopes
             if (!s_isSource)
             {
                 s_isSource = true;
-                CcrAmbient.AddSource(Find);
+                CcrAmbient.AddSource(static () => Find(null));
+                XaActions.ActionOfScope = Find;
             }
         }
     }
@@ -36,7 +37,7 @@ internal static class AmbientScopes
         }
     }
 
-    private static AtomicAction? Find()
+    private static AtomicAction? Find(XaDatabase? database)
     {
         CcrTransactions[] live = Volatile.Read(ref s_live);
         if (live.Length == 0 || Transaction.Current is not { } transaction)
@@ -44,7 +45,8 @@ internal static class AmbientScopes
             return null;
         }
 
-        CcrTransactions? owner = Array.Find(live, one => one.Has(transaction)) ?? (live.Length == 1 ? live[0] : null);
+        CcrTransactions? owner = Array.Find(live, one => one.Has(transaction)) ?? (live.Length == 1 ? live[0] : null)
+            ?? (Array.FindAll(live, one => one.Databases.Contains(database)) is [{ } only] ? only : null);
         return owner is null
             ? throw new InvalidOperationException(Sentences.WhichOne)
             : Blocking.Run(owner.ActionAsync(transaction));

@@ -1,3 +1,5 @@
+using System.Data.Common;
+using System.Transactions;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 
@@ -6,6 +8,9 @@ namespace Ccr.Resources.Xa;
 /// <summary>Databases in an atomic action.</summary>
 public static class XaActions
 {
+    /// <summary>The current scope's action for work in a database; set once Ccr takes part in scopes.</summary>
+    internal static Func<XaDatabase, AtomicAction?>? ActionOfScope { get; set; }
+
     /// <summary>
     /// A connection to a database of this node whose work is a branch of the action: the same one for every call with
     /// the same database. It is not closed by the caller.
@@ -67,10 +72,34 @@ public static class XaActions
     {
         ArgumentNullException.ThrowIfNull(database);
         return CcrAmbient.Branch is { } branch ? branch.OpenAsync(database, options, cancellation)
-            : CcrAmbient.Action is { } action ? action.OpenAsync(database, options, cancellation)
+            : ActionFor(database) is { } action ? OfScopeAsync(action.OpenAsync(database, options, cancellation))
             : throw new InvalidOperationException(
                 $"No atomic action is entered here: enter one (CcrAmbient.Enter), or open {database.Name} "
                 + "without one.");
+    }
+
+    /// <summary>
+    /// A closed connection for code that opens and closes its own, such as a DbContext from a container. Each time it
+    /// is opened it joins what the running code works for: a TransactionScope, an entered action, or the action of a
+    /// service's caller. Outside these it is an ordinary connection. The caller disposes of it.
+    /// </summary>
+    public static DbConnection CreateConnection(this XaDatabase database)
+    {
+        ArgumentNullException.ThrowIfNull(database);
+        return JoiningConnection.To(database);
+    }
+
+    /// <summary>The action that the running code works for. Of several hosts in a process, the database's.</summary>
+    internal static AtomicAction? ActionFor(XaDatabase database) =>
+        (CcrAmbient.IsEntered ? null : ActionOfScope?.Invoke(database)) ?? CcrAmbient.Action;
+
+    /// <summary>An action that nobody has entered is the current scope's, in which libraries will enlist.</summary>
+    private static async ValueTask<XaConnection> OfScopeAsync(ValueTask<XaConnection> opening)
+    {
+        Transaction? scope = CcrAmbient.IsEntered ? null : Transaction.Current;
+        XaConnection connection = await opening.ConfigureAwait(false);
+        connection.Scope ??= scope;
+        return connection;
     }
 
     private static async ValueTask<XaBranch> BeginAsync(

@@ -4,7 +4,7 @@ using System.Data.Common;
 namespace Ccr.Resources.Xa;
 
 /// <summary>A batch of a managed connection, for the reasons of <see cref="XaCommand"/>.</summary>
-internal sealed class XaBatch(XaConnection connection, DbBatch inner) : DbBatch
+internal sealed class XaBatch(IStatementOwner owner, DbBatch inner) : DbBatch
 {
     private DbTransaction? _transaction;
 
@@ -21,42 +21,40 @@ internal sealed class XaBatch(XaConnection connection, DbBatch inner) : DbBatch
     /// <inheritdoc/>
     protected override DbConnection? DbConnection
     {
-        get => connection;
-        set => connection.ThrowUnlessOwn(value);
+        get => owner.Connection;
+        set => owner.ThrowUnlessOwn(value);
     }
 
     /// <inheritdoc/>
     protected override DbTransaction? DbTransaction
     {
         get => _transaction;
-        set => _transaction = connection.OwnOrThrow(value);
+        set => _transaction = owner.OwnOrThrow(value);
     }
-
-    private XaStatements Statements => connection.Statements;
 
     /// <inheritdoc/>
     public override void Cancel() => inner.Cancel();
 
     /// <inheritdoc/>
-    public override int ExecuteNonQuery() => Statements.Run(inner, static b => b.ExecuteNonQuery());
+    public override int ExecuteNonQuery() => Routed().Run(inner, static b => b.ExecuteNonQuery());
 
     /// <inheritdoc/>
     public override Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken = default) =>
-        Statements.RunAsync(inner, static (b, cancel) => b.ExecuteNonQueryAsync(cancel), cancellationToken);
+        Routed().RunAsync(inner, static (b, cancel) => b.ExecuteNonQueryAsync(cancel), cancellationToken);
 
     /// <inheritdoc/>
-    public override object? ExecuteScalar() => Statements.Run(inner, static b => b.ExecuteScalar());
+    public override object? ExecuteScalar() => Routed().Run(inner, static b => b.ExecuteScalar());
 
     /// <inheritdoc/>
     public override Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken = default) =>
-        Statements.RunAsync(inner, static (b, cancel) => b.ExecuteScalarAsync(cancel), cancellationToken);
+        Routed().RunAsync(inner, static (b, cancel) => b.ExecuteScalarAsync(cancel), cancellationToken);
 
     /// <inheritdoc/>
-    public override void Prepare() => Statements.Do(inner, static b => b.Prepare());
+    public override void Prepare() => Routed().Do(inner, static b => b.Prepare());
 
     /// <inheritdoc/>
     public override Task PrepareAsync(CancellationToken cancellationToken = default) =>
-        Statements.DoAsync(inner, static (b, cancel) => b.PrepareAsync(cancel), cancellationToken);
+        Routed().DoAsync(inner, static (b, cancel) => b.PrepareAsync(cancel), cancellationToken);
 
     /// <inheritdoc/>
     public override void Dispose()
@@ -77,10 +75,23 @@ internal sealed class XaBatch(XaConnection connection, DbBatch inner) : DbBatch
 
     /// <inheritdoc/>
     protected override DbDataReader ExecuteDbDataReader(CommandBehavior behavior) =>
-        Statements.Run(inner, b => b.ExecuteReader(behavior.WithoutClose()));
+        Routed().Run(inner, b => b.ExecuteReader(owner.OpensReader(behavior)));
 
     /// <inheritdoc/>
     protected override Task<DbDataReader> ExecuteDbDataReaderAsync(
-        CommandBehavior behavior, CancellationToken cancellationToken) => Statements.RunAsync(
-        inner, (b, cancel) => b.ExecuteReaderAsync(behavior.WithoutClose(), cancel), cancellationToken);
+        CommandBehavior behavior, CancellationToken cancellationToken) => Routed().RunAsync(
+        inner, (b, cancel) => b.ExecuteReaderAsync(owner.OpensReader(behavior), cancel), cancellationToken);
+
+    /// <summary>It may have been made before its connection was opened, or in an earlier transaction.</summary>
+    private XaStatements Routed()
+    {
+        StatementRoute route = owner.Route;
+        if (inner.Connection != route.Session)
+        {
+            inner.Connection = route.Session;
+        }
+
+        inner.Transaction = route.Transaction;
+        return route.Statements;
+    }
 }

@@ -40,7 +40,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         _use = use;
         _note = new BranchNote(DriverTraits.BackendOf(inner), 0);
         Branch = name.Branch;
-        Connection = new XaConnection(this, inner, database.Time);
+        Connection = XaConnection.Of(this, inner, database.Time);
     }
 
     private enum Stage

@@ -8,7 +8,7 @@ namespace Ccr.Resources.Xa;
 /// A command of a managed connection. It is executed by the driver's own, whose connection nobody gets from here: who
 /// closed that one would lose the branch, and work on outside of it.
 /// </summary>
-internal sealed class XaCommand(XaConnection connection, DbCommand inner) : DbCommand
+internal sealed class XaCommand(IStatementOwner owner, DbCommand inner) : DbCommand
 {
     private DbTransaction? _transaction;
 
@@ -51,45 +51,43 @@ internal sealed class XaCommand(XaConnection connection, DbCommand inner) : DbCo
     /// <inheritdoc/>
     protected override DbConnection? DbConnection
     {
-        get => connection;
-        set => connection.ThrowUnlessOwn(value);
+        get => owner.Connection;
+        set => owner.ThrowUnlessOwn(value);
     }
 
     /// <inheritdoc/>
     protected override DbTransaction? DbTransaction
     {
         get => _transaction;
-        set => _transaction = connection.OwnOrThrow(value);
+        set => _transaction = owner.OwnOrThrow(value);
     }
 
     /// <inheritdoc/>
     protected override DbParameterCollection DbParameterCollection => inner.Parameters;
 
-    private XaStatements Statements => connection.Statements;
-
     /// <inheritdoc/>
     public override void Cancel() => inner.Cancel();
 
     /// <inheritdoc/>
-    public override int ExecuteNonQuery() => Statements.Run(inner, static c => c.ExecuteNonQuery());
+    public override int ExecuteNonQuery() => Routed().Run(inner, static c => c.ExecuteNonQuery());
 
     /// <inheritdoc/>
     public override Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken) =>
-        Statements.RunAsync(inner, static (c, cancel) => c.ExecuteNonQueryAsync(cancel), cancellationToken);
+        Routed().RunAsync(inner, static (c, cancel) => c.ExecuteNonQueryAsync(cancel), cancellationToken);
 
     /// <inheritdoc/>
-    public override object? ExecuteScalar() => Statements.Run(inner, static c => c.ExecuteScalar());
+    public override object? ExecuteScalar() => Routed().Run(inner, static c => c.ExecuteScalar());
 
     /// <inheritdoc/>
     public override Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken) =>
-        Statements.RunAsync(inner, static (c, cancel) => c.ExecuteScalarAsync(cancel), cancellationToken);
+        Routed().RunAsync(inner, static (c, cancel) => c.ExecuteScalarAsync(cancel), cancellationToken);
 
     /// <inheritdoc/>
-    public override void Prepare() => Statements.Do(inner, static c => c.Prepare());
+    public override void Prepare() => Routed().Do(inner, static c => c.Prepare());
 
     /// <inheritdoc/>
     public override Task PrepareAsync(CancellationToken cancellationToken = default) =>
-        Statements.DoAsync(inner, static (c, cancel) => c.PrepareAsync(cancel), cancellationToken);
+        Routed().DoAsync(inner, static (c, cancel) => c.PrepareAsync(cancel), cancellationToken);
 
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
@@ -102,16 +100,16 @@ internal sealed class XaCommand(XaConnection connection, DbCommand inner) : DbCo
     protected override DbParameter CreateDbParameter() => inner.CreateParameter();
 
     /// <inheritdoc/>
-    protected override DbDataReader ExecuteDbDataReader(CommandBehavior behavior) => behavior.StaysOpen()
-        ? Statements.Run(inner, static c => c.ExecuteReader())
-        : Statements.Run(inner, c => c.ExecuteReader(behavior.WithoutClose()));
+    protected override DbDataReader ExecuteDbDataReader(CommandBehavior behavior) => behavior == default
+        ? Routed().Run(inner, static c => c.ExecuteReader())
+        : Routed().Run(inner, c => c.ExecuteReader(owner.OpensReader(behavior)));
 
     /// <inheritdoc/>
     protected override Task<DbDataReader> ExecuteDbDataReaderAsync(
-        CommandBehavior behavior, CancellationToken cancellationToken) => behavior.StaysOpen()
-        ? Statements.RunAsync(inner, static (c, cancel) => c.ExecuteReaderAsync(cancel), cancellationToken)
-        : Statements.RunAsync(
-            inner, (c, cancel) => c.ExecuteReaderAsync(behavior.WithoutClose(), cancel), cancellationToken);
+        CommandBehavior behavior, CancellationToken cancellationToken) => behavior == default
+        ? Routed().RunAsync(inner, static (c, cancel) => c.ExecuteReaderAsync(cancel), cancellationToken)
+        : Routed().RunAsync(
+            inner, (c, cancel) => c.ExecuteReaderAsync(owner.OpensReader(behavior), cancel), cancellationToken);
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)
@@ -123,15 +121,17 @@ internal sealed class XaCommand(XaConnection connection, DbCommand inner) : DbCo
 
         base.Dispose(disposing);
     }
-}
 
-/// <summary>What a reader does with its connection.</summary>
-internal static class ReaderBehavior
-{
-    /// <summary>Nothing is asked of the reader but to read.</summary>
-    public static bool StaysOpen(this CommandBehavior behavior) => behavior == CommandBehavior.Default;
+    /// <summary>It may have been made before its connection was opened, or in an earlier transaction.</summary>
+    private XaStatements Routed()
+    {
+        StatementRoute route = owner.Route;
+        if (inner.Connection != route.Session)
+        {
+            inner.Connection = route.Session;
+        }
 
-    /// <summary>Closing a managed connection does nothing, and so does its reader.</summary>
-    public static CommandBehavior WithoutClose(this CommandBehavior behavior) =>
-        behavior & ~CommandBehavior.CloseConnection;
+        inner.Transaction = route.Transaction;
+        return route.Statements;
+    }
 }

@@ -11,16 +11,16 @@ namespace Ccr.Resources.Xa;
 /// A connection whose work belongs to a branch of an atomic action. Closing or disposing of it leaves the branch as it
 /// is: the action prepares and ends it. A transaction begun on it is a part of the branch.
 /// </summary>
-public sealed class XaConnection : DbConnection
+public class XaConnection : DbConnection, IStatementOwner
 {
     private readonly XaBranch _branch;
     private int _parts;
 
-    internal XaConnection(XaBranch branch, DbConnection inner, TimeProvider time)
+    private XaConnection(XaBranch branch, DbConnection inner, TimeProvider time)
     {
         _branch = branch;
         Inner = inner;
-        Statements = new XaStatements(branch, time);
+        Statements = new XaStatements(branch.Database, branch, time);
     }
 
     /// <summary>
@@ -34,8 +34,7 @@ public sealed class XaConnection : DbConnection
     public override string ConnectionString
     {
         get => Inner.ConnectionString;
-        set => throw new InvalidOperationException(
-            "The connection belongs to a branch of an atomic action: open another one for another database.");
+        set => throw FixedSettings(_branch.Database, ConnectionString, value);
     }
 
     /// <inheritdoc/>
@@ -58,6 +57,12 @@ public sealed class XaConnection : DbConnection
 
     /// <summary>The driver's.</summary>
     protected override DbProviderFactory? DbProviderFactory => DbProviderFactories.GetFactory(Inner);
+
+    DbConnection IStatementOwner.Connection => this;
+
+    string IStatementOwner.Name => _branch.Database;
+
+    StatementRoute IStatementOwner.Route => new(Statements, Inner);
 
     internal XaStatements Statements { get; }
 
@@ -127,21 +132,27 @@ public sealed class XaConnection : DbConnection
     internal string NewPart() =>
         string.Create(CultureInfo.InvariantCulture, $"ccr_part_{Interlocked.Increment(ref _parts)}");
 
-    internal void ThrowUnlessOwn(DbConnection? connection)
+    internal static XaConnection Of(XaBranch branch, DbConnection inner, TimeProvider time) =>
+        inner.GetType().Name == nameof(NpgsqlConnection)
+            ? new NpgsqlConnection(branch, inner, time)
+            : new XaConnection(branch, inner, time);
+
+    /// <summary>EF Core's provider for MySQL adds switches that it needs. Other values may be secrets.</summary>
+    internal static InvalidOperationException FixedSettings(string database, string now, string? wanted)
     {
-        if (connection is not null && connection != this)
-        {
-            throw new InvalidOperationException(
-                $"The command belongs to a branch of an atomic action at {_branch.Database}: let the other connection "
-                + "create a command of its own.");
-        }
+        DbConnectionStringBuilder has = new() { ConnectionString = now };
+        DbConnectionStringBuilder wants = new() { ConnectionString = wanted };
+        string switches = string.Join(';',
+            from string key in wants.Keys
+            where bool.TryParse($"{wants[key]}", out _) && !(has.ContainsKey(key) && has[key].Equals(wants[key]))
+            select $"{key}={wants[key]}");
+        return new InvalidOperationException(
+            $"A managed connection to {database} cannot change its connection string: "
+            + (switches.Length > 0 ? $"put '{switches}' into" : "change") + " the one that you give to Ccr.");
     }
 
-    internal DbTransaction? OwnOrThrow(DbTransaction? transaction) =>
-        transaction is null || transaction.Connection is null || transaction.Connection == this
-            ? transaction
-            : throw new InvalidOperationException(
-                $"The transaction is one of another connection than the branch's at {_branch.Database}.");
+    /// <summary>Closing a managed connection does nothing, and so does its reader.</summary>
+    CommandBehavior IStatementOwner.OpensReader(CommandBehavior asked) => asked & ~CommandBehavior.CloseConnection;
 
     /// <inheritdoc/>
     protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
@@ -165,4 +176,8 @@ public sealed class XaConnection : DbConnection
         _branch.ThrowUnlessActive();
         return new XaBatch(this, Inner.CreateBatch());
     }
+
+    /// <summary>Dapper passes a list as an array, for "= ANY(@list)", only to a class of this name.</summary>
+    private sealed class NpgsqlConnection(XaBranch branch, DbConnection inner, TimeProvider time)
+        : XaConnection(branch, inner, time);
 }

@@ -5,12 +5,12 @@ using Ccr.Client;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// What the application says over a branch's connection, one statement at a time: who comes while another is executed
+/// What the application says over a managed connection, one statement at a time: who comes while another is executed
 /// waits for it. Where a reader is open nobody can wait, for he may be the one who reads.
 /// </summary>
 [SuppressMessage(
     "Design", "CA1001", Justification = "A semaphore without a wait handle has nothing to dispose of.")]
-internal sealed class XaStatements(XaBranch branch, TimeProvider time)
+internal sealed class XaStatements(string database, XaBranch? branch, TimeProvider time)
 {
     private readonly SemaphoreSlim _free = new(1, 1);
     private DbDataReader? _reader;
@@ -18,14 +18,14 @@ internal sealed class XaStatements(XaBranch branch, TimeProvider time)
 
     public T Run<TStatement, T>(TStatement statement, Func<TStatement, T> execute)
     {
-        branch.ThrowUnlessActive();
+        branch?.ThrowUnlessActive();
         _free.Wait(Timeout.Infinite);
         try
         {
             Begin(statement);
             return Keep(execute(statement));
         }
-        catch (Exception e) when (branch.EndedBecause is { } why && XaDialect.IsOfDriver(e))
+        catch (Exception e) when (branch?.EndedBecause is { } why && XaDialect.IsOfDriver(e))
         {
             throw new XaSessionEndedException(why, e);
         }
@@ -38,14 +38,14 @@ internal sealed class XaStatements(XaBranch branch, TimeProvider time)
     public async Task<T> RunAsync<TStatement, T>(
         TStatement statement, Func<TStatement, CancellationToken, Task<T>> execute, CancellationToken cancellation)
     {
-        branch.ThrowUnlessActive();
+        branch?.ThrowUnlessActive();
         await _free.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             Begin(statement);
             return Keep(await execute(statement, cancellation).ConfigureAwait(false));
         }
-        catch (Exception e) when (branch.EndedBecause is { } why && XaDialect.IsOfDriver(e))
+        catch (Exception e) when (branch?.EndedBecause is { } why && XaDialect.IsOfDriver(e))
         {
             throw new XaSessionEndedException(why, e);
         }
@@ -105,11 +105,11 @@ internal sealed class XaStatements(XaBranch branch, TimeProvider time)
     {
         _atWork = statement;
         Interlocked.MemoryBarrier(); // either the branch sees it here, or it sees the branch's end
-        branch.ThrowUnlessActive();
+        branch?.ThrowUnlessActive();
         if (_reader is { IsClosed: false })
         {
             throw new InvalidOperationException(
-                $"A reader is open on the connection to {branch.Database}, and a session of a database answers one "
+                $"A reader is open on the connection to {database}, and a session of a database answers one "
                 + "statement at a time: read it to its end first (for example into a list), and dispose of it.");
         }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Ccr.Client;
 using Ccr.Databases.Testing;
+using Ccr.Resources.Xa;
 using MySqlConnector;
 using Npgsql;
 
@@ -24,6 +25,8 @@ public sealed class MixedFixture : IAsyncLifetime
 
     public CcrTransactions Ccr { get; private set; } = null!;
 
+    public CcrClient Client => _client;
+
     /// <summary>What operators read.</summary>
     public IReadOnlyCollection<string> Log => _log;
 
@@ -40,6 +43,8 @@ public sealed class MixedFixture : IAsyncLifetime
         Ccr = new CcrTransactions(
             _client, _node.Databases, new CcrTransactionsOptions { Log = _log.Enqueue });
     }
+
+    public XaDatabase Database(string name) => _node.Databases.Single(one => one.Name == name);
 
     /// <summary>A number for a row that no other test uses.</summary>
     public int NewRow() => Interlocked.Increment(ref _row);

@@ -85,7 +85,8 @@ internal sealed class RealNode : IAsyncDisposable
     /// <summary>Starts one over the database "postgres" of a cluster, and "test" of a MariaDB server.</summary>
     public static async Task<RealNode> StartAsync(PostgreSqlCluster orders, MariaDbInstance stock)
     {
-        RealNode node = new(orders.ConnectionString(), stock.ConnectionString(), isStockMariaDb: true);
+        RealNode node = new(
+            orders.ConnectionString(), stock.ConnectionString(more: "AllowUserVariables=true"), isStockMariaDb: true);
         await node._host.StartAsync();
         return node;
     }
