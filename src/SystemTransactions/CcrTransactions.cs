@@ -177,6 +177,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         ScopeAction scope = await ScopeAsync(transaction, cancellation).ConfigureAwait(false);
         foreach (XaDatabase database in known)
         {
+            database.BeforeUse?.Invoke();
             if (database.Registration is { } registration)
             {
                 await registration.EnsureAsync(Client, cancellation).ConfigureAwait(false);

@@ -8,6 +8,12 @@ namespace Ccr.Client;
 /// </summary>
 internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, EndAlone alone)
 {
+    /// <summary>
+    /// After this time in the second phase the manager is told the decision, so that it need not ask the deciding
+    /// database if the program dies. Telling it at once would cost what that database saves.
+    /// </summary>
+    private static readonly TimeSpan Overdue = TimeSpan.FromSeconds(1);
+
     /// <summary>Null: no database can decide here, or the manager has to show that it knows them all.</summary>
     public async Task<CcrOutcome?> TryAsync(CloseAnswer answer, CancellationToken cancellation)
     {
@@ -45,10 +51,17 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
 
     private async Task<CcrOutcome> CommitAsync(CloseAnswer answer)
     {
+        action.Enlisted.IsOverdueAsync = IsOverdueAsync;
         CcrOutcome decided = CcrOutcome.Committed([]);
         return answer == CloseAnswer.Done
             ? await phases.CarryOutAsync(decided).ConfigureAwait(false)
             : phases.CarryOutLater(decided);
+    }
+
+    private async Task<bool> IsOverdueAsync(Task ending)
+    {
+        await ending.WaitAsync(Overdue, action.Client.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !ending.IsCompleted;
     }
 
     /// <summary>The database has refused, or its answer was lost and could be had later, or not at all.</summary>

@@ -19,6 +19,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <summary>The names of their databases.</summary>
     public string Databases => string.Join(' ', _branches.Select(b => b.Database));
 
+    /// <summary>Set once a database has decided to commit: the manager hears of a second phase that is late.</summary>
+    public Func<Task, Task<bool>>? IsOverdueAsync { get; set; }
+
     public void Add(IApplicationBranch branch) => _branches.Add(branch);
 
     public IApplicationBranch? Find(string database)
@@ -134,8 +137,14 @@ internal sealed class EnlistedBranches(EnlistedReport report)
 
     private async Task<IReadOnlyList<Damage>> EndAsync(DoneOutcome decided)
     {
-        (IApplicationBranch, BranchEnd)[] ends = await SideBySideAsync(
-            branch => branch.EndAsync(commits: decided == DoneOutcome.Committed)).ConfigureAwait(false);
+        Task<(IApplicationBranch, BranchEnd)[]> ending = SideBySideAsync(
+            branch => branch.EndAsync(commits: decided == DoneOutcome.Committed));
+        if (IsOverdueAsync is { } isOverdue && await isOverdue(ending).ConfigureAwait(false))
+        {
+            report.TellCommitted(_ready);
+        }
+
+        (IApplicationBranch, BranchEnd)[] ends = await ending.ConfigureAwait(false);
         _branches.Clear();
         return report.TellEnds([.. Named(ends)], decided, isCommitted: decided == DoneOutcome.Committed);
     }

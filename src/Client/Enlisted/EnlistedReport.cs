@@ -46,6 +46,19 @@ internal sealed class EnlistedReport(ManagerSession session, AtomicActionId acti
         TellUnsaid();
     }
 
+    /// <summary>A database has committed, and the manager knows of no branch yet: its log gets the decision.</summary>
+    public void TellCommitted(IReadOnlyList<ApplicationBranch> branches)
+    {
+        if (!session.IsLost)
+        {
+            _told.AddRange(branches.Select(b => b.Branch));
+            session.Send(new Enlist(action, of, 0, branches));
+            TellPrepared(branches);
+            session.Send(new TransClose(session.NextReference(), action, CloseAnswer.Decided));
+            session.Flush(); // nobody waits for an answer
+        }
+    }
+
     /// <summary>Branches have ended, as decided or not; returns what is damage.</summary>
     /// <param name="ends">How.</param>
     /// <param name="wanted">What was decided.</param>

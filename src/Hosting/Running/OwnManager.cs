@@ -1,6 +1,7 @@
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Logging;
@@ -15,6 +16,7 @@ internal sealed class OwnManager : IManagerCompanionFactory, IAsyncDisposable
     private readonly EmbeddedCcrManager _manager;
     private readonly List<NodeDatabases> _databases = [];
     private readonly Lock _lock = new();
+    private string _left = "";
 
     public OwnManager(CcrSetup setup, IHostApplicationLifetime? lifetime)
     {
@@ -33,6 +35,19 @@ internal sealed class OwnManager : IManagerCompanionFactory, IAsyncDisposable
     /// <summary>Why it could not go on, or null.</summary>
     public string? Failure => _manager.Failure;
 
+    private NodeDatabases Own => Running.Single(one => !one.IsAdopted);
+
+    private NodeDatabases[] Running
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return [.. _databases.Where(one => one.IsRunning)];
+            }
+        }
+    }
+
     /// <summary>Starts it, and finishes what earlier runs left prepared.</summary>
     public async Task<NodeLayout> StartAsync(CancellationToken cancellation)
     {
@@ -40,19 +55,35 @@ internal sealed class OwnManager : IManagerCompanionFactory, IAsyncDisposable
         {
             await _manager.StartAsync(cancellation).ConfigureAwait(false);
         }
-        catch (IOException e) when (e.InnerException is IOException or UnauthorizedAccessException)
+        catch (Exception e)
+            when (e is FormatException or IOException { InnerException: IOException or UnauthorizedAccessException })
         {
             throw new IOException($"{e.Message} UseLog, or the setting Ccr:LogFolder, names that folder.", e);
         }
 
-        string left = await FinishAsync(isLast: false, cancellation).ConfigureAwait(false);
-        cancellation.ThrowIfCancellationRequested();
-        if (left.Length > 0)
+        NodeDatabases own = Own;
+        foreach (XaDatabase database in _setup.Databases.Values)
         {
-            HostingLog.NotRecovered(_setup.Logger, left);
+            database.BeforeUse = () => own.IsInUse(database.Name);
         }
 
+        _left = await FinishAsync(isLast: false, cancellation).ConfigureAwait(false);
         return _manager.Layout!;
+    }
+
+    /// <summary>The databases are registered: what could not be reached before may be at a new address.</summary>
+    public async Task EndStartAsync(CancellationToken cancellation)
+    {
+        if (_left.Length > 0 && Own.HasReplacements)
+        {
+            _left = await FinishAsync(isLast: false, cancellation).ConfigureAwait(false);
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        if (_left.Length > 0)
+        {
+            HostingLog.NotRecovered(_setup.Logger, _left);
+        }
     }
 
     /// <summary>Finishes what the program has left to it, and stops.</summary>
@@ -61,6 +92,7 @@ internal sealed class OwnManager : IManagerCompanionFactory, IAsyncDisposable
         if (Failure is null && await FinishAsync(isLast: true, hurry).ConfigureAwait(false) is [_, ..] left)
         {
             HostingLog.LeftBehind(_setup.Logger, left);
+            hurry = new CancellationToken(canceled: true); // it was waited for already
         }
 
         await _manager.StopAsync(hurry).ConfigureAwait(false);
@@ -80,16 +112,10 @@ internal sealed class OwnManager : IManagerCompanionFactory, IAsyncDisposable
 
     private async Task<string> FinishAsync(bool isLast, CancellationToken cancellation)
     {
-        NodeDatabases[] running;
-        lock (_lock)
-        {
-            running = [.. _databases.Where(one => one.IsRunning)];
-        }
-
         using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         enough.CancelAfter(_setup.Settings.RecoveryTimeoutMs);
         IReadOnlyList<string>[] left =
-            await Task.WhenAll(running.Select(one => one.FinishAsync(isLast, enough.Token))).ConfigureAwait(false);
+            await Task.WhenAll(Running.Select(one => one.FinishAsync(isLast, enough.Token))).ConfigureAwait(false);
         return string.Join(' ', left.SelectMany(one => one).Distinct());
     }
 }

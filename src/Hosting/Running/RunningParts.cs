@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Http;
 using Ccr.Protocol.Messages;
@@ -15,6 +16,9 @@ namespace Ccr;
 /// <summary>The parts of a <see cref="CcrRuntime"/>: started in order, and stopped in reverse.</summary>
 internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lifetime)
 {
+    private static readonly TimeSpan FindPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan FindPause = TimeSpan.FromMilliseconds(100);
+
     private readonly Stack<IAsyncDisposable> _started = new();
 
     /// <summary>Null where a node's manager is used.</summary>
@@ -57,6 +61,13 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         if (setup.Settings.ServeAs is { } name)
         {
             await ServeAsync(name, cancellation).ConfigureAwait(false);
+        }
+
+        if (Manager is not null)
+        {
+            await Manager.EndStartAsync(cancellation).ConfigureAwait(false);
+            await Task.WhenAll(setup.Settings.Services.Keys.Select(one => FindAsync(one, cancellation)))
+                .ConfigureAwait(false);
         }
     }
 
@@ -146,5 +157,31 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         // If the manager does not take it now, it says why and tries on.
         await Service.Server!.Registered.WaitAsync(DatabaseLimits.Patience, cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>
+    /// A node that has just started does not know where its peers' services are, which would cost the program its
+    /// first action. An empty one goes ahead. A service that is down stops no start.
+    /// </summary>
+    private async Task FindAsync(string service, CancellationToken cancellation)
+    {
+        for (long since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < FindPatience;)
+        {
+            try
+            {
+                AtomicAction empty = await Client.TransOpenAsync([service], null, cancellation).ConfigureAwait(false);
+                await empty.DisposeAsync().ConfigureAwait(false);
+                return;
+            }
+            catch (CcrRefusedException e)
+            {
+                if (!e.IsTransient)
+                {
+                    return;
+                }
+
+                await Task.Delay(FindPause, cancellation).ConfigureAwait(false);
+            }
+        }
     }
 }

@@ -48,7 +48,7 @@ internal sealed class CcrSetup
     public CcrSettings Settings { get; }
 
     /// <summary>The databases as an embedded manager takes them.</summary>
-    public DatabasesOptions Recovery { get; } = new();
+    public DatabasesOptions Recovery { get; } = new() { AreOfProgram = true };
 
     /// <summary>As keys of a configuration, their names mean the same in capitals.</summary>
     public IReadOnlyDictionary<string, XaDatabase> Databases { get; }

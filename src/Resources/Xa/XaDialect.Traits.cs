@@ -95,4 +95,9 @@ public abstract partial class XaDialect
     public virtual Task<OnePhaseResult> DecideAsync(
         DbConnection connection, Guid action, DriverUse use = default, CancellationToken cancel = default) =>
         throw new NotSupportedException($"{Product} cannot decide for other databases.");
+
+    /// <summary>Where a database of this kind keeps decisions; null: nowhere.</summary>
+    /// <param name="make">Makes a connection to it that is not open.</param>
+    internal virtual IDecisionStore? DecisionsOf(Func<DbConnection> make) =>
+        CanDecide ? new PostgreSqlDecisions(this) : null;
 }

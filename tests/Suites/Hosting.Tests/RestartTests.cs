@@ -6,14 +6,14 @@ namespace Ccr.Hosting.Tests;
 public sealed class RestartTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Theory]
-    [InlineData(false, false, false)]
-    [InlineData(true, false, false)]
-    [InlineData(true, false, true)]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
     public async Task Killed_between_the_commits_both_rows_are_there_after_the_start(
-        bool databaseDecides, bool firstIsMariaDb, bool secondIsMariaDb)
+        bool databaseDecides, bool isMariaDb)
     {
-        Db orders = await DatabaseAsync("orders", firstIsMariaDb);
-        Db stock = await DatabaseAsync("stock", secondIsMariaDb);
+        Db orders = await DatabaseAsync("orders", isMariaDb);
+        Db stock = await DatabaseAsync("stock", isMariaDb);
         await using Worker worker = await StartWorkerAsync(orders, stock);
         if (databaseDecides)
         {
@@ -27,11 +27,10 @@ public sealed class RestartTests(Servers servers, ITestOutputHelper output) : Ho
         Assert.Equal(worker.NodeFolder, again.NodeFolder); // although this program has another name
     }
 
-    [Theory]
-    [InlineData(false)]
-    public async Task Killed_before_the_decision_no_row_is_there_after_the_start(bool isMariaDb)
+    [Fact]
+    public async Task Killed_before_the_decision_no_row_is_there_after_the_start()
     {
-        Db orders = await DatabaseAsync("orders", isMariaDb), stock = await DatabaseAsync("stock");
+        Db orders = await DatabaseAsync("orders", isMariaDb: true), stock = await DatabaseAsync("stock");
         await using Worker worker = await StartWorkerAsync(orders, stock);
         await worker.WarmUpAsync(orders, stock);
         Task deciding = orders.Gate.SwallowAsync(orders.Deciding);

@@ -14,6 +14,22 @@ internal sealed class Deciders(DatabaseSet databases)
     /// <summary>True: commit. Null: it cannot be told now, for the reason given.</summary>
     public async Task<(bool? Commits, string WhyNot)> AskAsync(DecisionPlace place, CancellationToken cancel)
     {
+        if (databases.Seen.Of(place) is { } seen)
+        {
+            return (seen, "");
+        }
+
+        (bool? Commits, string WhyNot) answer = await AskAllAsync(place, cancel).ConfigureAwait(false);
+        if (answer.Commits is { } commits)
+        {
+            databases.Seen.Add(place, commits);
+        }
+
+        return answer;
+    }
+
+    private async Task<(bool? Commits, string WhyNot)> AskAllAsync(DecisionPlace place, CancellationToken cancel)
+    {
         List<string> notAsked = [];
         bool isRolledBack = false;
         foreach (DatabaseServer server in databases.All.OrderByDescending(s => IsKnownAs(s, place)))
@@ -53,7 +69,7 @@ internal sealed class Deciders(DatabaseSet databases)
     /// <summary>Null: it is another one that may have decided.</summary>
     private async Task<bool?> AskOneAsync(DatabaseServer server, DecisionPlace place, CancellationToken cancel)
     {
-        if (server.Database.Decisions is not { } decisions)
+        if (server.Database.Decisions is not { } decisions || (place.IsShort && !decisions.DecidesAssisted))
         {
             return null;
         }
@@ -77,5 +93,7 @@ internal sealed class Deciders(DatabaseSet databases)
 
     /// <summary>The one that is meant goes first: others may be out of reach.</summary>
     private bool IsKnownAs(DatabaseServer server, DecisionPlace place) =>
-        _numbers.TryGetValue(server, out StrongBox<ulong>? number) && place.MayBe(number.Value);
+        (_numbers.TryGetValue(server, out StrongBox<ulong>? asked)
+            ? asked.Value
+            : databases.NumberOf(server.Definition.Name)) is { } number && place.MayBe(number);
 }

@@ -71,6 +71,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
                 + WayOut(missing.Name));
         }
 
+        IReadOnlyList<string> seen = databases.Seen.All;
         HashSet<Guid> prepared = [];
         foreach (DatabaseServer server in databases.All.Where(one => one.Worker.Refused is null))
         {
@@ -79,6 +80,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
             prepared.UnionWith((shown ?? []).Select(one => one.DecidedAt?.Action).OfType<Guid>());
         }
 
+        databases.Seen.Forget(seen, prepared);
         int deleted = 0;
         foreach ((IDecisions decisions, string clock) in deciding)
         {

@@ -5,6 +5,9 @@ namespace Ccr.Resources.Databases;
 /// <summary>The decisions that one database keeps about branches of others (ADR 0012).</summary>
 internal interface IDecisions
 {
+    /// <summary>False where no scope in assisted mode can mean it.</summary>
+    bool DecidesAssisted => true;
+
     /// <summary>What names of branches call it, when it is registered under this name.</summary>
     Task<ulong> IdAsync(string name, CancellationToken cancel);
 

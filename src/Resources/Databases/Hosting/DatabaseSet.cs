@@ -11,6 +11,9 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     private readonly Lock _admitting = new();
     private readonly Dictionary<string, string> _identities = new(StringComparer.Ordinal);
 
+    /// <summary>What deciding databases have answered.</summary>
+    public SeenDecisions Seen { get; } = new(Path.Combine(parts.Registry.Folder, "decisions"), parts.Logger);
+
     /// <summary>All of them.</summary>
     public IReadOnlyList<DatabaseServer> All =>
         [.. _byName.Values.OrderBy(one => one.Definition.Name, StringComparer.Ordinal)];

@@ -24,6 +24,9 @@ public sealed class DatabasesOptions
 
     internal DatabaseKinds Kinds { get; } = new();
 
+    /// <summary>True when they are those of one program, with its own connection strings (AddCcr).</summary>
+    internal bool AreOfProgram { get; init; }
+
     /// <summary>Serves databases of another kind, beside those of PostgreSQL, MySQL and MariaDB.</summary>
     /// <exception cref="ArgumentException">One of its names means another kind.</exception>
     public void AddKind(DatabaseKind kind)

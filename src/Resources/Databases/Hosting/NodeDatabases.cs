@@ -15,6 +15,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
 {
     private readonly CancellationTokenSource _stopping = new();
     private ManagerSurroundings? _around;
+    private DatabaseRegistry? _registry;
     private DatabaseSet? _databases;
     private Registrar? _registrar;
     private OrphanDesk? _orphans;
@@ -35,6 +36,9 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     /// <summary>True from its start until it is disposed of.</summary>
     public bool IsRunning => Volatile.Read(ref _sweep) is not null && !_stopping.IsCancellationRequested;
 
+    /// <summary>True when it has started with another connection to a database than the configured one.</summary>
+    public bool HasReplacements { get; private set; }
+
     /// <summary>True once it is disposed of.</summary>
     public bool IsOver => _stopping.IsCancellationRequested;
 
@@ -47,14 +51,28 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         Leftovers leftovers = new(_databases!, _around!.Time, untilSettled: isLast && IsAdopted);
         IReadOnlyList<string> left = await leftovers.FinishAsync(() => IsOver, enough).ConfigureAwait(false);
         _isLeftClean = isLast && left.Count == 0;
+        if (_isLeftClean && !IsAdopted && !_isOneMissing)
+        {
+            _registry!.AreUnused([.. _registry.All.Select(one => one.Name)], areUnused: true);
+        }
+
         return left;
+    }
+
+    /// <summary>The program is about to work in a database, which the manager may not have reached yet.</summary>
+    public void IsInUse(string name)
+    {
+        if (_registry!.IsUnused(name))
+        {
+            _registry.AreUnused([name], areUnused: false);
+        }
     }
 
     /// <inheritdoc/>
     public async Task StartAsync(ManagerSurroundings surroundings, CancellationToken cancellation)
     {
         _around = surroundings;
-        DatabaseRegistry registry = DatabaseRegistry.Open(surroundings.Layout.DatabasesFile);
+        DatabaseRegistry registry = _registry = DatabaseRegistry.Open(surroundings.Layout.DatabasesFile);
         WorkerParts parts = new(
             surroundings.Identity, registry, options, surroundings.Time, surroundings.Logger);
         string socket = surroundings.Layout.ManagerSocket;
@@ -64,6 +82,15 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _orphans = new OrphanDesk(_databases, parts, _questions);
 
         IReadOnlyList<DatabaseDefinition> configured = [.. options.Databases.Select(Definition)];
+        if (options.AreOfProgram)
+        {
+            ProgramDatabases.Take(configured, registry, options);
+        }
+        else
+        {
+            registry.AreUnused([.. registry.All.Select(one => one.Name)], areUnused: false);
+        }
+
         foreach (DatabaseDefinition definition in configured.Where(c => registry.All.All(k => k.Name != c.Name)))
         {
             registry.Put(definition);
@@ -82,6 +109,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         }
 
         DatabaseDefinition[] changed = [.. configured.Where(c => !registry.All.Contains(c))];
+        HasReplacements = changed.Length > 0;
         string[] takenOut = [.. registry.Configured.Where(name => !options.Databases.ContainsKey(name))];
         registry.AreConfigured([.. options.Databases.Keys, .. takenOut]);
         if (changed.Length + takenOut.Length > 0)

@@ -9,7 +9,10 @@ internal sealed class DatabaseKinds
     private readonly List<DatabaseKind> _all =
     [
         new("postgresql", PostgreSqlDialect.Instance) { OtherNames = ["pgsql", "postgres", "pg", "npgsql"] },
-        new("mysql", MySqlDialect.Instance) { OtherNames = ["mariadb", "maria", "mysqlconnector"] },
+        new("mysql", MySqlDialect.Instance)
+        {
+            OtherNames = ["mariadb", "maria", "mysqlconnector", UsualDriver.MySqlConnector.DecidingKind],
+        },
     ];
 
     /// <summary>Adds one of a program's own.</summary>

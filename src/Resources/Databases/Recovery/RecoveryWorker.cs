@@ -185,6 +185,11 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
         long number = orders.NextNumber(), began = parts.NowMs;
         IReadOnlyList<PreparedBranch> shown = await database.ScanAsync(cancel).ConfigureAwait(false);
         _scanMs = parts.NowMs - began;
+        if (OwnAtLastScan < 0)
+        {
+            parts.Registry.AreUnused([name], areUnused: false); // any Client may work there
+        }
+
         _scan = new BranchScan(shown, parts.Self, name, number);
         OwnAtLastScan = _scan.Own;
         WarnOf(_scan.NotEndable);

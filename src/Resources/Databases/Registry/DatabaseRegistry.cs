@@ -23,6 +23,9 @@ internal sealed class DatabaseRegistry
         _content = content;
     }
 
+    /// <summary>The node's folder.</summary>
+    public string Folder => Path.GetDirectoryName(Path.GetFullPath(_path))!;
+
     /// <summary>The databases, by name.</summary>
     public IReadOnlyList<DatabaseDefinition> All
     {
@@ -176,6 +179,22 @@ internal sealed class DatabaseRegistry
         }
     }
 
+    /// <summary>True when nothing of this log can be prepared at a database, or wait for its decision.</summary>
+    public bool IsUnused(string name) => Volatile.Read(ref _content).Unused?.Contains(name) == true;
+
+    /// <summary>Durable before anybody works in them.</summary>
+    /// <exception cref="IOException">It could not be saved.</exception>
+    public void AreUnused(IReadOnlyList<string> names, bool areUnused)
+    {
+        lock (_lock)
+        {
+            if (names.Any(name => IsUnused(name) != areUnused))
+            {
+                Save(_content with { Unused = [.. (_content.Unused ?? []).Except(names), .. areUnused ? names : []] });
+            }
+        }
+    }
+
     /// <summary>What an operator is about to do, durable before it is done.</summary>
     /// <exception cref="IOException">It could not be saved: then it is not done.</exception>
     public void Note(HandDecision decision)
@@ -262,9 +281,11 @@ internal sealed class DatabaseRegistry
     /// <param name="ByHand">What was done by hand.</param>
     /// <param name="Configured">Null in a file of an earlier version, which did not tell these from others.</param>
     /// <param name="Identities">What tells each from every other database; null in such a file.</param>
+    /// <param name="Unused">See <see cref="IsUnused"/>. An earlier version drops it, which is safe.</param>
     internal sealed record Content(
         long Incarnation, IReadOnlyList<DatabaseDefinition> Databases, IReadOnlyList<HandDecision> ByHand,
-        IReadOnlyList<string>? Configured = null, Dictionary<string, string>? Identities = null);
+        IReadOnlyList<string>? Configured = null, Dictionary<string, string>? Identities = null,
+        IReadOnlyList<string>? Unused = null);
 }
 
 /// <summary>The form of the file, made when Ccr is built: a manager without a compiler reads it too.</summary>

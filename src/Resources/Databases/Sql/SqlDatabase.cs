@@ -23,7 +23,9 @@ internal sealed class SqlDatabase : IDatabase
         _dialect = dialect;
         _neighbour = neighbour;
         _pool = new ConnectionPool(make, (c, cancel) => Primary.RequireAsync(dialect, c, cancel), time);
-        Decisions = dialect.CanDecide ? new SqlDecisions(_pool, program) : null;
+        Decisions = dialect.DecisionsOf(make) is { } store
+            ? new SqlDecisions(_pool, store, program) { DecidesAssisted = dialect.CanDecide }
+            : null;
     }
 
     /// <inheritdoc/>

@@ -8,16 +8,12 @@ namespace Ccr.Resources.Xa;
 /// Makes a database known to a manager before its first branch there, so that the manager can recover it. A manager
 /// takes the same registration any number of times, also from callers that come together.
 /// </summary>
-/// <param name="database">What the manager is told.</param>
-/// <param name="driver">"TYPE, ASSEMBLY", for an embedded manager that was given no driver.</param>
-internal sealed class Registration(CcrDatabase database, string driver)
+internal sealed class Registration(XaDatabase database, UsualDriver driver, string connection)
 {
     private volatile ManagerIdentity? _at;
 
-    public CcrDatabase Database => database;
-
-    /// <summary>A registration is durable: it lasts as long as the manager's log.</summary>
-    public bool IsAt(ManagerIdentity? manager) => _at is { } at && at.Log == manager?.Log;
+    /// <summary>It is repeated for each start of the manager, which may be of another version.</summary>
+    public bool IsAt(ManagerIdentity? manager) => _at is { } at && at == manager;
 
     /// <exception cref="CcrRefusedException">The database cannot be used; the message says what to do.</exception>
     public Task EnsureAsync(CcrClient client, CancellationToken cancellation) =>
@@ -43,19 +39,28 @@ internal sealed class Registration(CcrDatabase database, string driver)
 
     private async Task RegisterAsync(CcrClient client, CancellationToken cancellation)
     {
-        string doubts;
-        try
+        CcrDatabase asked = new(database.Name, driver.DecidingKind, connection);
+        string? doubts = null;
+        while (doubts is null)
         {
-            doubts = await client.RegisterDatabaseAsync(database, cancellation).ConfigureAwait(false);
-        }
-        catch (CcrRefusedException e) when (e.Message.Contains("no driver of its own", StringComparison.Ordinal))
-        {
-            doubts = await client.RegisterDatabaseAsync(database with { Driver = driver }, cancellation)
-                .ConfigureAwait(false);
-        }
-        catch (CcrRefusedException e) when (IsLeftToOperator(e.Refusal))
-        {
-            doubts = $"It can take part only if the node's operator has registered it. {e.Message}";
+            try
+            {
+                doubts = await client.RegisterDatabaseAsync(asked, cancellation).ConfigureAwait(false);
+            }
+            catch (CcrRefusedException e) when (asked.Kind != driver.Kind && Says(e, "is no kind of database"))
+            {
+                asked = asked with { Kind = driver.Kind };
+                database.Decider.GiveUp("The node is too old to ask a database of this kind: update it.");
+            }
+            catch (CcrRefusedException e) when (asked.Driver.Length == 0 && Says(e, "no driver of its own"))
+            {
+                asked = asked with { Driver = driver.Provider }; // an embedded manager finds the program's
+            }
+            catch (CcrRefusedException e) when (IsLeftToOperator(e.Refusal))
+            {
+                doubts = $"It can take part only if the node's operator has registered it. {e.Message}";
+                database.Decider.GiveUp("The program may not register it, so the manager may lack rights to a table.");
+            }
         }
 
         _at = client.Manager;
@@ -64,6 +69,10 @@ internal sealed class Registration(CcrDatabase database, string driver)
             client.Log($"{database.Name}: {doubts}");
         }
     }
+
+    /// <summary>Released managers tell these cases apart by their words alone.</summary>
+    private static bool Says(CcrRefusedException refused, string words) =>
+        refused.Message.Contains(words, StringComparison.Ordinal);
 
     /// <summary>The manager denies the right to register; a denial by the database begins with its name.</summary>
     private bool IsLeftToOperator(Refusal refusal) => refusal.Code == RefusalCode.NotPermitted

@@ -7,12 +7,9 @@ namespace Ccr.Resources.Xa;
 /// <content>The branch whose COMMIT is the decision about others (ADR 0012).</content>
 public sealed partial class XaBranch
 {
-    private const string NoTable = "42P01";
-    private const string NoSchema = "3F000";
-    private const string NoRight = "42501";
-    private const string ReadOnly = "25006";
-
     internal XaDatabase Where => _database;
+
+    private IDecisionStore Store => _database.Decider.Store;
 
     /// <inheritdoc/>
     public bool DecidesFor(IApplicationBranch other) => other is XaBranch { _promised.DecidedBy: not 0 } its
@@ -27,7 +24,8 @@ public sealed partial class XaBranch
         }
 
         Guid action = DecisionTable.KeyOf(_promised);
-        OnePhaseResult result = await Dialect.DecideAsync(_inner, action, _use, cancellation).ConfigureAwait(false);
+        OnePhaseResult result =
+            await Store.DecideAsync(_inner, _name, action, _use, cancellation).ConfigureAwait(false);
         _database.SawLossOf(result.Exception);
         await ReleaseAsync().ConfigureAwait(false);
         switch (result.Outcome)
@@ -45,16 +43,17 @@ public sealed partial class XaBranch
     /// <summary>Where the table is the cause, the next action does without it, and so is worth trying.</summary>
     private Refusal AfterRefusal(OnePhaseResult result)
     {
-        if (result.Exception is not DbException { SqlState: NoTable or NoSchema or NoRight or ReadOnly } refused)
+        TableFault fault = Store.FaultOf(result.Exception);
+        if (fault == TableFault.None)
         {
             return result.Refusal;
         }
 
         _database.Decider.Refused();
-        if (_database.SharesDecisions && refused.SqlState is NoRight or ReadOnly)
+        if (_database.SharesDecisions && fault == TableFault.Denied)
         {
             // SET ROLE, for example, or SET TRANSACTION READ ONLY.
-            _database.Decider.GiveUp($"A transaction of the program could not write its decision: {refused.Message}");
+            _database.Decider.GiveUp($"A transaction could not write its decision: {result.Exception!.Message}");
         }
 
         return _database.SharesDecisions ? new Refusal(RefusalCode.RetryLater, result.Refusal.Text) : result.Refusal;
@@ -73,7 +72,7 @@ public sealed partial class XaBranch
                 DbConnection other = await _database.Source.OpenConnectionAsync().ConfigureAwait(false);
                 await using (other.ConfigureAwait(false))
                 {
-                    return await DecisionTable.SettleAsync(other, action).ConfigureAwait(false);
+                    return await Store.SettleAsync(other, action, CancellationToken.None).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (XaDialect.IsOfDriver(e))

@@ -87,6 +87,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         DbConnection inner = await database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
         try
         {
+            database.BeforeUse?.Invoke();
             bool keeps = await database.KeepsStatementsInAsync(inner, cancellation).ConfigureAwait(false);
             IsolationLevel level = await database.LevelAsync(inner, options, cancellation).ConfigureAwait(false);
             XaBranch branch = new(database, inner, name, options.Mode, level, new DriverUse(Blocks: false, keeps));

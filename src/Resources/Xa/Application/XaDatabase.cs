@@ -109,10 +109,13 @@ public sealed class XaDatabase
     internal DeciderChoice Choice { get; }
 
     /// <summary>Null: the program or the operator registers it.</summary>
-    internal Registration? Registration { get; init; }
+    internal Registration? Registration { get; set; }
 
     /// <summary>True: it decides for others that say the same, and lets them decide for it.</summary>
     internal bool SharesDecisions { get; init; }
+
+    /// <summary>Called before each branch begins there.</summary>
+    internal Action? BeforeUse { get; set; }
 
     internal bool LetsDecide(XaDatabase other) => DecidedBy == other || (SharesDecisions && other.SharesDecisions);
 

@@ -20,6 +20,9 @@ internal sealed class Decider(XaDatabase database)
     private volatile string? _objection;
     private string? _unsaid;
 
+    /// <summary>Its table.</summary>
+    public IDecisionStore Store => field ??= database.Dialect.DecisionsOf(database.Source.CreateConnection)!;
+
     /// <summary>What names of branches call it; 0 while it cannot decide, and then its table is looked after.</summary>
     public ulong Id
     {
@@ -69,7 +72,7 @@ internal sealed class Decider(XaDatabase database)
     /// <summary>Its table has refused a decision: it is looked after before the next one.</summary>
     public void Refused() => Volatile.Write(ref _id, 0);
 
-    /// <summary>For a reason that no look at the table shows, and that would cost one action after another.</summary>
+    /// <summary>For as long as the process runs: no look at the table would show this reason.</summary>
     public void GiveUp(string why)
     {
         _hasGivenUp = true;
@@ -90,27 +93,21 @@ internal sealed class Decider(XaDatabase database)
 
     private async Task OpenAsync()
     {
-        if (!database.Dialect.CanDecide)
-        {
-            GiveUp($"{database.Dialect.Product} keeps no decisions.");
-            return;
-        }
-
         try
         {
             DbConnection connection = await database.Source.OpenConnectionAsync().ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
-                if (await DecisionTableSetup.ProvideAsync(connection, isAskedFor: !database.SharesDecisions)
+                if (await Store.ProvideAsync(connection, isAskedFor: !database.SharesDecisions)
                     .ConfigureAwait(false) is { } why)
                 {
                     Object(why);
                     return;
                 }
 
-                Volatile.Write(
-                    ref _id, await DecisionTable.IdentityAsync(connection, database.Name).ConfigureAwait(false));
-                _objection = null;
+                ulong id = await Store.IdentityAsync(connection, database.Name, default).ConfigureAwait(false);
+                Volatile.Write(ref _id, id);
+                _objection = _hasGivenUp ? _objection : null;
             }
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))

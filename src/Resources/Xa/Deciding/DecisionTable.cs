@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Text;
 using Ccr.Protocol;
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Resources.Xa;
@@ -31,6 +32,9 @@ public static class DecisionTable
     // What was decided must not be lost: synchronous_commit=off is overruled, for this transaction alone.
     private const string Forced =
         "CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END";
+
+    internal static Refusal Fenced => new(RefusalCode.Timeout,
+        "The manager had lost its Client, and has rolled the action back meanwhile: try it again.");
 
     /// <summary>An action as the table names it: the same 16 octets as in assisted mode.</summary>
     public static Guid KeyOf(XaName name)

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -13,7 +12,11 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
 
     public static UsualDriver MySqlConnector { get; } = new("mysql", "MySqlConnector", MySqlDialect.Instance);
 
-    private string Provider => $"{Package}.{Package}Factory, {Package}";
+    /// <summary>A name of the kind that only those managers know which ask its table of decisions.</summary>
+    public string DecidingKind => Dialect.CanDecide ? Kind : $"{Kind}-deciding";
+
+    /// <summary>"TYPE, ASSEMBLY".</summary>
+    public string Provider => $"{Package}.{Package}Factory, {Package}";
 
     /// <summary>A database that registers itself, with a source that does not enlist.</summary>
     public XaDatabase Make(
@@ -43,11 +46,9 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
             throw new ArgumentException($"{Package} does not understand the connection string of '{name}'. {why}");
         }
 
-        return new XaDatabase(name, source, Dialect)
-        {
-            Registration = new Registration(new CcrDatabase(name, Kind, connectionString), Provider),
-            SharesDecisions = databasesDecide,
-        };
+        XaDatabase made = new(name, source, Dialect) { SharesDecisions = databasesDecide };
+        made.Registration = new Registration(made, this, connectionString);
+        return made;
     }
 
     public DbProviderFactory Load()

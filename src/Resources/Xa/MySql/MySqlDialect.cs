@@ -137,6 +137,12 @@ public sealed partial class MySqlDialect : XaDialect
             : end;
     }
 
+    internal override IDecisionStore DecisionsOf(Func<DbConnection> make)
+    {
+        using DbConnection connection = make();
+        return new MySqlDecisions(this, connection.Database ?? "");
+    }
+
     private async Task<EndResult> EndAsync(DbConnection connection, string order, CancellationToken cancel)
     {
         try

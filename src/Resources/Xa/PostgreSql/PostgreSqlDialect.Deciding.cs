@@ -32,7 +32,7 @@ public sealed partial class PostgreSqlDialect
             bool over = IsAnswer(e, connection) && await IsClearedAsync(connection).ConfigureAwait(false);
             Refusal why = (e as DbException)?.SqlState switch
             {
-                KeyIsTaken => Fenced,
+                KeyIsTaken => DecisionTable.Fenced,
                 NoTransaction => OverBefore,
                 _ => Translate(e),
             };
@@ -60,7 +60,4 @@ public sealed partial class PostgreSqlDialect
             await batch.ExecuteNonQueryAsync(cancel).ConfigureAwait(false);
         }
     }
-
-    private static Refusal Fenced => new(RefusalCode.Timeout,
-        "The manager had lost its Client, and has rolled the action back meanwhile: try it again.");
 }

@@ -21,6 +21,8 @@ public abstract class HostingTest(Servers servers, ITestOutputHelper output) : I
 
     protected string NodeFolder => Path.Combine(Folder, "tokyo");
 
+    protected MariaDbInstance MariaDb => servers.MariaDb;
+
     protected Observer Seen { get; } = new();
 
     public void Dispose()

@@ -1,0 +1,56 @@
+using System.Data.Common;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// Takes a program's connection strings at its start. Otherwise a database is replaced only after a look into the old
+/// one; but nobody can look with a mistyped address or an old password, and the program would never start again.
+/// </summary>
+internal static class ProgramDatabases
+{
+    private static readonly string[] Address = ["Host", "Port", "Database"];
+
+    /// <summary>Changes the registry wherever that can lose no branch.</summary>
+    public static void Take(
+        IReadOnlyList<DatabaseDefinition> configured, DatabaseRegistry registry, DatabasesOptions options)
+    {
+        foreach (DatabaseDefinition now in configured.Except(registry.All))
+        {
+            DatabaseDefinition? before = registry.All.FirstOrDefault(one => one.Name == now.Name);
+            if (before is null || registry.IsUnused(now.Name))
+            {
+                registry.Put(now);
+                registry.AreUnused([now.Name], areUnused: true);
+            }
+            else if (before.Kind == now.Kind && HaveOneAddress(before, now, options.Drivers[now.Kind]))
+            {
+                registry.Put(now);
+            }
+        }
+
+        foreach (string takenOut in registry.Configured.Except(options.Databases.Keys).Where(registry.IsUnused))
+        {
+            registry.Remove(takenOut);
+        }
+    }
+
+    private static bool HaveOneAddress(DatabaseDefinition one, DatabaseDefinition other, DbProviderFactory driver)
+    {
+        try
+        {
+            return AddressOf(one).SequenceEqual(AddressOf(other));
+        }
+        catch (ArgumentException)
+        {
+            return false; // it was written for another driver
+        }
+
+        string[] AddressOf(DatabaseDefinition database)
+        {
+            DbConnectionStringBuilder settings = driver.CreateConnectionStringBuilder()!;
+            settings.ConnectionString = database.Connection;
+            string[] address = [.. Address.Select(word => $"{settings[word]}")];
+            return address[^1].Length > 0 ? address : [.. address, $"{settings["Username"]}"]; // it may name one
+        }
+    }
+}

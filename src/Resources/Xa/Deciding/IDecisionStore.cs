@@ -1,0 +1,44 @@
+using System.Data.Common;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>What a refused decision says about the table.</summary>
+internal enum TableFault
+{
+    /// <summary>Nothing: the transaction was refused for a reason of its own.</summary>
+    None,
+
+    /// <summary>It is gone.</summary>
+    Missing,
+
+    /// <summary>The transaction may not write to it.</summary>
+    Denied,
+}
+
+/// <summary>
+/// The table of decisions in one database (ADR 0012), whatever its kind. <see cref="DecisionTable"/> says what each
+/// method promises; they throw what the driver throws.
+/// </summary>
+internal interface IDecisionStore
+{
+    /// <inheritdoc cref="DecisionTableSetup.ProvideAsync"/>
+    Task<string?> ProvideAsync(DbConnection connection, bool isAskedFor);
+
+    /// <summary>What names of branches call the database; 0: it has decided nothing.</summary>
+    Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel);
+
+    /// <summary>Commits a branch together with its row. Never throws.</summary>
+    Task<OnePhaseResult> DecideAsync(
+        DbConnection connection, string branch, Guid action, DriverUse use, CancellationToken cancel);
+
+    TableFault FaultOf(Exception? refusal);
+
+    Task<bool> SettleAsync(DbConnection connection, Guid action, CancellationToken cancel);
+
+    Task<string?> ClockAsync(DbConnection connection, CancellationToken cancel);
+
+    Task<int> SweepAsync(
+        DbConnection connection, LogIdentity log, string before, IEnumerable<Guid> prepared, string own,
+        CancellationToken cancel);
+}

@@ -1,0 +1,191 @@
+using System.Data.Common;
+using System.Text;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// Decisions in the table ccr_decisions of MariaDB or MySQL. Their servers have no identifier that a replica shares,
+/// so the table's comment tells the database from every other one.
+/// </summary>
+/// <param name="dialect">Its words.</param>
+/// <param name="database">That of the connection string: a program may have said USE since.</param>
+internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : IDecisionStore
+{
+    private const int KeyIsTaken = 1062, NoRight = 1142, NoTable = 1146, NoSavepoint = 1305, WrongState = 1399;
+    private const int ReadOnly = 1792;
+    private const int SweptAtOnce = 5_000;
+
+    private const string IsDurable = """
+        SELECT 'yes' FROM DUAL WHERE @@innodb_flush_log_at_trx_commit IN (1, 3) AND (NOT @@log_bin OR @@sync_binlog = 1)
+        """;
+
+    private readonly string _table = $"`{database.Replace("`", "``", StringComparison.Ordinal)}`.ccr_decisions";
+
+    private readonly string _comment = $"""
+        SELECT IF(engine = 'InnoDB', table_comment, '') FROM information_schema.tables
+        WHERE table_name = 'ccr_decisions'
+            AND table_schema = _utf8mb4 x'{Convert.ToHexString(Encoding.UTF8.GetBytes(database))}'
+        """;
+
+    public async Task<string?> ProvideAsync(DbConnection connection, bool isAskedFor)
+    {
+        if (database.Length == 0)
+        {
+            return "Its connection string names no database for the table ccr_decisions.";
+        }
+
+        // Unlike in PostgreSQL, one transaction cannot overrule these.
+        if (await Sql.ScalarAsync(connection, IsDurable, default).ConfigureAwait(false) is null)
+        {
+            return "A crash could lose a decision: set innodb_flush_log_at_trx_commit=1, and sync_binlog=1.";
+        }
+
+        try
+        {
+            if (await CommentAsync(connection, default).ConfigureAwait(false) is null)
+            {
+                await Sql.ExecuteAsync(connection, $"""
+                    CREATE TABLE IF NOT EXISTS {_table} (
+                        action char(36) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY, committed boolean NOT NULL,
+                        at datetime(6) NOT NULL, asked bigint NOT NULL DEFAULT 0)
+                    ENGINE = InnoDB COMMENT 'Commit decisions of Ccr, {Guid.NewGuid()}'
+                    """, default).ConfigureAwait(false);
+            }
+
+            // All that the manager will say with this user, and undone.
+            await InTransactionAsync(
+                connection, $"{Fence(Guid.Empty)}; DELETE FROM {_table} WHERE action = '{Guid.Empty}'", "ROLLBACK",
+                default).ConfigureAwait(false);
+        }
+        catch (DbException e) when (DriverTraits.NumberOf(e) == NoRight)
+        {
+            return $"The user may not make or use the table {_table}. A DBA can make it (docs/DBA.md), and grant "
+                + "SELECT, INSERT, UPDATE and DELETE on it.";
+        }
+
+        return await CommentAsync(connection, default).ConfigureAwait(false) is [_, ..]
+            ? null
+            : $"The table {_table} needs the engine InnoDB, and a comment of its own (docs/DBA.md).";
+    }
+
+    public async Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel) =>
+        await CommentAsync(connection, cancel).ConfigureAwait(false) is [_, ..] comment
+            ? Math.Max(1, StableHash.Of64(Encoding.UTF8.GetBytes($"{name}/{comment}")))
+            : 0;
+
+    public async Task<OnePhaseResult> DecideAsync(
+        DbConnection connection, string branch, Guid action, DriverUse use, CancellationToken cancel)
+    {
+        BranchNote note = new(DriverTraits.BackendOf(connection), 0);
+        try
+        {
+            // Where the transaction is over, RELEASE fails: the row must never be committed by itself.
+            await Sql.ExecuteAsync(
+                connection,
+                $"SAVEPOINT ccr;RELEASE SAVEPOINT ccr;{Row(action, true)};XA END {branch};XA COMMIT {branch} ONE PHASE",
+                cancel).ConfigureAwait(false);
+            return new OnePhaseResult(OnePhaseOutcome.Committed, note, Refusal.None, null);
+        }
+        catch (Exception e)
+        {
+            if (XaDialect.IsAnswer(e, connection))
+            {
+                await dialect.RollbackAsync(connection, branch, CancellationToken.None).ConfigureAwait(false);
+            }
+
+            // These come before the COMMIT. After any other error only the table can tell.
+            int number = DriverTraits.NumberOf(e);
+            bool isRefused = number is KeyIsTaken or NoRight or NoTable or NoSavepoint or WrongState or ReadOnly;
+            return new OnePhaseResult(
+                isRefused ? OnePhaseOutcome.RolledBack : OnePhaseOutcome.Unknown, note,
+                number == KeyIsTaken ? DecisionTable.Fenced : dialect.Translate(e), e);
+        }
+    }
+
+    public TableFault FaultOf(Exception? refusal) => (refusal is null ? 0 : DriverTraits.NumberOf(refusal)) switch
+    {
+        NoTable => TableFault.Missing,
+        NoRight or ReadOnly => TableFault.Denied,
+        _ => TableFault.None,
+    };
+
+    public async Task<bool> SettleAsync(DbConnection connection, Guid action, CancellationToken cancel)
+    {
+        await dialect.RequirePrimaryAsync(connection, cancel).ConfigureAwait(false); // SUPER may write to a replica
+        return await InTransactionAsync(
+            connection, $"{Fence(action)}; SELECT committed + 0 FROM {_table} WHERE action = '{action}' FOR UPDATE",
+            "COMMIT", cancel).ConfigureAwait(false) switch
+        {
+            [long committed] => committed != 0,
+            _ => throw new InvalidOperationException($"{_table} does not show the row that was just written."),
+        };
+    }
+
+    public async Task<string?> ClockAsync(DbConnection connection, CancellationToken cancel) =>
+        await CommentAsync(connection, cancel).ConfigureAwait(false) is null
+            ? null
+            : (string?)await Sql.ScalarAsync(connection, "SELECT CAST(UTC_TIMESTAMP(6) AS char)", cancel)
+                .ConfigureAwait(false);
+
+    /// <summary>The server does not say how old a connection is: a fence stays until the server's next start.</summary>
+    public async Task<int> SweepAsync(
+        DbConnection connection, LogIdentity log, string before, IEnumerable<Guid> prepared, string own,
+        CancellationToken cancel)
+    {
+        (Guid first, Guid last) = AssistedName.RangeOf(log);
+        long kept = (long)DecisionTable.Kept.TotalSeconds;
+        long up = (await Sql.RowsAsync(connection, "SHOW GLOBAL STATUS LIKE 'Uptime'", r => r.Number(1), cancel)
+            .ConfigureAwait(false))[0];
+        // A plain read first: a DELETE that searches would lock the place where new decisions are written.
+        string old = $"""
+            SELECT action FROM {_table} WHERE action BETWEEN '{first}' AND '{last}'
+            AND at < '{before}' - INTERVAL IF(committed, {kept}, {kept + up}) SECOND
+            AND action NOT IN ('{string.Join("','", prepared)}') ORDER BY action LIMIT {SweptAtOnce}
+            """;
+        int deleted = 0;
+        while (await Sql.RowsAsync(connection, old, r => Guid.Parse(r.Text(0)), cancel).ConfigureAwait(false)
+            is [_, ..] keys)
+        {
+            await InTransactionAsync(
+                connection, $"DELETE FROM {_table} WHERE action IN ('{string.Join("','", keys)}')", "COMMIT", cancel)
+                .ConfigureAwait(false);
+            deleted += keys.Count;
+        }
+
+        return deleted;
+    }
+
+    private static async Task<List<long>> InTransactionAsync(
+        DbConnection connection, string statements, string end, CancellationToken cancel)
+    {
+        const string AsBefore = "SET SESSION innodb_lock_wait_timeout = DEFAULT";
+        try
+        {
+            List<long> rows = await Sql.RowsAsync(
+                connection, $"SET SESSION innodb_lock_wait_timeout = 2; START TRANSACTION; {statements}",
+                r => r.Number(0), cancel).ConfigureAwait(false);
+            await Sql.ExecuteAsync(connection, $"{end}; {AsBefore}", cancel).ConfigureAwait(false);
+            return rows;
+        }
+        catch (DbException e) when (XaDialect.IsAnswer(e, connection))
+        {
+            await Sql.ExecuteAsync(connection, $"ROLLBACK; {AsBefore}", cancel).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private string Row(Guid action, bool commits) =>
+        $"INSERT INTO {_table} (action, committed, at) VALUES ('{action}', {commits}, UTC_TIMESTAMP(6))";
+
+    /// <summary>
+    /// InnoDB may show a commit before its log is on the disk. So a row that is found is changed: the COMMIT of that
+    /// change forces the log, and the decision with it.
+    /// </summary>
+    private string Fence(Guid action) => $"{Row(action, false)} ON DUPLICATE KEY UPDATE asked = asked + 1";
+
+    /// <summary>Null: there is no table. Empty: it cannot be used.</summary>
+    private async Task<string?> CommentAsync(DbConnection connection, CancellationToken cancel) =>
+        (await Sql.RowsAsync(connection, _comment, r => r.Text(0), cancel).ConfigureAwait(false)).FirstOrDefault();
+}

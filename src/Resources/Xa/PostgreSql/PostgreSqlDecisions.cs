@@ -1,0 +1,37 @@
+using System.Data.Common;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>Decisions in <see cref="DecisionTable"/>.</summary>
+internal sealed class PostgreSqlDecisions(XaDialect dialect) : IDecisionStore
+{
+    private const string NoTable = "42P01", NoSchema = "3F000", NoRight = "42501", ReadOnly = "25006";
+
+    public Task<string?> ProvideAsync(DbConnection connection, bool isAskedFor) =>
+        DecisionTableSetup.ProvideAsync(connection, isAskedFor);
+
+    public Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel) =>
+        DecisionTable.IdentityAsync(connection, name, cancel);
+
+    public Task<OnePhaseResult> DecideAsync(
+        DbConnection connection, string branch, Guid action, DriverUse use, CancellationToken cancel) =>
+        dialect.DecideAsync(connection, action, use, cancel);
+
+    public TableFault FaultOf(Exception? refusal) => (refusal as DbException)?.SqlState switch
+    {
+        NoTable or NoSchema => TableFault.Missing,
+        NoRight or ReadOnly => TableFault.Denied,
+        _ => TableFault.None,
+    };
+
+    public Task<bool> SettleAsync(DbConnection connection, Guid action, CancellationToken cancel) =>
+        DecisionTable.SettleAsync(connection, action, cancel: cancel);
+
+    public Task<string?> ClockAsync(DbConnection connection, CancellationToken cancel) =>
+        DecisionTable.ClockAsync(connection, cancel);
+
+    public Task<int> SweepAsync(
+        DbConnection connection, LogIdentity log, string before, IEnumerable<Guid> prepared, string own,
+        CancellationToken cancel) => DecisionTable.SweepAsync(connection, log, before, prepared, own, cancel);
+}
