@@ -131,6 +131,9 @@ for part; do
     *) archive "$part" ;;
   esac
 done
+if [ -d "$artifacts/bin/Ccr.Artemis" ] && [ ! -e "$artifacts/obj/jacket/jacket-run" ]; then
+  echo "pack: these packages cannot checkpoint programs: for that, pack on Linux x86-64 with gcc, make, libc6-dev." >&2
+fi
 for file in "$made"/*; do
   mv -f "$file" "$target" && echo "${target%/}/${file##*/}"
 done

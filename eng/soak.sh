@@ -15,7 +15,7 @@ usage() {
   --minutes N   about how long all layers together take (60), on two processors. Sizes grow with it, up to the full
                 ones at 390, some six and a half hours; what does not shrink takes some 30 minutes
   --layer NAME  this layer alone, beside what other layers have left: model explorer simulator teeth log-damage
-                log-space processes databases histories hostile-bytes artemis kernel
+                log-space processes databases histories hostile-bytes artemis kernel packages
   --portion K/N part K of N of the kills of --layer databases or processes, with seeds of its own: what the other
                 portions left stays, so that a long run can be made piece by piece
   --tests WORDS only those tests of --layer whose names have the words, such as KillAtCall or 'victim: "osaka manager"'
@@ -76,6 +76,7 @@ layers=(
   "hostile-bytes Hostile CCR_FUZZ_EXECUTIONS=$(part 1000000000)"
   "histories Histories.Tests CCR_HISTORY_OPERATIONS=$(part 5000000 100000)"
   "artemis Artemis.Processes CCR_ARTEMIS_KILLS=$(part 200 4)"
+  "packages Packages -"
   "kernel Artemis.Processes -"
   "processes Attack CCR_ATTACK_KILLS=$(piece 20000) CCR_ATTACK_PARTITIONS=$(part 240 12)"
   "databases DatabaseAttack CCR_DB_KILLS=$(piece 2000)"
@@ -87,6 +88,7 @@ for row in "${layers[@]}"; do
   [ "$only" != "$layer" ] || target=$(ls "tests/Suites/$group"/*.csproj)
 done
 [ -z "$only" ] || [ "$target" != Ccr.sln ] || { usage >&2 && exit 2; }
+[ "${only:-packages}" != packages ] || eng/packages.sh Packages soak-packages >/dev/null
 echo "building ..."
 build_alone
 if ! eng/build.sh "$target" -c Release -v q --nologo >"$results/build.log" 2>&1 9>&-; then

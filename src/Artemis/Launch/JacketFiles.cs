@@ -7,7 +7,11 @@ namespace Ccr.Artemis;
 /// <summary>The jacket's C part, as the build has put it beside this assembly.</summary>
 public static class JacketFiles
 {
-    private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "jacket");
+    // From a project reference; from the package; from the package, in a program that is built for linux-x64 alone.
+    private static readonly string Folder = new[] { "jacket", "runtimes/linux-x64/native", "" }
+        .Select(place => Path.Combine(AppContext.BaseDirectory, place))
+        .FirstOrDefault(folder => File.Exists(Path.Combine(folder, "jacket-run")))
+        ?? Path.Combine(AppContext.BaseDirectory, "jacket");
 
     /// <summary>The launcher.</summary>
     public static string Launcher => Path.Combine(Folder, "jacket-run");
@@ -64,7 +68,10 @@ public static class JacketFiles
 
     private static Process Start(string[] arguments)
     {
-        ProcessStartInfo start = new(Launcher, arguments) { UseShellExecute = false };
+        // NuGet lets only the user who unpacks a package execute its files. The loader needs only to read them.
+        bool forAll = !OperatingSystem.IsLinux() || File.GetUnixFileMode(Launcher).HasFlag(UnixFileMode.OtherExecute);
+        ProcessStartInfo start =
+            forAll ? new(Launcher, arguments) : new("/lib64/ld-linux-x86-64.so.2", [Launcher, .. arguments]);
         return Process.Start(start) ?? throw new IOException($"'{Launcher}' could not be started.");
     }
 }
