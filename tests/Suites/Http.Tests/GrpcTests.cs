@@ -1,7 +1,9 @@
+using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Grpc;
 using Ccr.Protocol.Messages;
+using Ccr.Resources.Xa;
 using Ccr.SystemTransactions;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -110,6 +112,24 @@ public sealed partial class GrpcTests(World world) : IAsyncLifetime
         }
 
         await world.ExpectAsync(_row, completes ? 1 : 0, completes ? 1 : 0);
+    }
+
+    [Fact]
+    public async Task A_service_of_AddCcr_joins_with_a_connection_that_it_opens_itself()
+    {
+        await using GrpcService one = await GrpcService.StartAsync(world.Osaka, world.NewName("osaka"), byAddCcr: true);
+        await world.Tokyo.FindsAsync(one.Name);
+        one.Work = async (_, call) =>
+        {
+            await using DbConnection stock = world.Stock.CreateConnection();
+            await using DbCommand add = stock.CreateCommand();
+            add.CommandText = $"UPDATE t SET v = v + 1 WHERE id = {_row} RETURNING v";
+            await stock.OpenAsync(call.CancellationToken);
+            return $"{await add.ExecuteScalarAsync(call.CancellationToken)}";
+        };
+        Assert.Equal("1 2", (await CallAsync(MethodType.DuplexStreaming, "a b", one.Client())).Words);
+        Assert.Equal(0, await world.ValueOfAsync("stock", _row));
+        await CommitsAsync(stock: 2);
     }
 
     [Fact]

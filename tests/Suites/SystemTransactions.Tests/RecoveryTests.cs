@@ -116,32 +116,6 @@ public sealed class RecoveryTests : IAsyncLifetime
         await NothingPreparedAsync();
     }
 
-    [Fact]
-    public async Task The_sample_with_Entity_Framework_Core_changes_both_or_neither()
-    {
-        Assert.Equal("order 1 stands", await OrderAsync("1", "a bicycle"));
-        Assert.Equal("9", await _stock.ScalarAsync(Goods, "stock"));
-        await _orders.ExecuteAsync("ALTER TABLE orders ADD UNIQUE (goods) DEFERRABLE INITIALLY DEFERRED", "orders");
-        Assert.StartsWith("nothing is changed", await OrderAsync("2", "a bicycle")); // the database votes no
-        Assert.Equal("9", await _stock.ScalarAsync(Goods, "stock"));
-        await NothingPreparedAsync();
-    }
-
-    private async Task<string> OrderAsync(string number, string goods)
-    {
-        ProcessStartInfo start = new(
-            "dotnet",
-            [
-                Path.Combine(AppContext.BaseDirectory, "ef-core-order.dll"), _node.Socket, _node.OrdersText,
-                _node.StockText, number, goods,
-            ])
-        { RedirectStandardOutput = true };
-        using Process sample = Process.Start(start)!;
-        string line = await sample.StandardOutput.ReadToEndAsync();
-        await sample.WaitForExitAsync();
-        return line.Trim();
-    }
-
     private static void Add(List<string> log, string line)
     {
         lock (log)

@@ -4,7 +4,7 @@ using Ccr.Databases.Testing;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>A process of a test: the applications of samples/Shop, or a node.</summary>
+/// <summary>A process of a test: the applications of HttpWorker, or a node.</summary>
 internal sealed class Child : IAsyncDisposable
 {
     private readonly Process _process;

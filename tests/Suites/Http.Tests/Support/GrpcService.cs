@@ -38,14 +38,17 @@ internal sealed class GrpcService : IServiceMethodProvider<GrpcService>, IAsyncD
 
     public static Method<string, string> Method(MethodType kind) => new(kind, "Words", $"{kind}", Text, Text);
 
-    public static async Task<GrpcService> StartAsync(TestNode node, string name, bool intercepts = true)
+    public static async Task<GrpcService> StartAsync(
+        TestNode node, string name, bool intercepts = true, bool byAddCcr = false)
     {
         GrpcService service = new();
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--urls", "http://127.0.0.1:0"]);
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(k => k.ConfigureEndpointDefaults(e => e.Protocols = HttpProtocols.Http2));
         builder.Services.AddSingleton(service).AddSingleton<IServiceMethodProvider<GrpcService>>(service);
-        builder.Services.AddCcrService(options => (options.Name, options.NodeData) = (name, node.Layout.Root));
+        _ = byAddCcr
+            ? builder.Services.AddCcr(ccr => ccr.UseNode(node.Layout.Root).ServeAs(name))
+            : builder.Services.AddCcrService(options => (options.Name, options.NodeData) = (name, node.Layout.Root));
         builder.Services.AddGrpc();
         if (intercepts)
         {

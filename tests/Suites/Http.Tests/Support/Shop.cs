@@ -3,7 +3,7 @@ using Ccr.Databases.Testing;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>The applications of samples/Shop as processes, each with its own database, on one node or on two.</summary>
+/// <summary>The applications of HttpWorker as processes, each with its own database, on one node or on two.</summary>
 internal sealed class Shop : IAsyncDisposable
 {
     /// <summary>Billing's; on one node both databases are in one cluster.</summary>

@@ -9,12 +9,12 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
-namespace Ccr.Samples.Shop;
+namespace Ccr.HttpWorker;
 
 /// <summary>
 /// Billing: accounts in a PostgreSQL database. Nothing in it knows where an atomic action began, or who takes part.
 /// </summary>
-public static class BillingApp
+internal static class BillingApp
 {
     private const string Tables =
         "CREATE TABLE IF NOT EXISTS accounts (customer text PRIMARY KEY, balance int NOT NULL); "
@@ -35,7 +35,6 @@ public static class BillingApp
 
         app.UseCcrActions();
         app.MapPost("/charge/{customer}/{amount:int}", ChargeAsync);
-        app.MapGet("/balance/{customer}", BalanceAsync);
         return app;
     }
 
@@ -49,27 +48,6 @@ public static class BillingApp
         return await charge.ExecuteNonQueryAsync(cancellation) == 1
             ? Results.Ok()
             : Results.Text($"{customer} cannot pay {amount}.", statusCode: StatusCodes.Status402PaymentRequired);
-    }
-
-    /// <summary>Only reads: within an action, it has changed nothing when it is asked to prepare.</summary>
-    private static async Task<IResult> BalanceAsync(
-        string customer, XaDatabase database, CancellationToken cancellation)
-    {
-        if (CcrAmbient.Branch is null)
-        {
-            await using DbConnection alone = await database.Source.OpenConnectionAsync(cancellation);
-            return Results.Text(await BalanceOfAsync(alone, customer, cancellation));
-        }
-
-        return Results.Text(await BalanceOfAsync(
-            await database.OpenAsync(cancellation: cancellation), customer, cancellation));
-    }
-
-    private static async Task<string> BalanceOfAsync(
-        DbConnection connection, string customer, CancellationToken cancellation)
-    {
-        await using DbCommand ask = Command(connection, "SELECT balance FROM accounts WHERE customer = $1", customer);
-        return $"{await ask.ExecuteScalarAsync(cancellation)}";
     }
 
     private static async Task PrepareAsync(XaDatabase database, IConfiguration configuration)

@@ -9,12 +9,12 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
-namespace Ccr.Samples.Shop;
+namespace Ccr.HttpWorker;
 
 /// <summary>
 /// Orders: takes an order into its own database and has it paid by billing, wherever that is: both, or neither.
 /// </summary>
-public static class OrdersApp
+internal static class OrdersApp
 {
     private const string Tables =
         "CREATE TABLE IF NOT EXISTS orders (number serial PRIMARY KEY, customer text NOT NULL, amount int NOT NULL)";
@@ -37,7 +37,6 @@ public static class OrdersApp
 
         WebApplication app = builder.Build();
         app.MapPost("/order/{customer}/{amount:int}", OrderAsync);
-        app.MapGet("/orders", CountAsync);
         return app;
     }
 
@@ -66,13 +65,6 @@ public static class OrdersApp
         return outcome.IsCommitted
             ? Results.Text($"order {number} of {customer} over {amount} is committed, and paid: {action.Id}\n")
             : Results.Text($"not ordered: {outcome.Refusal!.Text}\n", statusCode: 409);
-    }
-
-    private static async Task<string> CountAsync(XaDatabase database, CancellationToken cancellation)
-    {
-        await using DbConnection connection = await database.Source.OpenConnectionAsync(cancellation);
-        await using DbCommand count = Command(connection, "SELECT count(*) FROM orders");
-        return $"{await count.ExecuteScalarAsync(cancellation)} orders\n";
     }
 
     private static async Task PrepareAsync(XaDatabase database, CcrClient client, string connectionString)
