@@ -121,6 +121,12 @@ internal sealed class CcrSetup
                 + "its own log: leave one out.";
         }
 
+        foreach (string? name in Settings.Services.Keys.Append(Settings.ServeAs).Intersect(Recovery.Databases.Keys))
+        {
+            yield return $"'{name}' names both a service and a database, and the manager knows each by its name: "
+                + "rename one of them.";
+        }
+
         if (Settings.RecoveryTimeoutMs < Timeout.Infinite)
         {
             yield return $"{Section}:RecoveryTimeoutMs is {Settings.RecoveryTimeoutMs}: write milliseconds, or -1 for "
