@@ -27,9 +27,6 @@ internal sealed class CallRecorder<TResponse>(
     /// <summary>The answer, where the handler gave it by throwing.</summary>
     public RpcException? Thrown { get; set; }
 
-    /// <summary>Cancelled when the handler is to stop: it ends a write for which the caller has no room.</summary>
-    public CancellationToken Stopped { get; set; }
-
     /// <inheritdoc/>
     public WriteOptions? WriteOptions
     {
@@ -57,7 +54,7 @@ internal sealed class CallRecorder<TResponse>(
             _messages = _octets <= AnswerSpace.AnswerOctetsMax ? _messages : null;
         }
 
-        return responses.WriteAsync(message, cancellationToken.CanBeCanceled ? cancellationToken : Stopped);
+        return responses.WriteAsync(message, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -86,7 +83,8 @@ internal sealed class CallRecorder<TResponse>(
 
         foreach (byte[] message in kept.Messages)
         {
-            await responses.WriteAsync(marshaller!.FromOctets(message), cancellation).ConfigureAwait(false);
+            // Another interceptor's writer may refuse a token.
+            await responses.WriteAsync(marshaller!.FromOctets(message), CancellationToken.None).ConfigureAwait(false);
         }
 
         foreach (Metadata.Entry trailer in kept.Trailers)

@@ -48,7 +48,6 @@ internal sealed class IncomingCall<TResponse>(
     {
         try
         {
-            recorder.Stopped = either;
             await handler(new BranchCallContext(call, recorder.WriteHeadersAsync, either)).ConfigureAwait(false);
         }
         catch (RpcException answer) when (CallEnd.IsAnswer(answer.StatusCode))

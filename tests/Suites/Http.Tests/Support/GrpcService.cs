@@ -49,7 +49,7 @@ internal sealed class GrpcService : IServiceMethodProvider<GrpcService>, IAsyncD
         _ = byAddCcr
             ? builder.Services.AddCcr(ccr => ccr.UseNode(node.Layout.Root).ServeAs(name))
             : builder.Services.AddCcrService(options => (options.Name, options.NodeData) = (name, node.Layout.Root));
-        builder.Services.AddGrpc();
+        builder.Services.AddGrpc(options => options.Interceptors.Add<Wrapping>());
         if (intercepts)
         {
             builder.Services.AddGrpc().AddCcrInterceptor().AddCcrInterceptor(); // twice is once
@@ -116,6 +116,22 @@ internal sealed class GrpcService : IServiceMethodProvider<GrpcService>, IAsyncD
         await foreach (string word in words)
         {
             await to.WriteAsync(await Work(word, call));
+        }
+    }
+
+    /// <summary>An interceptor of the application before ours. As most do, its writer takes no token.</summary>
+    private sealed class Wrapping : Interceptor
+    {
+        public override Task ServerStreamingServerHandler<TRequest, TResponse>(
+            TRequest request, IServerStreamWriter<TResponse> responseStream, ServerCallContext context,
+            ServerStreamingServerMethod<TRequest, TResponse> continuation) =>
+            continuation(request, new Writer<TResponse>(responseStream), context);
+
+        private sealed class Writer<T>(IServerStreamWriter<T> inner) : IServerStreamWriter<T>
+        {
+            public WriteOptions? WriteOptions { get; set; }
+
+            public Task WriteAsync(T message) => inner.WriteAsync(message);
         }
     }
 }
