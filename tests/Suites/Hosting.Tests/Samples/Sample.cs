@@ -31,11 +31,17 @@ internal sealed class Sample(string project, params string[] settings) : IAsyncD
     /// <summary>Starts a web application, and waits until it listens.</summary>
     public async Task ServeAsync()
     {
-        Process process = Start("--urls", "http://127.0.0.1:0");
-        string? Said() => _lines.FirstOrDefault(line => line.Contains(Listening, StringComparison.Ordinal));
+        Start("--urls", "http://127.0.0.1:0");
+        Address = new Uri((await LogsAsync(Listening)).Split(Listening)[1]);
+    }
+
+    /// <summary>Waits for a line with these words.</summary>
+    public async Task<string> LogsAsync(string words)
+    {
+        string? Said() => _lines.FirstOrDefault(line => line.Contains(words, StringComparison.Ordinal));
         await Until.TrueAsync(
-            () => process.HasExited || Said() is not null, $"{project} listens", (int)Patience.TotalMilliseconds);
-        Address = new Uri(Said()?.Split(Listening)[1] ?? throw new InvalidOperationException(await _errors));
+            () => _process!.HasExited || Said() is not null, $"{project}: {words}", (int)Patience.TotalMilliseconds);
+        return Said() ?? throw new InvalidOperationException($"{project} has ended: {await _errors}");
     }
 
     /// <summary>Runs a console program to its end; returns what it printed.</summary>

@@ -44,6 +44,7 @@ public sealed class SampleTests(Servers servers, ITestOutputHelper output) : Hos
             "Orders", [taken], AnyPort, $"Ccr:Services:billing={billing.Address}",
             $"Ccr:Peers:billing-1={NodeLayout.ReadAddress(its.ManagerAddressFile)}");
         await orders.ServeAsync();
+        await orders.LogsAsync("from billing-1");
         foreach ((string[] words, string prints) in Sample.SessionOf("TwoServices"))
         {
             Assert.Equal(prints, await (words[^1].Contains(":5101/") ? orders : billing).CurlAsync(words));
@@ -72,6 +73,7 @@ public sealed class SampleTests(Servers servers, ITestOutputHelper output) : Hos
         await outbox.ServeAsync();
         loyalty.Gate.Shut();
         await outbox.PostAsync("sales/alice/10");
+        await outbox.LogsAsync("Delivery failed");
         loyalty.Gate.Open();
         await DeliveredAsync();
         Assert.Equal("36", await loyalty.AskAsync("SELECT points FROM members"));
