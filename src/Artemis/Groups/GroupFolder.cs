@@ -67,6 +67,9 @@ public sealed class GroupFolder
 
     internal string Plan => In("plan");
 
+    /// <summary>Of the processes of a cut.</summary>
+    internal string Plans => In("plans");
+
     internal string Unlinked => In("unlinked");
 
     /// <summary>The jacket's library that the group's program wears.</summary>
@@ -102,8 +105,17 @@ public sealed class GroupFolder
     /// <summary>The process that serves the group now, or null.</summary>
     public int? Server => ReadProcess(ServerFile);
 
-    /// <summary>The program that runs under the jacket now, or null.</summary>
-    public int? Member => ReadProcess(MemberFile);
+    /// <summary>
+    /// The program that runs under the jacket now, or null: the process that was launched, or, where that has ended and
+    /// left others, the one that all of them end with.
+    /// </summary>
+    public int? Member => First ?? Init;
+
+    /// <summary>The process that was launched, while it lives.</summary>
+    internal int? First => ReadProcess(MemberFile);
+
+    /// <summary>Process 1 of the program's namespace: it lives as long as any other one.</summary>
+    internal int? Init => ReadProcess(In("init"));
 
     /// <summary>The manager's socket that the group's server was last started with, or null.</summary>
     public string? LastManagerSocket =>
@@ -198,6 +210,10 @@ public sealed class GroupFolder
     }
 
     internal void NoteMember(int pid) => WriteProcess(MemberFile, pid);
+
+    internal void NoteInit(int pid) => WriteProcess(In("init"), pid);
+
+    internal string PlanOf(int innerPid) => Path.Combine(Plans, innerPid.ToString(CultureInfo.InvariantCulture));
 
     internal void NoMember() => File.Delete(MemberFile);
 

@@ -117,7 +117,7 @@ internal sealed class GroupStore : IDisposable
         lock (_writing)
         {
             using SegmentDraft draft = Segments.Begin(room);
-            CheckpointImage? before = checkpoint.IsFull ? null : Live;
+            CheckpointImage? before = checkpoint.IsFull ? null : checkpoint.Before ?? Live;
             checkpoint.Fill(draft, before);
             long previous = before?.Number ?? 0;
             (SegmentFile file, SegmentParts parts) =

@@ -10,8 +10,17 @@ internal sealed class TakenCheckpoint
     /// <summary>The slab's head, word for word.</summary>
     internal required byte[] Head { get; init; }
 
-    /// <summary>The slab.</summary>
-    internal required IPageMemory Pages { get; init; }
+    /// <summary>The slab of one process alone.</summary>
+    internal IPageMemory? Pages { get; init; }
+
+    /// <summary>In its place, for a cut: the slab of each process, by ascending slot.</summary>
+    internal IReadOnlyList<(MemberHead Member, IPageMemory Pages)> Members { get; init; } = [];
+
+    /// <summary>
+    /// What it builds on, unless it is full. The store may have forgotten that since the program stood: it has gone on,
+    /// and may have executed another one.
+    /// </summary>
+    internal CheckpointImage? Before { get; init; }
 
     /// <summary>The files.</summary>
     internal IReadOnlyList<CapturedFile> Files { get; init; } = [];
@@ -44,7 +53,17 @@ internal sealed class TakenCheckpoint
                 $"The slab says that it holds {view.Head.PagesCount} pages and names {pages}.");
         }
 
-        draft.AddPages(Pages, (long)view.Head.PagesOffset, view.Dirty, before);
+        if (Pages is not null)
+        {
+            draft.AddPages(Pages, (long)view.Head.PagesOffset, view.Dirty, before);
+        }
+
+        foreach ((MemberHead member, IPageMemory slab) in Members)
+        {
+            SlabView own = new(member.Head);
+            draft.AddPages(slab, (long)own.Head.PagesOffset, member.Stored(own.Dirty), before);
+        }
+
         foreach (CapturedFile file in Files)
         {
             draft.Files.Add(file.ToVersion(draft, before?.Files.GetValueOrDefault(file.Version.Key)));

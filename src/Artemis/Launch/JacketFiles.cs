@@ -58,6 +58,7 @@ public static class JacketFiles
     [
         "restart", .. Common(group, launch.Library ?? new WornLibrary(Library, Library)), "--monotonic-ns",
         launch.MonotonicNs.ToString(CultureInfo.InvariantCulture),
+        .. launch.IsGroup ? ["--processes", "several"] : Array.Empty<string>(),
     ];
 
     private static string[] Common(GroupFolder group, WornLibrary library) =>
@@ -83,4 +84,7 @@ public sealed record RestartLaunch(long Number, ulong MonotonicNs)
 {
     /// <summary>The library that the program wore then; null: the installed one.</summary>
     internal WornLibrary? Library { get; init; }
+
+    /// <summary>True when the checkpoint is a cut: the library makes its processes.</summary>
+    internal bool IsGroup { get; init; }
 }

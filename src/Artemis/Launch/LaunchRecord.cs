@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 
 namespace Ccr.Artemis;
 
@@ -10,8 +11,37 @@ internal static class LaunchRecord
 {
     private const int HeadOctets = 24;
     private const int LimitOctets = 16;
+    private const int StackLimitAt = HeadOctets + (3 * LimitOctets); // RLIMIT_STACK
 
-    internal static void Rewrite(string path, Hello hello)
+    internal static void Rewrite(string path, Hello hello) => Write(
+        path,
+        Changed(path, FileNames.Octets(hello.Exe), FileNames.Octets(hello.Cwd), hello.Arguments, hello.Environment));
+
+    /// <summary>Back to what a checkpoint says: the program may have become another one since.</summary>
+    /// <param name="path">The record.</param>
+    /// <param name="start">SECTION_START; older jackets have left it empty.</param>
+    internal static void Rewrite(string path, ReadOnlySpan<byte> start)
+    {
+        if (start.IsEmpty)
+        {
+            return;
+        }
+
+        StartHead head = MemoryMarshal.Read<StartHead>(start);
+        using BinaryReader strings = new(new MemoryStream(start[Marshal.SizeOf<StartHead>()..].ToArray()));
+        byte[] octets = Changed(
+            path, Next(head.ExeLength)[..^1], Next(head.CwdLength)[..^1], Next(head.ArgumentsLength),
+            Next(head.EnvironmentLength));
+        BinaryPrimitives.WriteUInt64LittleEndian(octets.AsSpan(StackLimitAt), head.StackLimit);
+        if (!octets.AsSpan().SequenceEqual(File.ReadAllBytes(path)))
+        {
+            Write(path, octets);
+        }
+
+        byte[] Next(uint length) => strings.ReadBytes((int)length);
+    }
+
+    private static byte[] Changed(string path, byte[] exe, byte[] cwd, byte[] allArguments, byte[] allVariables)
     {
         byte[] old = File.ReadAllBytes(path);
         uint limits = BinaryPrimitives.ReadUInt32LittleEndian(old.AsSpan(16));
@@ -19,18 +49,17 @@ internal static class LaunchRecord
         using MemoryStream record = new();
         using BinaryWriter writer = new(record);
         writer.Write(old.AsSpan(0, kept));
-        Write(writer, FileNames.Octets(hello.Exe));
-        Write(writer, FileNames.Octets(hello.Cwd));
-        List<byte[]> arguments = Split(hello.Arguments);
-        List<byte[]> environment = Split(hello.Environment);
+        Write(writer, exe);
+        Write(writer, cwd);
+        List<byte[]> arguments = Split(allArguments);
+        List<byte[]> environment = Split(allVariables);
         arguments.ForEach(one => Write(writer, one));
         environment.ForEach(one => Write(writer, one));
         writer.Flush();
         byte[] octets = record.ToArray();
         BinaryPrimitives.WriteUInt32LittleEndian(octets.AsSpan(8), (uint)arguments.Count);
         BinaryPrimitives.WriteUInt32LittleEndian(octets.AsSpan(12), (uint)environment.Count);
-
-        Write(path, octets);
+        return octets;
     }
 
     /// <summary>Puts a whole record in the place of the one that is there; it may hold secrets.</summary>

@@ -15,12 +15,28 @@ internal sealed class ProcessStatus
     /// <summary>Filters of seccomp; an older kernel tells only that there are some.</summary>
     internal int Filters => Number("Seccomp_filters", "Seccomp");
 
+    internal int Parent => Number("PPid");
+
+    internal int Threads => Number("Threads");
+
+    /// <summary>True for process 1 of a group's namespace.</summary>
+    internal bool IsInit => this["Name"] == "jacket-init";
+
+    /// <summary>True when all its threads have ended, and only its status is left.</summary>
+    internal bool IsZombie => this["State"] is ['Z' or 'X', ..] && Threads <= 1;
+
+    /// <summary>By a signal, or by a debugger.</summary>
+    internal bool IsStopped => this["State"] is ['T' or 't', ..];
+
     internal bool Blocks(int signal) => (Bits("SigBlk") & Bit(signal)) != 0;
 
     internal bool Catches(int signal) => (Bits("SigCgt") & Bit(signal)) != 0;
 
     /// <summary>True for one that has ended while others of its process go on.</summary>
     internal bool HasEnded => this["State"].StartsWith('Z');
+
+    /// <summary>Null: it is gone, or a zombie.</summary>
+    internal static ProcessStatus? OfLiving(int pid) => Read($"/proc/{pid}") is { IsZombie: false } one ? one : null;
 
     /// <summary>Null: there is none any more.</summary>
     /// <param name="path">"/proc/1000", "/proc/1000/task/1001".</param>

@@ -35,7 +35,7 @@ internal static class PlanWriter
         {
             // One inode may be captured twice, mapped and open: both are opened at the same place.
             CaptureBody named = captures[capture - 1];
-            uint name = Add(strings, file);
+            uint name = GroupHead.AddString(strings, file);
             for (int i = 0; i < captures.Length; i++)
             {
                 if (captures[i].Device == named.Device && captures[i].Inode == named.Inode)
@@ -48,7 +48,7 @@ internal static class PlanWriter
         RegionBody[] regions = view.Regions.ToArray();
         if (library is not null)
         {
-            LeadTo(library, regions, Add(strings, library.SeenAs));
+            LeadTo(library, regions, GroupHead.AddString(strings, library.SeenAs));
         }
 
         using FileStream plan = new(path, FileMode.Create, FileAccess.Write, FileShare.Read, BufferOctets);
@@ -62,7 +62,7 @@ internal static class PlanWriter
             {
                 indexes[file] = index = (uint)sources.Count;
                 string name = Path.Combine(folder, segments.ById(file)!.Name);
-                sources.Add(new SourceBody { Path = Add(strings, name) });
+                sources.Add(new SourceBody { Path = GroupHead.AddString(strings, name) });
             }
 
             return index;
@@ -153,13 +153,5 @@ internal static class PlanWriter
                 plan.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<ExtentBody>(in run)));
             }
         }
-    }
-
-    private static uint Add(MemoryStream strings, string text)
-    {
-        uint at = (uint)strings.Length;
-        strings.Write(FileNames.Octets(text));
-        strings.WriteByte(0);
-        return at;
     }
 }

@@ -63,10 +63,13 @@ internal sealed class ProgramRestart(
             Check(number, image, pages, cancellation);
             WornLibrary? library = LibraryRestore.PutBack(options.Folder, number, image, store.Segments, head);
             Dictionary<int, string> files = request.RestoresFiles ? RestoreFiles(number, image, head) : [];
-            PlanWriter.Write(
-                options.Folder.Plan, head, pages.Span, store.Segments, options.Folder.Segments, files, library);
-            RestartLaunch launch = new(number, new SlabView(head).Head.MonotonicNs) { Library = library };
-            Task<int> ended = await StartAsync(image, launch, cancellation).ConfigureAwait(false);
+            PendingRestore restore = new(options.Folder, image, WritePlans(head, pages.Span, files, library));
+            RestartLaunch launch = new(number, new SlabView(head).Head.MonotonicNs)
+            {
+                Library = library,
+                IsGroup = restore.IsGroup,
+            };
+            Task<int> ended = await StartAsync(restore, launch, cancellation).ConfigureAwait(false);
             return new RestartReport(
                 number, pages.Length, image.Files.Values.Count(file => !file.IsLibrary), ended);
         }
@@ -74,6 +77,21 @@ internal sealed class ProgramRestart(
         {
             throw new CheckpointFailedException(e.Message + Others(number), e);
         }
+    }
+
+    /// <summary>The processes of a cut; none where one was alone.</summary>
+    private List<MemberHead> WritePlans(
+        byte[] head, ReadOnlySpan<PageEntry> pages, Dictionary<int, string> files, WornLibrary? library)
+    {
+        SlabView view = new(head);
+        if (view.IsGroup)
+        {
+            return GroupPlans.Write(options.Folder, head, pages, store.Segments, files, library);
+        }
+
+        LaunchRecord.Rewrite(options.Folder.LaunchRecord, view[Section.Start]);
+        PlanWriter.Write(options.Folder.Plan, head, pages, store.Segments, options.Folder.Segments, files, library);
+        return [];
     }
 
     /// <summary>What was killed a moment ago writes its files until the last thread is gone.</summary>
@@ -228,10 +246,10 @@ internal sealed class ProgramRestart(
     }
 
     private async Task<Task<int>> StartAsync(
-        CheckpointImage image, RestartLaunch launch, CancellationToken cancellation)
+        PendingRestore restore, RestartLaunch launch, CancellationToken cancellation)
     {
         long last = store.Read(state => state.LastNumber);
-        MemberGate.PendingRestore restore = gate.Expect(options.Folder.Plan, image);
+        gate.Expect(restore);
         Task<int> ended = request.Launch(launch);
         Task first = await Task.WhenAny(restore.Restored.Task, ended).WaitAsync(cancellation).ConfigureAwait(false);
         if (first == ended)

@@ -12,7 +12,6 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <summary>How a line of the log begins that says why a periodic checkpoint was not taken.</summary>
     public const string NoCheckpoint = "No periodic checkpoint";
 
-    private const int ProgramsMost = 5;
     private const int VainShare = 50; // a program stands for nothing at most for one part in so many
 
     private readonly CheckpointServerOptions _options;
@@ -48,7 +47,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         _server = GroupServer.Start(options, store, "artemis", [], _branches);
         _gate.CallSurvivor();
         _periodic = options.Settings.EveryMs > 0 ? Task.Run(TakePeriodicallyAsync) : Task.CompletedTask;
-        _telling = _backup?.TellRunningAsync(() => _gate.Member is not null, _stopping.Token) ?? Task.CompletedTask;
+        _telling = _backup?.TellRunningAsync(() => _gate.Runs, _stopping.Token) ?? Task.CompletedTask;
     }
 
     /// <summary>The Server's name.</summary>
@@ -143,10 +142,10 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <summary>Two of the same program would both write and send, and only one of them commits.</summary>
     private void EndProgram(string node)
     {
-        if (_gate.Member is { } member)
+        if (_gate.Runs && _options.Folder.Member is { } pid)
         {
-            _options.Log($"{node} has taken the program over: process {member.Pid}, the same one, is ended here.");
-            _options.Kill(member.Pid);
+            _options.Log($"{node} has taken the program over: process {pid}, the same one, is ended here.");
+            _options.Kill(pid);
         }
     }
 
@@ -155,7 +154,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         await _taking.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            Taken taken = await TakeFromMemberAsync(cancellation).ConfigureAwait(false);
+            Taken taken = await _taker.TakeAsync(_gate, cancellation).ConfigureAwait(false);
             if (_backup is not null)
             {
                 // Noted first: the backup may promise it before we do, and no number is given twice.
@@ -169,23 +168,6 @@ public sealed class CheckpointServer : IAsyncDisposable
         finally
         {
             _taking.Release();
-        }
-    }
-
-    /// <summary>A program that executes another one meanwhile is asked again once that one has connected.</summary>
-    private async Task<Taken> TakeFromMemberAsync(CancellationToken cancellation)
-    {
-        for (int tries = 1; ; tries++)
-        {
-            MemberConnection member = await _gate.MemberAsync(cancellation).ConfigureAwait(false);
-            try
-            {
-                return await _taker.TakeAsync(member, cancellation).ConfigureAwait(false);
-            }
-            catch (CheckpointFailedException e) when (tries < ProgramsMost && _gate.MayConnectAgain(member))
-            {
-                _options.Log($"The checkpoint is asked for again: {e.Message}");
-            }
         }
     }
 
@@ -229,7 +211,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         {
             while (await timer.WaitForNextTickAsync(_stopping.Token).ConfigureAwait(false))
             {
-                if (_gate.Member is not null && _options.Time.GetUtcNow() >= next)
+                if (_gate.Runs && _options.Time.GetUtcNow() >= next)
                 {
                     client ??= await ConnectAsync().ConfigureAwait(false);
                     await TakeOnePeriodicAsync(client).ConfigureAwait(false);
@@ -273,7 +255,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         try
         {
             CcrOutcome outcome = await TakeInActionAsync(client, periodic: true, _stopping.Token).ConfigureAwait(false);
-            if (outcome.Refusal is { } refusal && _gate.Member is not null)
+            if (outcome.Refusal is { } refusal && _gate.Runs)
             {
                 TellWhyNot(refusal.Text);
             }

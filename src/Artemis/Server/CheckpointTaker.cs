@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Artemis;
 
 /// <summary>A checkpoint that cannot be taken now; the message says why.</summary>
@@ -12,64 +10,66 @@ public sealed class CheckpointFailedException(string message, Exception? inner =
 internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions options) : IDisposable
 {
     private const int TriesMax = 40;
+    private const int ProgramsMost = 5;
     private const int VainMax = 6; // tries in which the program stands and a thread does not stop
     private static readonly TimeSpan FirstPatience = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LastPatience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LookPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Breath = TimeSpan.FromMilliseconds(1);
-    private readonly Slab _slab = Slab.Create();
+    private readonly Slabs _slabs = new();
     private readonly RestlessFiles _restless = new();
+    private bool _hasSeveral; // a jacket has said so, and no cut has found the first process alone since
 
     /// <summary>How long the program has stood for nothing at the last checkpoint that failed.</summary>
     internal TimeSpan StoodInVain { get; private set; }
 
-    private bool ReadsFolders => options.Settings.Files.Count > 0;
-
     /// <summary>Takes a checkpoint and stores it; nothing is promised yet.</summary>
     /// <exception cref="CheckpointFailedException">It could not be taken.</exception>
-    internal async Task<Taken> TakeAsync(MemberConnection member, CancellationToken cancellation)
+    internal async Task<Taken> TakeAsync(MemberGate gate, CancellationToken cancellation)
     {
         StoodInVain = TimeSpan.Zero;
-        await AwaitReachableAsync(member.Pid, cancellation).ConfigureAwait(false);
         TimeSpan patience = FirstPatience;
-        int vain = 0;
-        for (int tries = 1; ; tries++)
+        for (int tries = 1, vain = 0, programs = 1; ; tries++)
         {
+            MemberConnection? first = await gate.MemberAsync(cancellation).ConfigureAwait(false);
             try
             {
-                return await TakeOnceAsync(member, patience, cancellation).ConfigureAwait(false);
+                return await TakeOnceAsync(gate, _hasSeveral ? null : first, patience, cancellation)
+                    .ConfigureAwait(false);
             }
-            catch (AskAgainException again) when (tries < TriesMax && (vain += again.IsVain ? 1 : 0) < VainMax)
+            catch (AskAgainException again) when (again.Why == Failure.NotAlone)
             {
-                patience = again.IsVain && patience < LastPatience ? patience * 2 : patience;
-                if (tries > 2)
-                {
-                    await Task.Delay(Breath * tries, options.Time, cancellation).ConfigureAwait(false);
-                }
-
-                options.Log($"The checkpoint is asked for again: {again.Message}");
+                _hasSeveral = true;
             }
             catch (AskAgainException again)
             {
-                throw new CheckpointFailedException(
-                    $"The program did not stand still in {tries} tries: {again.Message}", again);
+                bool isVain = again.Why == Failure.StopTimeout;
+                if (tries >= TriesMax || (isVain && ++vain >= VainMax))
+                {
+                    throw new CheckpointFailedException(
+                        $"The program did not stand still in {tries} tries: {again.Message}", again);
+                }
+
+                patience = isVain && patience < LastPatience ? patience * 2 : patience;
+                await Task.Delay(Breath * (tries > 2 ? tries : 0), options.Time, cancellation).ConfigureAwait(false);
+                options.Log($"The checkpoint is asked for again: {again.Message}");
+            }
+            catch (CheckpointFailedException e)
+                when (first is { IsLost: true } && options.Folder.Member is not null && programs++ < ProgramsMost)
+            {
+                options.Log($"The checkpoint is asked for again: {e.Message}"); // it has executed another, or left some
             }
         }
     }
 
-    public void Dispose() => _slab.Dispose();
+    public void Dispose() => _slabs.Dispose();
 
     /// <summary>Nobody is stopped before it is known that all can be, and that nobody is harmed by it.</summary>
-    private async Task AwaitReachableAsync(int pid, CancellationToken cancellation)
+    private async Task AwaitReachableAsync(Func<string?> whyNot, CancellationToken cancellation)
     {
-        if (Sandbox.Objection(pid) is { } objection)
-        {
-            throw new CheckpointFailedException(objection);
-        }
-
         DateTimeOffset until = options.Time.GetUtcNow() + LookPatience;
-        while (Sandbox.Unreachable(pid) is { } why)
+        while (whyNot() is { } why)
         {
             if (options.Time.GetUtcNow() >= until)
             {
@@ -81,27 +81,14 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     }
 
     private async Task<Taken> TakeOnceAsync(
-        MemberConnection member, TimeSpan patience, CancellationToken cancellation)
+        MemberGate gate, MemberConnection? alone, TimeSpan patience, CancellationToken cancellation)
     {
-        long number = store.NextNumber();
-        PrepareHead asked = new()
-        {
-            Number = (ulong)number,
-            Flags = (store.Live is null ? PrepareFlags.Full : PrepareFlags.None)
-                | (ReadsFolders ? PrepareFlags.Group : PrepareFlags.None), // it stands until they are read
-            StopTimeoutMs = (uint)patience.TotalMilliseconds,
-        };
-        member.Drain();
+        using Standing standing = new() { Reader = new FileReader(options.Folder.Root, _restless) };
         try
         {
-            await member.SendAsync(Frame.Of(FrameType.Prepare, asked, _slab.Path)).ConfigureAwait(false);
-            member.Signal();
-            using Standing standing = new()
-            {
-                Number = number,
-                Reader = new FileReader(options.Folder.Root, _restless),
-            };
-            await StandAsync(member, standing, cancellation).ConfigureAwait(false);
+            await (alone is null
+                ? CutAsync(gate, standing, patience, cancellation)
+                : StandAsync(alone, standing, patience, cancellation)).ConfigureAwait(false);
             return await Task.Run(() => Store(standing), cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
@@ -114,145 +101,86 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             store.Forget();
             throw;
         }
-    }
-
-    /// <summary>From the signal until the program goes on.</summary>
-    private async Task StandAsync(MemberConnection member, Standing standing, CancellationToken cancellation)
-    {
-        long number = standing.Number;
-        using CancellationTokenSource patience = new(options.AnswerPatience, options.Time);
-        using CancellationTokenSource limit =
-            CancellationTokenSource.CreateLinkedTokenSource(cancellation, patience.Token);
-        bool mayWait = true; // who gives up before the answer lets the program go on when it answers at last
-        long stoodAt = 0;
-        try
-        {
-            while (true)
-            {
-                Frame frame = await NextAsync(member, stoodAt != 0, limit.Token, cancellation).ConfigureAwait(false);
-                if (frame.Type == FrameType.Gone || frame.Progress.Number != (ulong)number)
-                {
-                    continue;
-                }
-
-                switch (frame.Type)
-                {
-                    case FrameType.Stopped:
-                        standing.AtMs = options.Time.GetUtcNow().ToUnixTimeMilliseconds();
-                        stoodAt = Stopwatch.GetTimestamp() - ToTicks(frame.Progress.ElapsedNs);
-                        mayWait = ReadFiles(member, standing, frame.Progress);
-                        break;
-                    case FrameType.Tentative:
-                        standing.Progress = frame.Progress;
-                        return;
-                    case FrameType.Failed:
-                        mayWait = false;
-                        StoodInVain += TimeSpan.FromMicroseconds(frame.Progress.ElapsedNs / 1000.0);
-                        throw Why(frame);
-                    default:
-                        throw new InvalidDataException($"The program answered PREPARE with {frame.Type}.");
-                }
-            }
-        }
         finally
         {
-            if (mayWait && !member.IsLost)
-            {
-                await LetGoOnAsync(member, number).ConfigureAwait(false);
-                standing.PauseNs = (long)Stopwatch.GetElapsedTime(stoodAt).TotalNanoseconds;
-            }
+            StoodInVain += standing.InVain;
         }
     }
 
-    private static async Task LetGoOnAsync(MemberConnection member, long number)
+    private async Task StandAsync(
+        MemberConnection alone, Standing standing, TimeSpan patience, CancellationToken cancellation)
     {
-        try
+        if (Sandbox.Objection(alone.Pid) is { } objection)
         {
-            await member.SendAsync(Frame.Of(FrameType.Resume, (ulong)number)).ConfigureAwait(false);
+            throw new CheckpointFailedException(objection);
         }
-        catch (IOException)
-        {
-            // It has ended, or lost us and goes on by itself.
-        }
+
+        await AwaitReachableAsync(() => Sandbox.Unreachable(alone.Pid), cancellation).ConfigureAwait(false);
+        (standing.Number, standing.Before) = (store.NextNumber(), store.Live);
+        await new LoneStand(alone, standing, _slabs[MemberHead.FirstSlot], options).RunAsync(patience, cancellation)
+            .ConfigureAwait(false);
     }
 
-    private async Task<Frame> NextAsync(
-        MemberConnection member, bool hasStopped, CancellationToken limit, CancellationToken cancellation)
+    private async Task CutAsync(MemberGate gate, Standing standing, TimeSpan patience, CancellationToken cancellation)
     {
-        Task<Frame> next = member.NextAsync(limit);
-        try
+        int init = options.Folder.Init ?? throw new CheckpointFailedException("The program has ended.");
+        foreach (int pid in ProcessTree.Below(init))
         {
-            while (!hasStopped && !next.IsCompleted && !limit.IsCancellationRequested)
-            {
-                Task pause = Task.Delay(options.SignalAgain, options.Time, limit);
-                if (await Task.WhenAny(next, pause).ConfigureAwait(false) == pause)
-                {
-                    member.SignalAgain();
-                }
-            }
+            await AwaitReachableAsync(() => Gathering.WhyNot(pid, init), cancellation).ConfigureAwait(false);
+        }
 
-            return await next.ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            throw new IOException(
-                $"The program {member.Pid} did not answer within {options.AnswerPatience.TotalSeconds:F0} s: it may "
-                + $"have blocked signal {WireWords.JacketSignal}, or be stopped.");
-        }
+        standing.Number = store.NextNumber();
+        Gathering gathering = new(gate.All, init, standing.Number, patience, options.Time);
+        await new Cut(gathering, standing, _slabs, store, options).RunAsync(cancellation).ConfigureAwait(false);
+        _hasSeveral = standing.Members.Any(member => member.Slot > MemberHead.InitSlot);
     }
-
-    /// <summary>Looks at what the program writes; true when it waits to be let go on.</summary>
-    private bool ReadFiles(MemberConnection member, Standing standing, ProgressBody progress)
-    {
-        _slab.Map((long)progress.SlabLength);
-        SlabView view = new(_slab.At(0, (int)progress.SlabLength));
-        if (view.Captures.Length == 0 && !ReadsFolders)
-        {
-            return false;
-        }
-
-        standing.LookAtFiles(member.Pid, view, BeforeOf(view), options);
-        return true;
-    }
-
-    private CheckpointImage? BeforeOf(SlabView view) =>
-        view.Head.Flags.HasFlag(PrepareFlags.Full) ? null : store.Live;
 
     private Taken Store(Standing standing)
     {
-        ProgressBody progress = standing.Progress;
-        long length = (long)progress.SlabLength;
-        _slab.Map(length);
-        SlabView view = new(_slab.At(0, (int)Math.Min(length, int.MaxValue)));
-        CheckpointImage? before = BeforeOf(view);
-        List<CapturedFile> files = standing.FilesOf(before, out IReadOnlyList<CapturedFile> changed);
-        if (LibraryCapture.Read(options.Folder, view, before, standing.Reader) is { } library)
+        List<CapturedFile> files = standing.FilesOf(out IReadOnlyList<CapturedFile> changed);
+        if (LibraryCapture.Read(options.Folder, new SlabView(standing.Head), standing.Before, standing.Reader)
+            is { } library)
         {
             files.Add(library);
         }
 
-        TakenCheckpoint checkpoint = new()
+        foreach ((int slot, (long length, _)) in standing.Slabs)
         {
-            Number = standing.Number,
-            Head = view.Octets.ToArray(),
-            Pages = _slab,
-            Files = files,
-            Figures = new CheckpointFigures(
-                standing.AtMs,
-                Math.Max(standing.PauseNs, (long)progress.ElapsedNs),
-                (long)progress.DirtyPages, 0, (int)progress.Threads, false),
-        };
-        Taken taken = StoreIfItFits(checkpoint);
-        _slab.Used(length, checkpoint.IsFull);
+            _slabs[slot].Map(length);
+        }
+
+        Taken taken = StoreIfItFits(CheckpointOf(standing, files));
+        foreach ((int slot, (long length, bool isFull)) in standing.Slabs)
+        {
+            _slabs[slot].Used(length, isFull);
+        }
+
+        _slabs.KeepOnly(standing.Slabs.Keys);
         if (changed.Count > 0)
         {
             store.Note(taken);
             throw new AskAgainException(
+                Failure.Passing,
                 $"'{changed[0].Version.Path}' was written to while it was read: it is read while the program stands.");
         }
 
+        StoodInVain = standing.Members.Count > 0 ? TimeSpan.Zero : StoodInVain; // several often need a second try
         return taken;
     }
+
+    private TakenCheckpoint CheckpointOf(Standing standing, List<CapturedFile> files) => new()
+    {
+        Number = standing.Number,
+        Head = standing.Head,
+        Before = standing.Before,
+        Pages = standing.Members.Count == 0 ? _slabs[MemberHead.FirstSlot] : null,
+        Members = [.. standing.Members.OrderBy(member => member.Slot).Select(member => (member, _slabs[member.Slot]))],
+        Files = files,
+        Figures = new CheckpointFigures(
+            standing.AtMs,
+            Math.Max(standing.PauseNs, (long)standing.Progress.ElapsedNs),
+            (long)standing.Progress.DirtyPages, 0, (int)standing.Progress.Threads, false),
+    };
 
     /// <summary>While there is no room the program stands in vain, and longer than else: less often then.</summary>
     private Taken StoreIfItFits(TakenCheckpoint checkpoint)
@@ -280,20 +208,4 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             + "checkpoints that were committed are as they were.",
         _ => e.Message,
     };
-
-    private static Exception Why(Frame frame)
-    {
-        string text = frame.ProgressText;
-        return (Failure)frame.Progress.Code is Failure.InVdso or Failure.StopTimeout
-            ? new AskAgainException(text) { IsVain = (Failure)frame.Progress.Code == Failure.StopTimeout }
-            : new CheckpointFailedException(text);
-    }
-
-    private static long ToTicks(ulong ns) => (long)(ns * (Stopwatch.Frequency / 1e9));
-
-    private sealed class AskAgainException(string message) : Exception(message)
-    {
-        /// <summary>True when the program has stood, and a thread has not.</summary>
-        internal bool IsVain { get; init; }
-    }
 }

@@ -28,6 +28,15 @@ internal sealed class MemberConnection : IDisposable
     /// <summary>The process as this server sees it, outside the program's own namespace.</summary>
     internal int Pid { get; }
 
+    /// <summary>The process as the program sees it.</summary>
+    internal int InnerPid => (int)Hello.Head.Pid;
+
+    /// <summary>As <see cref="MemberHead.Slot"/>; null: it has not been in a cut.</summary>
+    internal int? Slot { get; set; }
+
+    /// <summary>The last cut in which it gave its pages, or from which it got them.</summary>
+    internal long LastCut { get; set; }
+
     /// <summary>True once it may be asked for checkpoints.</summary>
     internal bool IsPresent { get; set; }
 
@@ -58,6 +67,23 @@ internal sealed class MemberConnection : IDisposable
         }
 
         return new MemberConnection(socket, Hello.Read(frame.Body), pid);
+    }
+
+    /// <summary>Others, and a later server, find the program by its first process and by process 1.</summary>
+    internal void NoteIn(GroupFolder folder)
+    {
+        if (Slot == MemberHead.InitSlot)
+        {
+            folder.NoteInit(Pid);
+        }
+        else if (Slot == MemberHead.FirstSlot && folder.First != Pid)
+        {
+            folder.NoteMember(Pid);
+            if (ProcessStatus.OfLiving(Pid)?.Parent is { } init && ProcessStatus.OfLiving(init) is { IsInit: true })
+            {
+                folder.NoteInit(init);
+            }
+        }
     }
 
     /// <summary>Begins to receive.</summary>
@@ -107,6 +133,33 @@ internal sealed class MemberConnection : IDisposable
         catch (ChannelClosedException e)
         {
             throw new IOException($"The program {Pid} has ended, or closed its connection.", e);
+        }
+    }
+
+    /// <summary>The next one about a checkpoint: what comes late from one that was given up is passed over.</summary>
+    /// <exception cref="IOException">The program has gone.</exception>
+    internal async Task<Frame> NextAsync(long number, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            Frame frame = await NextAsync(cancellation).ConfigureAwait(false);
+            if (frame.Progress.Number == (ulong)number)
+            {
+                return frame;
+            }
+        }
+    }
+
+    /// <summary>Lets it go on, now or as soon as it stands.</summary>
+    internal async Task ResumeAsync(long number)
+    {
+        try
+        {
+            await SendAsync(Frame.Of(FrameType.Resume, (ulong)number)).ConfigureAwait(false);
+        }
+        catch (IOException)
+        {
+            // It has ended, or lost us and goes on by itself.
         }
     }
 

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Ccr.Artemis;
 
-/// <summary>The socket where jackets connect, and the one program that the group has.</summary>
+/// <summary>The socket where jackets connect, and the process that was launched for the group.</summary>
 internal sealed class MemberGate : IAsyncDisposable
 {
     private static readonly TimeSpan HelloPatience = TimeSpan.FromSeconds(10);
@@ -31,7 +31,7 @@ internal sealed class MemberGate : IAsyncDisposable
             File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         }
 
-        _socket.Listen(16);
+        _socket.Listen();
         _accepting = Task.Run(AcceptAsync);
     }
 
@@ -47,6 +47,14 @@ internal sealed class MemberGate : IAsyncDisposable
         }
     }
 
+    /// <summary>That one and all others.</summary>
+    internal Connections All { get; } = new();
+
+    /// <summary>True while a checkpoint can be asked of the program, or of the processes that it has left.</summary>
+    internal bool Runs => Member is not null || HasLeftOthers;
+
+    private bool HasLeftOthers => Volatile.Read(ref _restore) is null && _options.Folder is { First: null, Init: > 0 };
+
     /// <summary>Ends when a program is connected.</summary>
     internal Task Arrived
     {
@@ -59,9 +67,11 @@ internal sealed class MemberGate : IAsyncDisposable
         }
     }
 
-    /// <summary>The program; one that is alive and not connected is asked to connect again.</summary>
+    /// <summary>
+    /// The program; one that is alive and not connected is asked to connect again. Null: it has ended, and left others.
+    /// </summary>
     /// <exception cref="CheckpointFailedException">There is none.</exception>
-    internal async Task<MemberConnection> MemberAsync(CancellationToken cancellation)
+    internal async Task<MemberConnection?> MemberAsync(CancellationToken cancellation)
     {
         DateTimeOffset until = _options.Time.GetUtcNow() + _options.MemberPatience;
         while (true)
@@ -69,6 +79,11 @@ internal sealed class MemberGate : IAsyncDisposable
             if (Member is { } member)
             {
                 return member;
+            }
+
+            if (HasLeftOthers)
+            {
+                return null;
             }
 
             int pid = _options.Folder.Member ?? throw new CheckpointFailedException(
@@ -86,26 +101,17 @@ internal sealed class MemberGate : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether a connection has ended and its process has not: it has executed another program.</summary>
-    internal bool MayConnectAgain(MemberConnection member) => member.IsLost && _options.Folder.Member == member.Pid;
-
     /// <summary>A program that a server before this one left alive connects again.</summary>
     internal void CallSurvivor()
     {
-        if (_options.Folder.Member is { } pid)
+        if (_options.Folder.First is { } pid)
         {
             JacketSignal.Send(pid);
         }
     }
 
-    /// <summary>The next program that says MODE_RESTORE gets this plan.</summary>
-    internal PendingRestore Expect(string plan, CheckpointImage image)
-    {
-        lock (_lock)
-        {
-            return _restore = new PendingRestore(plan, image);
-        }
-    }
+    /// <summary>The next processes that say MODE_RESTORE get its plans.</summary>
+    internal void Expect(PendingRestore restore) => Volatile.Write(ref _restore, restore);
 
     public async ValueTask DisposeAsync()
     {
@@ -117,6 +123,12 @@ internal sealed class MemberGate : IAsyncDisposable
             _member?.Dispose();
         }
 
+        foreach (MemberConnection waiting in _restore?.BySlot.Values ?? [])
+        {
+            waiting.Dispose();
+        }
+
+        All.Dispose();
         _stopping.Dispose();
         File.Delete(_options.Folder.Socket);
     }
@@ -168,12 +180,13 @@ internal sealed class MemberGate : IAsyncDisposable
 
     private async Task WelcomeAsync(MemberConnection member)
     {
-        string? why = TryTake(member, () =>
+        bool isNew = _member?.Pid != member.Pid;
+        string? why = member.Hello.Mode == HelloMode.Join ? null : TryTake(member, () =>
         {
             if (member.Hello.Mode == HelloMode.Run)
             {
                 _store.Forget();
-                if (_store.Restartable().Length == 0)
+                if (isNew && _store.Restartable().Length == 0)
                 {
                     _options.Folder.Before.Clear(); // of an earlier run, whose clock was another one
                 }
@@ -196,41 +209,39 @@ internal sealed class MemberGate : IAsyncDisposable
 
     private async Task RestoreAsync(MemberConnection member)
     {
-        PendingRestore? restore;
-        lock (_lock)
-        {
-            restore = _restore;
-            _restore = null;
-        }
-
-        if (restore is null)
+        if (Volatile.Read(ref _restore) is not { } restore || !restore.TryTake(member))
         {
             await member.RefuseAsync("No restart of this group is under way.").ConfigureAwait(false);
             return;
         }
 
         // Once it has its plan it may run and be seen to run, before its word that it does is read here.
-        _options.Folder.NoteMember(member.Pid);
-        await member.SendAsync(Frame.Octets(
-            FrameType.Restore, System.Text.Encoding.UTF8.GetBytes(restore.Plan + "\0"))).ConfigureAwait(false);
-        member.Receive();
-        try
+        member.NoteIn(_options.Folder);
+        if (!await restore.BuildAsync(member, _stopping.Token).ConfigureAwait(false))
         {
-            Frame answer = await member.NextAsync(_stopping.Token).ConfigureAwait(false);
-            if (answer.Type != FrameType.Restored)
-            {
-                throw new IOException($"The program answered its plan with {answer.Type}. {answer.ProgressText}");
-            }
+            return;
+        }
 
-            TryTake(member, () => _store.Continue(restore.Image));
-            Present(member);
-            restore.Restored.TrySetResult(answer.Progress);
-        }
-        catch (Exception e) when (e is IOException or InvalidDataException)
+        _store.Continue(restore.Image);
+        if (restore.BySlot.TryGetValue(MemberHead.FirstSlot, out MemberConnection? first))
         {
-            restore.Restored.TrySetException(new CheckpointFailedException(
-                $"The program could not be built anew: {e.Message}", e));
+            TryTake(first, static () => { });
         }
+
+        foreach (MemberConnection built in restore.BySlot.Values.Where(one => one.Slot > MemberHead.InitSlot))
+        {
+            All.Add(built);
+        }
+
+        await (restore.BySlot.GetValueOrDefault(MemberHead.InitSlot)?.ResumeAsync(0) ?? Task.CompletedTask)
+            .ConfigureAwait(false);
+        if (first is not null)
+        {
+            Present(first);
+        }
+
+        Volatile.Write(ref _restore, null);
+        restore.Restored.TrySetResult();
     }
 
     /// <summary>Null, or why it cannot be the group's program.</summary>
@@ -251,7 +262,8 @@ internal sealed class MemberGate : IAsyncDisposable
 
             _member?.Dispose();
             _member = member;
-            _options.Folder.NoteMember(member.Pid);
+            member.Slot = MemberHead.FirstSlot;
+            member.NoteIn(_options.Folder);
             taken();
             return null;
         }
@@ -264,15 +276,20 @@ internal sealed class MemberGate : IAsyncDisposable
             member.Receive();
         }
 
-        TaskCompletionSource arrived;
         lock (_lock)
         {
             member.IsPresent = true;
-            arrived = _arrived;
-            _arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        }
+            if (!member.IsLost) // else it may be here again already, as another program
+            {
+                All.Add(member);
+            }
 
-        arrived.TrySetResult();
+            if (member.Slot == MemberHead.FirstSlot)
+            {
+                _arrived.SetResult();
+                _arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            }
+        }
     }
 
     /// <summary>
@@ -297,16 +314,5 @@ internal sealed class MemberGate : IAsyncDisposable
                 _options.Log($"The next checkpoint is full: {e.Message}");
             }
         }
-    }
-
-    /// <summary>A restart under way.</summary>
-    internal sealed class PendingRestore(string plan, CheckpointImage image)
-    {
-        internal string Plan { get; } = plan;
-
-        internal CheckpointImage Image { get; } = image;
-
-        internal TaskCompletionSource<ProgressBody> Restored { get; } =
-            new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

@@ -6,7 +6,7 @@ namespace Ccr.Artemis;
 /// </summary>
 internal static class Sandbox
 {
-    private static readonly string[] Namespaces = ["user", "mnt", "pid", "net", "ipc", "uts", "cgroup"];
+    private static readonly string[] Namespaces = ["user", "mnt", "pid", "net", "ipc", "uts", "cgroup", "time"];
 
     private static readonly (string Line, string What)[] Rights =
     [
@@ -19,7 +19,8 @@ internal static class Sandbox
 
     /// <summary>Why no checkpoint may be asked for, in a sentence; null: one may.</summary>
     /// <param name="pid">The program.</param>
-    internal static string? Objection(int pid)
+    /// <param name="init">Process 1 of its namespace; null: its parent.</param>
+    internal static string? Objection(int pid, int? init = null)
     {
         string path = $"/proc/{pid}";
         if (ProcessStatus.Read(path) is not { } program)
@@ -27,9 +28,10 @@ internal static class Sandbox
             return null; // it has ended: others say so
         }
 
+        string above = $"/proc/{init ?? program.Parent}";
         return Threads(path).Select(OfThread).FirstOrDefault(why => why is not null)
-            ?? (ProcessStatus.Read($"/proc/{program["PPid"]}") is { } launcher && launcher["Name"] == "jacket-init"
-                ? OfRights(program, launcher) ?? OfPlaces(path, $"/proc/{program["PPid"]}")
+            ?? (ProcessStatus.Read(above) is { IsInit: true } launcher
+                ? OfRights(program, launcher) ?? OfPlaces(path, above)
                 : null);
     }
 
@@ -39,9 +41,15 @@ internal static class Sandbox
     internal static string? Unreachable(int pid)
     {
         string path = $"/proc/{pid}";
-        if (ProcessStatus.Read(path) is { HasEnded: true })
+        ProcessStatus? status = ProcessStatus.Read(path);
+        if (status is { HasEnded: true })
         {
             return "The program's first thread has ended while others go on, which a restart could not bring back.";
+        }
+
+        if (status is { IsStopped: true })
+        {
+            return $"The program is stopped (Ctrl-Z, SIGSTOP, a debugger): let it go on (kill -CONT {pid}).";
         }
 
         string? thread = Threads(path).FirstOrDefault(

@@ -10,16 +10,17 @@ namespace Ccr.Artemis;
 internal sealed unsafe class Slab : IPageMemory, IDisposable
 {
     private const string Folder = "/dev/shm";
-    private const long WarmMin = 16L << 20;
     private const int Remembered = 16;
 
     private readonly SafeFileHandle _file;
     private readonly Queue<long> _recent = new();
+    private readonly long _warmMin;
     private byte* _memory;
     private long _mapped;
 
-    private Slab(string path, SafeFileHandle file)
+    private Slab(string path, SafeFileHandle file, long warmMin)
     {
+        _warmMin = warmMin;
         Path = path;
         _file = file;
     }
@@ -27,7 +28,8 @@ internal sealed unsafe class Slab : IPageMemory, IDisposable
     internal string Path { get; }
 
     /// <summary>Makes a slab, and removes those whose server is gone.</summary>
-    internal static Slab Create()
+    /// <param name="warmMin">So many octets are always set up.</param>
+    internal static Slab Create(long warmMin)
     {
         string head = $"ccr-artemis-{Libc.geteuid()}-";
         foreach (string stale in Directory.EnumerateFiles(Folder, head + "*").Where(IsStale))
@@ -49,10 +51,10 @@ internal sealed unsafe class Slab : IPageMemory, IDisposable
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }
 
-        Slab slab = new(path, new FileStream(path, options).SafeFileHandle);
+        Slab slab = new(path, new FileStream(path, options).SafeFileHandle, warmMin);
         try
         {
-            slab.Warm(WarmMin);
+            slab.Warm(warmMin);
             return slab;
         }
         catch
@@ -87,6 +89,13 @@ internal sealed unsafe class Slab : IPageMemory, IDisposable
         _mapped = length;
     }
 
+    /// <summary>A copy of the head, when the jacket has told that it is written.</summary>
+    internal byte[] HeadOf(ProgressBody told)
+    {
+        Map((long)told.SlabLength);
+        return new SlabView(At(0, (int)told.SlabLength)).Octets.ToArray();
+    }
+
     public ReadOnlySpan<byte> At(long offset, int length) => offset >= 0 && length <= _mapped - offset
         ? new ReadOnlySpan<byte>(_memory + offset, length)
         : throw new InvalidDataException($"Byte {offset} lies outside the slab of {_mapped}.");
@@ -105,7 +114,7 @@ internal sealed unsafe class Slab : IPageMemory, IDisposable
             }
         }
 
-        long wanted = Math.Max(WarmMin, 2 * _recent.DefaultIfEmpty(0).Max());
+        long wanted = Math.Max(_warmMin, 2 * _recent.DefaultIfEmpty(0).Max());
         long now = RandomAccess.GetLength(_file);
         if (now > 2 * wanted)
         {

@@ -6,10 +6,25 @@ internal sealed class Standing : IDisposable
     private List<CapturedFile> _files = [];
     private IOException? _failure;
 
-    internal required long Number { get; init; }
+    internal long Number { get; set; }
 
     /// <summary>For the files that it writes.</summary>
     internal required FileReader Reader { get; init; }
+
+    /// <summary>The checkpoint that this one builds on, or null.</summary>
+    internal CheckpointImage? Before { get; set; }
+
+    /// <summary>The checkpoint's head, once the program has stopped.</summary>
+    internal byte[] Head { get; set; } = [];
+
+    /// <summary>Its processes, where they stood in a cut.</summary>
+    internal IReadOnlyList<MemberHead> Members { get; set; } = [];
+
+    /// <summary>How much of the slab of each slot it takes, and whether that is all pages of the process.</summary>
+    internal Dictionary<int, (long Length, bool IsFull)> Slabs { get; } = [];
+
+    /// <summary>How long the program has stood, if no checkpoint came of it.</summary>
+    internal TimeSpan InVain { get; set; }
 
     /// <summary>When the program stood.</summary>
     internal long AtMs { get; set; }
@@ -19,16 +34,14 @@ internal sealed class Standing : IDisposable
     internal long PauseNs { get; set; }
 
     /// <summary>Looks at the program's files, and reads what has to be read while it stands.</summary>
-    /// <param name="pid">The program.</param>
-    /// <param name="view">The slab's head.</param>
-    /// <param name="before">The checkpoint that this one builds on, or null.</param>
+    /// <param name="pid">The process that has their descriptors.</param>
     /// <param name="options">Names the folders that belong to it.</param>
-    internal void LookAtFiles(int pid, SlabView view, CheckpointImage? before, CheckpointServerOptions options)
+    internal void LookAtFiles(int pid, CheckpointServerOptions options)
     {
         try
         {
-            _files = FileCapture.Read(pid, view, before, Reader);
-            FolderCapture.Read(options.Settings.Files, options.Folder.Root, before, _files, Reader);
+            _files = FileCapture.Read(pid, new SlabView(Head), Before, Reader);
+            FolderCapture.Read(options.Settings.Files, options.Folder.Root, Before, _files, Reader);
             Reader.EndPause();
         }
         catch (IOException e)
@@ -38,12 +51,11 @@ internal sealed class Standing : IDisposable
     }
 
     /// <summary>Reads the rest of the files, now that the program goes on.</summary>
-    /// <param name="before">The checkpoint that this one builds on, or null.</param>
     /// <param name="changed">
     /// Those that were written to meanwhile: nobody knows what they held. They are given as they were before, so that
     /// the next checkpoint can build on this one, which must not be promised.
     /// </param>
-    internal List<CapturedFile> FilesOf(CheckpointImage? before, out IReadOnlyList<CapturedFile> changed)
+    internal List<CapturedFile> FilesOf(out IReadOnlyList<CapturedFile> changed)
     {
         if (_failure is not null)
         {
@@ -54,7 +66,7 @@ internal sealed class Standing : IDisposable
         foreach (CapturedFile file in changed)
         {
             _files.Remove(file);
-            if (before?.Files.GetValueOrDefault(file.Version.Key) is { } known)
+            if (Before?.Files.GetValueOrDefault(file.Version.Key) is { } known)
             {
                 _files.Add(new CapturedFile { Version = known.Version });
             }

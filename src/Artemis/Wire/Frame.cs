@@ -15,7 +15,9 @@ internal sealed record Frame(FrameType Type, byte[] Body)
         : throw new InvalidDataException($"The jacket sent {Type} with {Body.Length} bytes: too few.");
 
     /// <summary>What stands behind a progress.</summary>
-    internal string ProgressText => Encoding.UTF8.GetString(Body.AsSpan(Marshal.SizeOf<ProgressBody>())).TrimEnd('\0');
+    internal ReadOnlySpan<byte> Rest => Body.AsSpan(Marshal.SizeOf<ProgressBody>());
+
+    internal string ProgressText => Encoding.UTF8.GetString(Rest).TrimEnd('\0');
 
     internal static byte[] Octets(FrameType type, ReadOnlySpan<byte> body)
     {
@@ -26,11 +28,11 @@ internal sealed record Frame(FrameType Type, byte[] Body)
         return octets;
     }
 
-    internal static byte[] Of<T>(FrameType type, T head, string text = "")
+    internal static byte[] Of<T>(FrameType type, T head, string text = "", ReadOnlySpan<byte> rest = default)
         where T : struct
     {
         int size = Marshal.SizeOf<T>();
-        byte[] tail = text.Length == 0 ? [] : Encoding.UTF8.GetBytes(text + "\0");
+        byte[] tail = text.Length == 0 ? [.. rest] : [.. Encoding.UTF8.GetBytes(text), 0, .. rest];
         byte[] body = new byte[size + tail.Length];
         MemoryMarshal.Write(body, head);
         tail.CopyTo(body, size);

@@ -22,11 +22,12 @@ internal readonly ref struct SlabView
         }
 
         SlabHead head = Head;
-        if (head.Magic != WireWords.SlabMagic || head.Version != WireWords.Version)
+        if (head.Magic != WireWords.SlabMagic || head.Version is not (WireWords.Version or WireWords.GroupVersion))
         {
             throw new InvalidDataException(
                 $"The checkpoint's head has version {head.Version} (magic {head.Magic:x16}), and this Ccr knows "
-                + $"version {WireWords.Version}: use one that is as new as the one that took it.");
+                + $"versions {WireWords.Version} and {WireWords.GroupVersion}: use one that is as new as the one that "
+                + "took it.");
         }
 
         if (head.HeadLength > (ulong)octets.Length)
@@ -46,6 +47,9 @@ internal readonly ref struct SlabView
 
     /// <summary>The fixed part.</summary>
     internal SlabHead Head => MemoryMarshal.Read<SlabHead>(_octets);
+
+    /// <summary>True for the head of several processes: see <see cref="GroupHead"/>.</summary>
+    internal bool IsGroup => Head.Version == WireWords.GroupVersion;
 
     /// <summary>Head and sections, word for word.</summary>
     internal ReadOnlySpan<byte> Octets => _octets[..(int)Head.HeadLength];

@@ -93,6 +93,18 @@ internal struct SlabHead
     internal SectionEntries Sections;
 }
 
+/// <summary>struct start; its strings follow it.</summary>
+[StructLayout(LayoutKind.Sequential)]
+internal struct StartHead
+{
+    internal ulong StackLimit;
+    internal ulong ArgumentsAt;
+    internal uint ExeLength;
+    internal uint CwdLength;
+    internal uint ArgumentsLength;
+    internal uint EnvironmentLength;
+}
+
 /// <summary>struct run: addresses of pages.</summary>
 [StructLayout(LayoutKind.Sequential)]
 internal record struct PageRun(ulong Start, ulong End)

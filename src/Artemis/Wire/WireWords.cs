@@ -4,6 +4,7 @@ namespace Ccr.Artemis;
 internal static class WireWords
 {
     internal const uint Version = 2;
+    internal const uint GroupVersion = 3;
     internal const int JacketSignal = 60;
     internal const int PageOctets = 4096;
     internal const ulong SlabMagic = 0x42414c534a524343;
@@ -27,6 +28,8 @@ internal enum FrameType : uint
     Restore = 9,
     Restored = 10,
     Gone = 11,
+    Standing = 12,
+    Look = 13,
 }
 
 internal enum HelloMode : uint
@@ -34,6 +37,7 @@ internal enum HelloMode : uint
     Run = 1,
     Restore = 2,
     Again = 3,
+    Join = 4,
 }
 
 internal enum Tracking : uint
@@ -49,6 +53,7 @@ internal enum PrepareFlags : uint
     None = 0,
     Full = 1,
     Group = 2,
+    Stand = 4,
 }
 
 internal enum Failure : uint
@@ -59,6 +64,8 @@ internal enum Failure : uint
     InVdso = 4,
     Children = 5,
     System = 6,
+    NotAlone = 7,
+    Passing = 8,
 }
 
 /// <summary>What a region of the program's memory is, as far as the server asks.</summary>
@@ -66,6 +73,8 @@ internal enum Failure : uint
 internal enum RegionKind : uint
 {
     None = 0,
+    Anonymous = 1,
+    Shared = 2,
     Jacket = 32,
 }
 
@@ -86,6 +95,7 @@ internal enum Section
     Sources = 12,
     Extents = 13,
     Guards = 14,
+    Start = 15,
     Count = 16,
 }
 

@@ -6,7 +6,8 @@
 #   hooks    functions of the C library that hide the jacket, and tell what nobody else does
 #   save     a checkpoint
 #   restore  a restart
-ORDER = base before hooks save restore
+#   group    what process 1 of the namespace does for several processes
+ORDER = base before hooks save restore group
 OUT ?= .
 CC = gcc
 WARNINGS = -std=gnu11 -Wall -Wextra -Werror

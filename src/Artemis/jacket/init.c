@@ -6,16 +6,18 @@
 #include <elf.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <sys/stat.h>
 #include "arena.h"
 #include "capabilities.h"
 #include "checkpoint.h"
+#include "common.h"
 #include "conversation.h"
+#include "end_restart.h"
 #include "keep.h"
 #include "maps.h"
 #include "presence.h"
 #include "process.h"
 #include "restore.h"
+#include "start.h"
 #include "syscalls.h"
 #include "text.h"
 #include "tracking.h"
@@ -75,17 +77,6 @@ static void find_rseq(void)
         }
 }
 
-static void find_stdio(void)
-{
-    struct stat file;
-    for (int fd = 0; fd < 3; fd++) {
-        if (RAW(SYS_fstat, fd, &file) < 0)
-            continue;
-        ARENA->stdio_device[fd] = file.st_dev;
-        ARENA->stdio_inode[fd] = file.st_ino;
-    }
-}
-
 /* Where the library itself begins. */
 static uint64_t own_text(void)
 {
@@ -130,8 +121,6 @@ static void read_surroundings(char **environment)
     ARENA->jacket_text = own_text();
     vdso_find(auxiliary(environment, AT_SYSINFO_EHDR));
     find_rseq();
-    find_stdio();
-    RAW(SYS_sched_getaffinity, 0, sizeof ARENA->processors, ARENA->processors);
 }
 
 static void say(const char *text, const char *why)
@@ -147,6 +136,7 @@ static void say(const char *text, const char *why)
 
 static void run(void)
 {
+    ARENA->is_first = 1;
     if (!tracking_start())
         return say("no checkpoints: /proc/self/pagemap, or descriptors from 1000 on, cannot be had.", "");
     grow_descriptor_table();
@@ -168,14 +158,27 @@ static void run(void)
     mask_own_signal(SIG_UNBLOCK);
 }
 
+/* Most children end before any checkpoint: all that can wait for their first one does. */
+static void run_as_child(void)
+{
+    ARENA->must_be_full = 1;
+    give_first_stack();
+    ARENA->on = 1;
+    install_handler();
+    mask_own_signal(SIG_UNBLOCK);
+}
+
 __attribute__((constructor)) static void begin(int count, char **arguments, char **environment)
 {
-    (void)count, (void)arguments;
+    (void)count;
     const char *socket = variable(environment, "JACKET_SOCKET"), *member = variable(environment, "JACKET_MEMBER");
     const char *mode = variable(environment, "JACKET_MODE"), *tracking = variable(environment, "JACKET_TRACKING");
     if (!socket || !member || !mode || text_length(socket) >= 108 || text_length(member) >= 256)
         return;
     long error = arena_map();
+    bool is_child = text_equal(mode, "sub"); /* its output is the program's affair: a cut will name it */
+    if (error && is_child)
+        return;
     if (error)
         return say("no checkpoints: ", error == -ENOMEM
             ? "a hundred GiB of addresses, of which next to nothing is used, cannot be reserved. Lift the limit of "
@@ -186,8 +189,16 @@ __attribute__((constructor)) static void begin(int count, char **arguments, char
     copy_octets(ARENA->member, member, text_length(member) + 1);
     struct writer library = write_to(ARENA->library, sizeof ARENA->library);
     write_text(&library, preload_of(environment));
-    tracking_probe(tracking && text_equal(tracking, "whole"));
+    if (!common_map(!is_child) && text_equal(mode, "rst"))
+        end_restart("the group's folder cannot be reached", 0);
+    if (!COMMON->is_begun)
+        return is_child ? (void)0 : say("no checkpoints: ", "the group's folder cannot be reached.");
+    ARENA->tracks_whole = tracking && text_equal(tracking, "whole");
+    start_note(arguments, environment);
     read_surroundings(environment);
+    if (is_child)
+        return run_as_child();
+    tracking_probe(ARENA->tracks_whole);
     if (text_equal(mode, "rst"))
         restore();
     else

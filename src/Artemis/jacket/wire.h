@@ -21,6 +21,16 @@
  *
  * At a restart the new process says HELLO with MODE_RESTORE and is answered RESTORE (a plan: a file laid out like a
  * slab's head). It builds itself anew, says RESTORED, and runs.
+ *
+ * Several processes take one checkpoint in a cut. A child connects only when the signal first comes (MODE_JOIN), and so
+ * does process 1 of the namespace, which saves what they have in common: open files, and who is whose child.
+ *
+ *       PREPARE with PREPARE_STAND  -->  each member   --> STANDING, and some octets for process 1
+ *       PREPARE, all those octets   -->  process 1     --> TENTATIVE
+ *       LOOK                        -->  each member   --> STOPPED, TENTATIVE
+ *       RESUME                      -->  all           (at any step: the cut is given up)
+ *
+ * At their restart each of them, and process 1, is given a plan and says RESTORED; RESUME to process 1 lets all run.
  */
 #ifndef CCR_JACKET_WIRE_H
 #define CCR_JACKET_WIRE_H
@@ -32,6 +42,22 @@
  * Ccr: a checkpoint is restarted by the library that took it, which it holds.
  */
 #define WIRE_VERSION 2u
+
+/* Of the head in which the server puts those of several processes together. No jacket reads it. */
+#define GROUP_VERSION 3u
+
+/* Beside the socket: a tmpfs that the launcher mounts for the group's processes alone, and their plans by their ids. */
+#define COMMON_FOLDER "common/"
+#define PLANS_FOLDER "plans/"
+
+/* Process 1 calls the library, which may be an older Ccr's, with this: jacket_group_answer, jacket_group_restart. */
+struct group_call {
+    const char *socket;
+    const char *member;
+    const char *preload; /* the value of LD_PRELOAD, which begins with the library */
+    int32_t first;       /* the process that was launched; 0: it has ended */
+    int32_t status;      /* what it has ended with */
+};
 
 /* The one signal that the jacket takes for itself; no mask of the program ever holds it. */
 #define JACKET_SIGNAL 60
@@ -56,9 +82,12 @@ enum frame_type {
     FRAME_RESTORE = 9,   /* server: path of the plan, NUL */
     FRAME_RESTORED = 10, /* jacket: struct progress */
     FRAME_GONE = 11,     /* jacket: the program is about to exec; a new HELLO follows on a new connection */
+    FRAME_STANDING = 12, /* jacket: struct progress, octets of the jacket's own */
+    FRAME_LOOK = 13,     /* server: as PREPARE */
 };
 
-enum hello_mode { MODE_RUN = 1, MODE_RESTORE = 2, MODE_AGAIN = 3 /* reconnected, the program never stopped */ };
+enum hello_mode { MODE_RUN = 1, MODE_RESTORE = 2, MODE_AGAIN = 3 /* reconnected, the program never stopped */,
+                  MODE_JOIN = 4 /* any process but the one that was launched */ };
 
 enum tracking { TRACKING_SCAN = 1 /* userfaultfd WP_ASYNC, PAGEMAP_SCAN */, TRACKING_WHOLE = 2 /* every page */,
                 TRACKING_SOFT_DIRTY = 3 };
@@ -90,6 +119,7 @@ struct welcome {
 enum prepare_flags {
     PREPARE_FULL = 1,  /* every populated page, not only the changed ones */
     PREPARE_GROUP = 2, /* wait for RESUME even if nothing has to be copied meanwhile */
+    PREPARE_STAND = 4, /* one of several: stand, and wait for LOOK */
 };
 
 struct prepare {
@@ -101,7 +131,7 @@ struct prepare {
 struct progress {
     uint64_t number;
     uint64_t elapsed_ns;  /* since the leader entered the handler; RESTORED: since the process began */
-    uint64_t slab_length; /* octets used */
+    uint64_t slab_length; /* octets used; FAILED of process 1: the process that it is about, or 0 */
     uint64_t dirty_pages;
     uint32_t threads;
     uint32_t code;        /* FAILED: enum failure */
@@ -112,8 +142,10 @@ enum failure {
     FAILURE_UNSUPPORTED = 2,  /* something that cannot be saved: the text names it */
     FAILURE_SPACE = 3,        /* the slab's file system is full */
     FAILURE_IN_VDSO = 4,      /* a thread stood inside the vDSO: ask again */
-    FAILURE_CHILDREN = 5,     /* the program has child processes */
+    FAILURE_CHILDREN = 5,     /* the program has child processes, and its jacket is too old for a cut */
     FAILURE_SYSTEM = 6,       /* a system call failed: the text names it */
+    FAILURE_NOT_ALONE = 7,    /* only a cut can save it */
+    FAILURE_PASSING = 8,      /* something that cannot be saved, and seldom lasts */
 };
 
 /*
@@ -139,6 +171,7 @@ enum section {
     SECTION_SOURCES = 12,    /* plan: struct source: files that hold pages */
     SECTION_EXTENTS = 13,    /* plan: struct extent: where each run of pages is read from */
     SECTION_GUARDS = 14,     /* struct run: pages that end a program which touches them */
+    SECTION_START = 15,      /* struct start, strings. In a head of GROUP_VERSION: the heads of its processes */
     SECTION_COUNT = 16,
 };
 
@@ -158,6 +191,16 @@ struct slab_head {
     uint64_t pages_offset;
     uint64_t pages_count;
     struct section_entry sections[SECTION_COUNT];
+};
+
+/* How the process's program was executed: a restart does it the same way. Strings follow, each ended by NUL. */
+struct start {
+    uint64_t stack_limit;
+    uint64_t arguments_at; /* in the program's memory; the environment lies behind them */
+    uint32_t exe_length;
+    uint32_t cwd_length;
+    uint32_t arguments_length;
+    uint32_t environment_length;
 };
 
 struct run {
@@ -205,6 +248,7 @@ enum capture_flags {
     CAPTURE_MEMFD = 4,    /* of memfd_create */
     CAPTURE_MAPPED = 2,   /* mapped shared and writable: its time of change says nothing ... */
     CAPTURE_DATED = 8,    /* ... unless this is set: the first write after this checkpoint changes it */
+    CAPTURE_COMMON = 16,  /* process 1 has a capture of the same file, which tells all else */
 };
 
 struct capture {

@@ -1,7 +1,7 @@
 # What the jacket's tests run: make -C tests/Programs/Artemis.Programs OUT=directory
 # The programs know nothing of the jacket. Each takes a count of steps and prints the same whether it is interrupted or
 # not. jackets/ makes jackets out of the product's own sources that do something wrong; preloaded/ is for its server;
-# static/ has what cannot wear one.
+# static/ has what cannot wear one; groups/ has programs of several processes, which "make groups" builds.
 OUT ?= .
 CC = gcc
 FLAGS = -std=gnu11 -Wall -Wextra -Werror -O1 -g -pthread
@@ -10,11 +10,17 @@ STATIC = $(patsubst static/%.c,$(OUT)/%,$(wildcard static/*.c))
 PRELOADED = $(patsubst preloaded/%.c,$(OUT)/%.so,$(wildcard preloaded/*.c))
 JACKET = ../../../src/Artemis/jacket
 JACKET_SOURCES = $(wildcard $(JACKET)/*.[ch] $(JACKET)/base/*.[ch] $(JACKET)/save/*.[ch] $(JACKET)/before/*.[ch] \
-  $(JACKET)/restore/*.[ch] $(JACKET)/hooks/*.[ch])
+  $(JACKET)/restore/*.[ch] $(JACKET)/hooks/*.[ch] $(JACKET)/group/*.[ch])
 JACKETS = $(patsubst jackets/%.h,$(OUT)/%/libjacket.so,$(wildcard jackets/*.h))
 claims_LINK = -Wl,--wrap=slab_write_head
 
 all: $(PROGRAMS) $(STATIC) $(PRELOADED) $(JACKETS)
+
+groups: $(patsubst groups/%.c,$(OUT)/%,$(wildcard groups/*.c)) $(OUT)/fork_exec $(STATIC)
+
+$(OUT)/%: groups/%.c groups/shares.h program.h Makefile
+	@mkdir -p $(OUT)
+	$(CC) $(FLAGS) -I. -o $@ $<
 
 $(OUT)/%: %.c program.h holds.h Makefile
 	@mkdir -p $(OUT)
@@ -35,4 +41,4 @@ $(OUT)/%/libjacket.so: jackets/%.h $(wildcard jackets/*.h) $(JACKET_SOURCES) Mak
 clean:
 	rm -rf $(PROGRAMS) $(STATIC) $(PRELOADED) $(dir $(JACKETS))
 
-.PHONY: all clean
+.PHONY: all groups clean

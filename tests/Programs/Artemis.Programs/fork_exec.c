@@ -1,5 +1,5 @@
 /*
- * Children in all the ways to make one; none may notice the jacket, nor keep anything of it. At last the program
+ * Children in all the ways to make one; none may notice the jacket. At last the program
  * executes itself, twice: once as it is, once with an empty environment, and goes on with its count.
  */
 #include "program.h"

@@ -12,28 +12,13 @@
 #include <sys/mman.h>
 #include <sys/shm.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <fcntl.h>
 
 enum { OCTETS = 4096, ENTRIES = 4, RING_OCTETS = 4096 };
 
-static pid_t child;
 static int descriptor, folder;
 static void *mapped, *mapped_again;
 static aio_context_t context;
-
-static void child_enter(void)
-{
-    child = fork();
-    MUST(child >= 0);
-    while (child == 0)
-        pause();
-}
-
-static void child_leave(void)
-{
-    MUST(kill(child, SIGKILL) == 0 && waitpid(child, NULL, 0) == child);
-}
 
 static void system_v_enter(void)
 {
@@ -107,7 +92,6 @@ static const struct {
     const char *name;
     void (*enter)(void), (*leave)(void);
 } kinds[] = {
-    {"child", child_enter, child_leave},
     {"system-v", system_v_enter, NULL}, /* noted for good */
     {"thread-timer", thread_timer_enter, NULL},
     {"ring", ring_enter, ring_leave},

@@ -34,6 +34,12 @@ public sealed class WireTests
             ("realtime_ns", "RealtimeNs"), ("monotonic_ns", "MonotonicNs"), ("head_length", "HeadLength"),
             ("pages_offset", "PagesOffset"), ("pages_count", "PagesCount"), ("sections", "Sections"),
         ]),
+        ("start", typeof(StartHead),
+        [
+            ("stack_limit", "StackLimit"), ("arguments_at", "ArgumentsAt"), ("exe_length", "ExeLength"),
+            ("cwd_length", "CwdLength"), ("arguments_length", "ArgumentsLength"),
+            ("environment_length", "EnvironmentLength"),
+        ]),
         ("run", typeof(PageRun), []),
         ("region", typeof(RegionBody),
         [
@@ -59,7 +65,7 @@ public sealed class WireTests
         ("FRAME_", typeof(FrameType), Enum.GetNames<FrameType>()),
         ("MODE_", typeof(HelloMode), Enum.GetNames<HelloMode>()),
         ("TRACKING_", typeof(Tracking), Enum.GetNames<Tracking>()),
-        ("PREPARE_", typeof(PrepareFlags), ["Full", "Group"]),
+        ("PREPARE_", typeof(PrepareFlags), ["Full", "Group", "Stand"]),
         ("FAILURE_", typeof(Failure), Enum.GetNames<Failure>()),
         ("SECTION_", typeof(Section), Enum.GetNames<Section>()),
         ("CAPTURE_", typeof(CaptureFlags), ["Unlinked", "Mapped", "Dated"]),

@@ -19,6 +19,8 @@ long arena_map(void)
         ARENA->tables[i].data = (uint8_t *)ARENA_BASE + ARENA_HEAD_BYTES + i * ARENA_TABLE_BYTES;
     for (unsigned i = 0; i < OWN_FD_COUNT; i++)
         ARENA->own_fds[i] = -1;
+    RAW(SYS_madvise, &ARENA_OWNER, PAGE_SIZE_BYTES, MADV_WIPEONFORK);
+    ARENA_OWNER = (uint32_t)RAW(SYS_getpid);
     arena_stands = true;
     return 0;
 }

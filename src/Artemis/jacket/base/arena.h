@@ -27,6 +27,8 @@ enum scratch {
     SCRATCH_STACKS,               /* of a restart's threads and helpers; nothing else uses it: threads leave late */
     SCRATCH_MEMFDS,               /* i64 for each capture of a restart: its memfd, or -1 */
     SCRATCH_BEFORE,               /* struct keeper, and what it knows (before/) */
+    SCRATCH_COMMON,               /* struct common; this one and the keeper are the same in all of a group */
+    SCRATCH_OWNER,                /* u32: the process whose arena this is; a fork wipes it */
     TABLE_COUNT,
 };
 
@@ -61,7 +63,11 @@ struct arena {
     volatile uint64_t generation;
     volatile int32_t own_fds[OWN_FD_COUNT];
 
-    uint32_t tracking;
+    uint32_t is_first;            /* the process that was launched */
+    uint32_t in_group;            /* this checkpoint, or restart, is one of several processes */
+    uint32_t is_random;           /* its addresses were randomised */
+    uint32_t tracks_whole;        /* was told not to look for changed pages */
+    uint32_t tracking;            /* 0: not found out yet */
     uint32_t scan_knows_guards;
     uint32_t guards_are_hidden;   /* guard pages can be made, and nothing tells where they are: Linux 6.13 and 6.14 */
     uint32_t has_protection_keys; /* the processor and the kernel */
@@ -77,10 +83,9 @@ struct arena {
     uint64_t jacket_inode, jacket_device; /* as the memory map tells them */
     uint64_t vdso_start, vdso_end;
     uint8_t vdso_hash[16];
-    uint64_t processors[16];      /* on which it was started: who has not chosen others runs on all there are */
-    uint64_t stdio_device[3], stdio_inode[3]; /* what the launcher gave as 0, 1 and 2 */
 
     uint32_t failure_code;
+    uint32_t failure_pid;         /* in process 1: the member that it is about */
     char failure_text[FAILURE_TEXT_BYTES];
 
     uint64_t populated_floor, dirty_floor; /* where the runs of the region begin that is being scanned */
@@ -105,6 +110,7 @@ struct arena {
 };
 
 #define ARENA ((struct arena *)ARENA_BASE)
+#define ARENA_OWNER (*(volatile uint32_t *)ARENA->tables[SCRATCH_OWNER].data)
 #define ARENA_HEAD_BYTES (16ull << 20)
 #define ARENA_BYTES (ARENA_HEAD_BYTES + TABLE_COUNT * ARENA_TABLE_BYTES)
 _Static_assert(sizeof(struct arena) < ARENA_HEAD_BYTES, "the arena's head is larger than its place");

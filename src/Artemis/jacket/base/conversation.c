@@ -176,21 +176,26 @@ static int frame_waits(void)
     return got > 0 ? 1 : got == -EAGAIN || got == -EINTR ? 0 : -1;
 }
 
+static bool read_prepare(struct prepare *prepare, char *slab_path, uint64_t capacity)
+{
+    const uint8_t *body = table(SCRATCH_CHANNEL)->data;
+    if (table(SCRATCH_CHANNEL)->used <= sizeof *prepare)
+        return false;
+    copy_octets(prepare, body, sizeof *prepare);
+    struct writer path = write_to(slab_path, capacity);
+    write_text(&path, (const char *)body + sizeof *prepare);
+    return true;
+}
+
 bool conversation_look(struct prepare *prepare, char *slab_path, uint64_t capacity)
 {
     int waits;
-    while ((waits = frame_waits()) > 0) {
-        if (receive_frame(false) != FRAME_PREPARE || table(SCRATCH_CHANNEL)->used <= sizeof *prepare)
-            continue; /* a RESUME that nobody waited for */
-        const uint8_t *body = table(SCRATCH_CHANNEL)->data;
-        copy_octets(prepare, body, sizeof *prepare);
-        struct writer path = write_to(slab_path, capacity);
-        write_text(&path, (const char *)body + sizeof *prepare);
-        return true;
-    }
+    while ((waits = frame_waits()) > 0) /* any other is a RESUME that nobody waited for */
+        if (receive_frame(false) == FRAME_PREPARE && read_prepare(prepare, slab_path, capacity))
+            return true;
     if (waits < 0) {
         lose_connection();
-        if (conversation_connect(MODE_AGAIN) == FRAME_REFUSED)
+        if (conversation_connect(ARENA->is_first ? MODE_AGAIN : MODE_JOIN) == FRAME_REFUSED)
             lose_connection();
     }
     return false;
@@ -206,7 +211,7 @@ bool conversation_progress(uint32_t type, uint64_t slab_length, uint64_t dirty_p
 bool conversation_failed(uint32_t code, const char *text)
 {
     struct progress progress = {.number = ARENA->number, .elapsed_ns = clock_ns(1) - ARENA->entered_ns,
-                                .threads = ARENA->slots, .code = code};
+                                .slab_length = ARENA->failure_pid, .threads = ARENA->slots, .code = code};
     char body[sizeof progress + FAILURE_TEXT_BYTES];
     uint64_t length = text_length(text);
     if (length > FAILURE_TEXT_BYTES)
@@ -223,6 +228,19 @@ bool conversation_wait_resume(uint64_t number)
         if (type == FRAME_RESUME && *(const uint64_t *)table(SCRATCH_CHANNEL)->data == number)
             return true;
     return false;
+}
+
+bool conversation_stand(void)
+{
+    struct {
+        struct progress progress;
+        struct standing_member member;
+    } body = {.progress = {.number = ARENA->number, .elapsed_ns = clock_ns(1) - ARENA->entered_ns},
+              .member.pid = ARENA_OWNER};
+    for (unsigned i = 0; i < OWN_FD_COUNT; i++)
+        body.member.own_fds[i] = ARENA->own_fds[i];
+    return send_frame(FRAME_STANDING, &body, sizeof body) && receive_frame(true) == FRAME_LOOK &&
+           read_prepare(&ARENA->asked, ARENA->slab_path, sizeof ARENA->slab_path);
 }
 
 bool conversation_gone(void)

@@ -3,6 +3,7 @@
  * must never run.
  */
 #include "arena.h"
+#include "common.h"
 #include "conversation.h"
 #include "end_restart.h"
 #include "syscalls.h"
@@ -20,8 +21,10 @@ void end_restart(const char *text, uint64_t number)
         write_text(&writer, ")");
     }
     write_text(&writer, "\n");
-    RAW(SYS_write, 2, line, writer.at - line);
+    if (!ARENA->in_group) /* there it is the program's own already */
+        RAW(SYS_write, 2, line, writer.at - line);
     conversation_failed(FAILURE_SYSTEM, line);
+    COMMON->has_failed = 1;
     for (;;)
         RAW(SYS_exit_group, 77);
 }

@@ -7,5 +7,5 @@ __attribute__((naked, noinline)) long helper_start(long flags, void *stack, void
 {
     (void)flags, (void)stack, (void)work, (void)argument, (void)ended;
     __asm__("mov %rcx, %r9\n mov %r8, %r10\n xor %r8d, %r8d\n mov $56, %eax\n syscall\n test %rax, %rax\n jz 1f\n ret\n"
-            "1: xor %ebp, %ebp\n mov %r9, %rdi\n call *%rdx\n xor %edi, %edi\n mov $231, %eax\n syscall\n hlt");
+            "1: xor %ebp, %ebp\n mov %r9, %rdi\n call *%rdx\n xor %edi, %edi\n mov $60, %eax\n syscall\n hlt");
 }

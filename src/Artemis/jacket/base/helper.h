@@ -1,5 +1,5 @@
 /*
- * A helper: a process of its own that shares the jacket's memory, and has a copy of its descriptors. What it closes
+ * A helper: a process or thread that shares the jacket's memory, and has a copy of its descriptors. What it closes
  * takes no lock of the program's away.
  */
 #ifndef CCR_JACKET_HELPER_H

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include "arena.h"
+#include "names.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -180,6 +181,8 @@ bool maps_read(unsigned table_index, uint64_t start_brk)
             table(table_index)->used -= sizeof *region;
             continue;
         }
+        if (text_starts(path, "/dev/shm/sem.") && text_ends(path, " (deleted)"))
+            find_other_name(path, region->inode, ~0ull); /* sem_open maps a draft, and names it afterwards */
         region->kind = kind_in_full(region, path);
         bool as_before = before && before->path && text_equal(string_at(before->path), path);
         region->path = as_before ? before->path : string_add(path);
@@ -193,17 +196,5 @@ bool maps_read(unsigned table_index, uint64_t start_brk)
 
 uint64_t maps_start_brk(void)
 {
-    if (read_whole("/proc/self/stat") < 0)
-        return 0;
-    const char *at = (const char *)table(SCRATCH_TEXT)->data, *last = at;
-    for (; *at; at++)
-        if (*at == ')')
-            last = at; /* the name in brackets may hold brackets itself */
-    at = last + 2;
-    for (int field = 3; field < 47; field++) {
-        while (*at && *at != ' ')
-            at++;
-        at++;
-    }
-    return read_number(&at, 10);
+    return read_whole("/proc/self/stat") < 0 ? 0 : stat_number((const char *)table(SCRATCH_TEXT)->data, 47);
 }

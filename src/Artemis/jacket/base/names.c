@@ -4,17 +4,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include "arena.h"
+#include "common.h"
 #include "syscalls.h"
 #include "text.h"
-
-#define BOUND_MOST 64
-
-/* In the program's own memory: it comes back with it. */
-static struct {
-    uint64_t socket;
-    char folder[248];
-} bound[BOUND_MOST];
-static uint32_t bound_count;
 
 bool leads_to(const char *path, uint64_t device, uint64_t inode)
 {
@@ -65,25 +57,33 @@ static uint64_t inode_of(int socket)
 
 void bound_from_here(int socket)
 {
-    uint32_t place = __atomic_fetch_add(&bound_count, 1, __ATOMIC_SEQ_CST) % BOUND_MOST;
-    bound[place].socket = 0;
-    if (RAW(SYS_getcwd, bound[place].folder, sizeof bound[place].folder) > 0)
-        bound[place].socket = inode_of(socket);
+    uint32_t place = __atomic_fetch_add(&COMMON->bound_count, 1, __ATOMIC_SEQ_CST) % BOUND_MOST;
+    COMMON->bound[place].socket = 0;
+    if (RAW(SYS_getcwd, COMMON->bound[place].folder, sizeof COMMON->bound[place].folder) > 0)
+        COMMON->bound[place].socket = inode_of(socket);
 }
 
 const char *bound_from(uint64_t socket_inode)
 {
     for (unsigned i = 0; i < BOUND_MOST; i++)
-        if (bound[i].socket == socket_inode)
-            return bound[i].folder;
+        if (COMMON->bound[i].socket == socket_inode)
+            return COMMON->bound[i].folder;
     return 0;
 }
 
-void bound_anew(uint64_t before, uint64_t now)
+bool each_number_in(const char *path, bool (*visit)(uint32_t number, void *with), void *with)
 {
-    for (unsigned i = 0; i < BOUND_MOST; i++)
-        if (bound[i].socket == before) {
-            bound[i].socket = now;
-            return;
+    uint8_t listing[4096] __attribute__((aligned(8)));
+    long folder = RAW(SYS_openat, AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0), got = folder;
+    bool goes_on = folder >= 0, lists_itself = text_equal(path, "/proc/self/fd");
+    while (goes_on && (got = RAW(SYS_getdents64, folder, listing, sizeof listing)) > 0)
+        for (long at = 0; goes_on && at < got;) {
+            const struct dirent64 *entry = (const struct dirent64 *)(listing + at);
+            at += entry->d_reclen;
+            const char *name = entry->d_name;
+            uint32_t number = (uint32_t)read_number(&name, 10);
+            goes_on = *name || (lists_itself && number == folder) || visit(number, with);
         }
+    RAW(SYS_close, folder);
+    return got < 0 ? fail_with(FAILURE_SYSTEM, "The folder ", path, " cannot be read.") : goes_on;
 }

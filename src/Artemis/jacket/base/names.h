@@ -17,7 +17,8 @@ bool find_other_name(char *path, uint64_t inode, uint64_t mask);
 /* The folder from which a socket was bound by a relative name: noted, told by the socket's inode (0: not known). */
 void bound_from_here(int socket);
 const char *bound_from(uint64_t socket_inode);
-/* A restart has made the socket anew. */
-void bound_anew(uint64_t before, uint64_t now);
+
+/* Visits the names in a folder of /proc that are numbers; false, with the failure noted, if that or a visit fails. */
+bool each_number_in(const char *path, bool (*visit)(uint32_t number, void *with), void *with);
 
 #endif

@@ -12,13 +12,19 @@
 /* Changes whenever the jacket's signal was handled and after each restart: an EINTR between two values is ours. */
 uint64_t jacket_generation(void);
 
-/* Whether this process has a jacket that works: connected once, not a child of fork, not refused. */
+/* Whether this process has a jacket that works: the one that was launched was not refused. */
 bool jacket_is_on(void);
 
 /* Whether this descriptor is the jacket's: the program must neither close, copy over nor inherit it. */
 bool jacket_owns_fd(int fd);
 
-/* In the child, directly after fork: gives up slab, descriptors and connection. From then on the jacket is off. */
+/* The highest of them, or 0. Only while the jacket is on. */
+int jacket_highest_fd(void);
+
+/* Whether this is the process that was launched. A child of vfork runs in its memory, and is not. */
+bool jacket_is_first(void);
+
+/* In the child, after fork: gives up the parent's slab, descriptors and connection. It connects at its first cut. */
 void jacket_in_child(void);
 
 /* Blocks or frees JACKET_SIGNAL in this thread: SIG_BLOCK, SIG_UNBLOCK. */

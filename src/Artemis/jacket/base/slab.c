@@ -7,6 +7,7 @@
 #include "slab.h"
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include "arena.h"
@@ -84,11 +85,26 @@ static uint64_t dirty_octets(void)
     return octets;
 }
 
+/* Beyond its limit for files the kernel would end the program. */
+static bool is_within_limit(void)
+{
+    struct rlimit limit;
+    if (RAW(SYS_prlimit64, 0, RLIMIT_FSIZE, 0, &limit) < 0 || limit.rlim_cur == RLIM_INFINITY)
+        return true;
+    uint64_t octets = dirty_octets() + 2 * PAGE_SIZE_BYTES;
+    for (unsigned i = 0; i < SECTION_COUNT; i++)
+        octets += table(i)->used;
+    return octets <= limit.rlim_cur ||
+           fail(FAILURE_UNSUPPORTED, "The program may write no file as large as its memory: lift that (ulimit -f).");
+}
+
 bool slab_write_head(uint64_t number, bool full)
 {
     struct slab_head head = {.magic = SLAB_MAGIC, .version = WIRE_VERSION, .flags = full ? PREPARE_FULL : 0,
                              .number = number, .realtime_ns = clock_ns(0), .monotonic_ns = clock_ns(1)};
     uint64_t offset = sizeof head;
+    if (!is_within_limit())
+        return false;
     for (unsigned i = 0; i < SECTION_COUNT; i++) { /* those of a plan are empty */
         uint64_t length = (table(i)->used + 7) & ~7ull;
         zero_octets(table(i)->data + table(i)->used, length - table(i)->used);
@@ -101,6 +117,8 @@ bool slab_write_head(uint64_t number, bool full)
     head.pages_offset = (offset + PAGE_SIZE_BYTES - 1) & ~(PAGE_SIZE_BYTES - 1);
     head.pages_count = dirty_octets() / PAGE_SIZE_BYTES;
     ARENA->slab_pages_offset = head.pages_offset;
+    if (head.pages_offset > offset && head.pages_offset > ARENA->slab_present && !put(head.pages_offset - 1, "", 1))
+        return false; /* the server maps all up to the pages */
     return put(0, &head, sizeof head);
 }
 

@@ -124,6 +124,23 @@ uint64_t read_field(const char *text, const char *name, unsigned base, bool *fou
     return read_number(&at, base);
 }
 
+const char *stat_field(const char *text, int field)
+{
+    const char *at = "";
+    for (; *text; text++)
+        if (*text == ')')
+            at = text; /* the name in brackets may hold brackets itself */
+    for (int passed = 2; *at && passed < field; at++)
+        passed += *at == ' ';
+    return at;
+}
+
+uint64_t stat_number(const char *text, int field)
+{
+    const char *at = stat_field(text, field);
+    return read_number(&at, 10);
+}
+
 struct writer write_to(char *buffer, size_t capacity)
 {
     *buffer = 0;

@@ -23,6 +23,10 @@ void skip_spaces(const char **at);
 /* The number that follows the name in a text of "name:  value" lines; absent: 0, and *found false if found is given. */
 uint64_t read_field(const char *text, const char *name, unsigned base, bool *found);
 
+/* A field of /proc/PID/stat, from the third on, as proc(5) counts them; "" or 0: there is none. */
+const char *stat_field(const char *text, int field);
+uint64_t stat_number(const char *text, int field);
+
 /* Writes into a buffer of fixed size; what does not fit is cut, the end is always NUL. */
 struct writer {
     char *at;

@@ -36,13 +36,13 @@ static void copy(uint64_t unused)
                          RAW(SYS_fdatasync, to) == 0;
 }
 
-/* The copier is a child of the program's parent: the program, and a checkpoint, see no child. */
+/* The copier is a thread: no process of the program sees a child that it has not made. */
 bool copy_apart(void)
 {
     KEEPER->has_copied = 0;
     KEEPER->is_copying = 1;
-    long helper = helper_start(CLONE_VM | CLONE_PARENT | CLONE_CHILD_CLEARTID, KEEPER->stack + sizeof KEEPER->stack,
-                               copy, 0, &KEEPER->is_copying);
+    long helper = helper_start(CLONE_VM | CLONE_SIGHAND | CLONE_THREAD | CLONE_CHILD_CLEARTID,
+                               KEEPER->stack + sizeof KEEPER->stack, copy, 0, &KEEPER->is_copying);
     while (helper > 0 && KEEPER->is_copying) /* the kernel wakes as for memory that several processes share */
         RAW(SYS_futex, &KEEPER->is_copying, 0 /* FUTEX_WAIT */, 1, 0, 0, 0);
     if (!KEEPER->has_copied)

@@ -17,7 +17,6 @@
 #include "folders.h"
 #include "keeper.h"
 #include "known.h"
-#include "mapped.h"
 #include "note.h"
 #include "syscalls.h"
 #include "text.h"
@@ -150,7 +149,6 @@ static bool make_folder(void)
 
 void keep_from_here(void)
 {
-    mapped_let_go();
     known_forget_all();
     if (!KEEPER->is_on)
         KEEPER->is_on = make_folder();
@@ -158,11 +156,15 @@ void keep_from_here(void)
 
 void keep_held(uint64_t inode, uint64_t device)
 {
+    keeper_lock();
     known_add(inode, device_of(device), KNOWN_WHOLE);
+    keeper_unlock();
 }
 
 void keep_if_begun(void)
 {
+    if (KEEPER->round)
+        return;
     in_folder(KEEPER->note);
     known_forget_all();
     KEEPER->is_on = RAW(SYS_access, KEEPER->note, 0) == 0;

@@ -1,4 +1,4 @@
-/* The keeper's state, in the arena: a restart does not bring it back, and needs nothing of it. */
+/* The keeper's state, one for the whole group: a restart does not bring it back, and needs nothing of it. */
 #ifndef CCR_JACKET_KEEPER_H
 #define CCR_JACKET_KEEPER_H
 
@@ -9,7 +9,7 @@
 #define PATH_BYTES 4096
 
 struct keeper {
-    volatile uint32_t lock;       /* 0: free, 1: taken, 2: taken, and somebody waits */
+    volatile uint32_t lock;       /* the thread that has it, or 0 */
     uint32_t is_on;               /* there is a checkpoint to go back to */
     uint32_t round;               /* of what is known; 0 is none's */
     uint32_t has_copied;          /* the copier's answer */

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include "arena.h"
+#include "common.h"
 #include "keeper.h"
 #include "syscalls.h"
 
@@ -24,11 +25,8 @@ long find(int folder, const char *path, int flags, struct found *found)
 
 struct writer in_folder(char *to)
 {
-    struct writer writer = write_to(to, PATH_BYTES);
-    write_text(&writer, ARENA->socket_path);
-    while (writer.at > to && writer.at[-1] != '/')
-        writer.at--;
-    write_text(&writer, "before/");
+    struct writer writer = in_group_folder(to, "before/");
+    writer.end = to + PATH_BYTES - 1;
     return writer;
 }
 

@@ -1,7 +1,7 @@
 /*
- * A child is no member: it gives up the jacket's connection and memory before any code of the program runs in it.
+ * A child keeps the jacket, and gives up its parent's connection and slab before any code of the program runs in it.
  * fork is not hooked but asked to call us, since daemon and forkpty call it inside the C library. vfork and posix_spawn
- * share the parent's memory until exec: their children give up nothing, and preload.c knows them by their process id.
+ * share the parent's memory until exec: their children give up nothing, and are known by their process id.
  */
 #define _GNU_SOURCE
 #include "real.h"

@@ -7,7 +7,6 @@
 #include "notes.h"
 
 #include <stdarg.h>
-#include <sys/resource.h>
 
 /* The program sees ours as numbers that nothing is open at. */
 static bool refuse(int descriptor)
@@ -103,22 +102,9 @@ HOOK int fcntl64(int descriptor, int command, ...)
     return refuse(descriptor) ? -1 : real()->fcntl64(descriptor, command, argument);
 }
 
-/* Looked for as far as a descriptor can be: the process's limit, which it may have lowered since. */
-static unsigned highest_of_ours(void)
-{
-    unsigned highest = 0;
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-        limit.rlim_cur = 1u << 20;
-    for (unsigned at = JACKET_FD_FIRST; at < JACKET_FD_FIRST + 4096u || (at < limit.rlim_cur && at < 1u << 20); at++)
-        if (jacket_owns_fd((int)at))
-            highest = at;
-    return highest;
-}
-
 static int close_between_ours(unsigned first, unsigned last, int flags)
 {
-    unsigned highest = highest_of_ours();
+    unsigned highest = (unsigned)jacket_highest_fd();
     unsigned from = first;
     for (unsigned at = first < JACKET_FD_FIRST ? JACKET_FD_FIRST : first; at <= highest && at <= last; at++) {
         if (!jacket_owns_fd((int)at))

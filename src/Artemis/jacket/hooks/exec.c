@@ -1,6 +1,6 @@
 /*
- * The program executes another one under its own process id: that one wears the jacket too, and the server is told
- * before. In a child, and without a jacket, these are the C library's functions and nothing else.
+ * A process executes another program: that one wears the jacket too. Without a jacket these are the C library's
+ * functions and nothing else.
  * They run between fork and exec, and in signal handlers: the stack is all the memory they take.
  */
 #define _GNU_SOURCE
@@ -16,12 +16,11 @@ extern char **environ;
 #define EXECUTE(programs, call) \
     do { \
         size_t room = jacket_environment_octets(programs); \
-        char *const *environment = room ? jacket_environment_in(alloca(room), programs) : (char *const *)(programs); \
-        if (room) \
-            jacket_before_exec(); \
+        char *const *environment = \
+            room ? jacket_environment_in(alloca(room), programs, jacket_is_first()) : (char *const *)(programs); \
+        jacket_before_exec(); \
         int result = real()->call; \
-        if (room) \
-            jacket_exec_failed(); \
+        jacket_exec_failed(); \
         return result; \
     } while (0)
 

@@ -1,16 +1,15 @@
 /*
  * The variables by which the loader finds the jacket, and the jacket its server, are taken out of the environment when
- * the library is loaded. So the program sees what its user gave it; and its children, which are no members, are started
- * without the jacket in whatever way: system and popen execute inside the C library, where no hook reaches. When the
- * program itself executes another one, under its own process id, they are put back, even into an empty environment.
+ * the library is loaded. So the program sees what its user gave it. When it executes another program they are put
+ * back, even into an empty environment.
  */
 #define _GNU_SOURCE
 #include "preload.h"
 #include "real.h"
+#include "syscalls.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 
 enum { OURS_COUNT = 4, OURS_OCTETS = 512 };
 
@@ -21,7 +20,6 @@ static const char *const names[OURS_COUNT] = {
 /* Our variables as they are put back, and the library alone, behind which the program's own preloads come. */
 static char *ours[OURS_COUNT];
 static size_t library_octets;
-static pid_t jacket_pid;
 
 static int which(const char *variable)
 {
@@ -29,6 +27,11 @@ static int which(const char *variable)
         if (!strncmp(variable, names[i], strlen(names[i])))
             return i;
     return -1;
+}
+
+bool jacket_owns_variable(const char *variable)
+{
+    return which(variable) >= 0;
 }
 
 static const char *preload_in(char *const *environment)
@@ -84,7 +87,6 @@ __attribute__((constructor)) static void take_out(int count, char **arguments, c
     }
     *kept = NULL;
     library_octets = ours[OURS_COUNT - 1] ? strlen(ours[OURS_COUNT - 1]) : 0;
-    jacket_pid = getpid();
 }
 
 /* A restart may find the group in another folder: what the program executes next has to find it too. */
@@ -102,15 +104,16 @@ void jacket_environment_moved(const char *socket, const char *library)
     library_octets = ours[OURS_COUNT - 1] ? strlen(ours[OURS_COUNT - 1]) : 0;
 }
 
-/* A child of vfork shares this memory, and only the kernel tells it apart. */
-static bool is_program_itself(void)
+/* After a change of user or root the loader would not find the library, and would say so on the program's output. */
+static bool can_be_worn(void)
 {
-    return library_octets && jacket_is_on() && syscall(SYS_getpid) == jacket_pid;
+    return library_octets && jacket_is_on() &&
+           RAW(SYS_access, ours[OURS_COUNT - 1] + strlen(names[OURS_COUNT - 1]), R_OK) == 0;
 }
 
 size_t jacket_environment_octets(char *const *programs)
 {
-    if (!is_program_itself())
+    if (!can_be_worn())
         return 0;
     size_t count = 0;
     while (programs && programs[count])
@@ -118,7 +121,7 @@ size_t jacket_environment_octets(char *const *programs)
     return (count + OURS_COUNT + 1) * sizeof *programs + library_octets + strlen(preload_in(programs)) + 2;
 }
 
-char **jacket_environment_in(void *room, char *const *programs)
+char **jacket_environment_in(void *room, char *const *programs, bool is_first)
 {
     char **environment = room;
     size_t used = 0;
@@ -128,7 +131,7 @@ char **jacket_environment_in(void *room, char *const *programs)
             environment[used++] = *programs;
     for (int i = 0; i < OURS_COUNT - 1; i++)
         if (ours[i])
-            environment[used++] = ours[i];
+            environment[used++] = i || is_first ? ours[i] : "JACKET_MODE=sub";
     char *preload = (char *)&environment[used + 2];
     char *end = stpcpy(preload, ours[OURS_COUNT - 1]);
     if (*users)

@@ -15,11 +15,13 @@
 #include <sched.h>
 #include <semaphore.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <sys/msg.h>
 #include <sys/select.h>
 #include <sys/sem.h>
@@ -47,7 +49,8 @@ int __openat_2(int folder, const char *path, int flags);
     X(sendmmsg) X(accept) X(accept4) X(connect) X(setsockopt) \
     X(close) X(close_range) X(dup) X(dup2) X(dup3) X(fcntl) X(fcntl64) \
     X(timer_create) X(timer_settime) X(eventfd) X(pthread_create) X(sigaltstack) \
-    X(_Fork) X(clone) X(execve) X(execvpe) X(fexecve) X(execveat) \
+    X(_Fork) X(clone) X(execve) X(execvpe) X(fexecve) X(execveat) X(posix_spawn) X(posix_spawnp) X(system) X(popen) \
+    X(shm_open) X(shm_unlink) X(sem_open) X(sem_unlink) \
     X(shmget) X(semget) X(msgget) X(msgrcv) X(msgsnd) X(semop) X(semtimedop) \
     X(open) X(openat) X(__open_2) X(__openat_2) X(fopen) X(freopen) X(mkostemps) X(mkdtemp) X(truncate) X(ftruncate) \
     X(unlink) X(unlinkat) X(remove) X(rmdir) X(rename) X(renameat) X(renameat2) X(link) X(linkat) X(symlink) \

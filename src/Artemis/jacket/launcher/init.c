@@ -1,12 +1,15 @@
 /*
  * Process 1 of the program's namespace. It starts the program with its fixed process id, reaps what is left to it,
- * tells the outer process how the program ended, and stays until the last process that the program left is gone.
+ * and ends as the program did when the last process is gone. For several processes it calls the jacket's library.
  * It does not end with the outer process: if that is killed, the program lives on, and its server still reaches it.
  */
 #define _GNU_SOURCE
 #include "launcher.h"
+#include "../wire.h"
 
+#include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/sched.h>
 #include <poll.h>
 #include <signal.h>
@@ -52,6 +55,10 @@ static void pass_on(pid_t program, const struct notice *notice)
     sigemptyset(&one);
     sigaddset(&one, notice->signal);
     int reached_us = sigtimedwait(&one, &pending, &at_once) == notice->signal && pending.si_pid == 0;
+    if (!program) {
+        kill(-1, notice->signal); /* all that it has left in the namespace: no terminal reaches a daemon */
+        return;
+    }
     if (notice->code == SI_KERNEL || (reached_us && getpgid(program) == getpgid(0)))
         return;
     if (notice->code == SI_QUEUE)
@@ -61,9 +68,8 @@ static void pass_on(pid_t program, const struct notice *notice)
 }
 
 /*
- * A program that was killed or crashed is to go on from a checkpoint, where the children that it had since then do not
- * exist: they end with this process, before the outer one hears of it. Those of one that ended, or that was asked to
- * end, live on as they would without us.
+ * A program that was killed or crashed is to go on from a checkpoint, with all its processes: the others end with this
+ * one, before the outer one hears of it. Those of one that ended, or that was asked to end, live on.
  */
 static bool died(int status)
 {
@@ -71,56 +77,106 @@ static bool died(int status)
     return number && number != SIGHUP && number != SIGINT && number != SIGTERM && number != SIGPIPE;
 }
 
-static void tell_end(int channel, int status)
-{
-    if (died(status))
-        _exit(128 + WTERMSIG(status));
-    struct notice notice = {
-        .kind = NOTICE_ENDED, .signal = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status),
-    };
-    send(channel, &notice, sizeof notice, MSG_NOSIGNAL);
-}
-
 /* False when nobody is left to reap. */
-static int reap(pid_t *program, int channel)
+static bool reap(struct group_call *group, int channel)
 {
-    int status;
+    int status = 0;
+    bool was_asked = false;
     pid_t pid;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
-        if (pid == *program) {
-            tell_end(channel, status);
-            *program = 0;
+        if (pid == group->first) {
+            group->first = 0;
+            group->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+            was_asked = WIFSIGNALED(status);
+            if (died(status))
+                return false;
         }
+    struct notice notice = {.kind = NOTICE_ENDED, .signal = group->status};
+    if (was_asked && pid == 0) /* the user does not wait for what it has left */
+        send(channel, &notice, sizeof notice, MSG_NOSIGNAL);
     return pid == 0;
 }
 
-void run_init(const struct launch *launch, int channel, const void *users_mask)
+/* False: the library is an older Ccr's, which knows one process only. */
+static bool call_library(const struct options *options, const char *name, struct group_call *group)
 {
-    prctl(PR_SET_NAME, "jacket-init");
-    mount_proc();
-    sigset_t children;
-    sigemptyset(&children);
-    sigaddset(&children, SIGCHLD);
-    pid_t program = start_program(launch, users_mask);
-    /* Pipes must end when the program ends them, and folders must be free to unmount. */
-    if (dup2(channel, 0) != 0 || close_range(1, ~0u, 0) != 0 || chdir("/") != 0)
-        _exit(EXIT_SYSTEM);
-    struct pollfd waits[2] = {
-        {.fd = 0, .events = POLLIN}, {.fd = signalfd(-1, &children, SFD_CLOEXEC | SFD_NONBLOCK), .events = POLLIN},
-    };
-    while (reap(&program, 0)) {
+    static void *library;
+    if (!library)
+        library = dlopen(options->library_at, RTLD_NOW | RTLD_LOCAL);
+    void (*function)(struct group_call *) = library ? dlsym(library, name) : NULL;
+    if (function)
+        function(group);
+    return function != NULL;
+}
+
+/* The answer is the channel, which has to make way for the program's descriptors. */
+static int restart_group(const struct options *options, struct group_call *group, int channel)
+{
+    int moved = fcntl(channel, F_DUPFD_CLOEXEC, JACKET_FD_FIRST);
+    signal(SIGCHLD, SIG_DFL);
+    keep_thread_ids();
+    if (!call_library(options, "jacket_group_restart", group))
+        fail(EXIT_MISSING, "the jacket's library cannot be loaded: %s.", dlerror());
+    return moved;
+}
+
+static const char *preload_of(const struct launch *launch)
+{
+    static const char name[] = "LD_PRELOAD=";
+    char **variable = launch->environment;
+    while (strncmp(*variable, name, strlen(name)))
+        variable++;
+    return *variable + strlen(name);
+}
+
+/* Once the first process has ended, this one stands for the program: then it takes SIGTERM too. */
+static int watch_signals(int descriptor, const struct group_call *group)
+{
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGCHLD);
+    sigaddset(&signals, JACKET_SIGNAL);
+    if (!group->first)
+        sigaddset(&signals, SIGTERM);
+    return signalfd(descriptor, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static void serve(const struct options *options, struct group_call *group)
+{
+    struct pollfd waits[2] = {{.fd = 0, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
+    while (reap(group, 0)) {
         struct notice notice;
-        struct signalfd_siginfo seen;
+        struct signalfd_siginfo seen = {0};
+        waits[1].fd = watch_signals(waits[1].fd, group);
         if (poll(waits, 2, -1) < 0)
             continue;
-        while (read(waits[1].fd, &seen, sizeof seen) == sizeof seen)
-            continue;
+        if (read(waits[1].fd, &seen, sizeof seen) == sizeof seen && seen.ssi_signo == JACKET_SIGNAL)
+            call_library(options, "jacket_group_answer", group);
+        if (seen.ssi_signo == SIGTERM && !seen.ssi_pid)
+            kill(-1, SIGTERM);
         if (!waits[0].revents)
             continue;
         if (recv(0, &notice, sizeof notice, MSG_DONTWAIT) != sizeof notice)
             waits[0].fd = -1; /* the outer process is gone */
-        else if (program)
-            pass_on(program, &notice);
+        else
+            pass_on(group->first, &notice);
     }
-    _exit(0);
+}
+
+void run_init(const struct launch *launch, const struct options *options, int channel, const void *users_mask)
+{
+    struct group_call group = {.socket = options->socket, .member = options->member, .preload = preload_of(launch)};
+    if (getpid() != 1) /* only there does a signal to all mean the group alone */
+        fail(EXIT_KERNEL, "the program has got no pid namespace of its own.");
+    prctl(PR_SET_NAME, "jacket-init");
+    mount_proc();
+    if (options->is_group)
+        channel = restart_group(options, &group, channel);
+    else
+        group.first = start_program(launch, users_mask);
+    /* Pipes must end when the program ends them, and folders must be free to unmount. */
+    if (dup2(channel, 0) != 0 || close_range(1, ~0u, 0) != 0 || chdir("/") != 0)
+        _exit(EXIT_SYSTEM);
+    serve(options, &group);
+    _exit(group.status);
 }

@@ -39,6 +39,7 @@ struct launch {
 
 struct options {
     int restart;
+    int is_group; /* the restart is one of several processes */
     const char *socket;
     const char *member;
     const char *library;
@@ -96,8 +97,9 @@ void mount_proc(void);
 void keep_thread_ids(void);
 
 /* supervise.c: the outer process; init.c: process 1 of the namespace. */
-int supervise(const struct launch *launch);
-void run_init(const struct launch *launch, int channel, const void *users_mask) __attribute__((noreturn));
+int supervise(const struct launch *launch, const struct options *options);
+void run_init(const struct launch *launch, const struct options *options, int channel, const void *users_mask)
+    __attribute__((noreturn));
 
 /* What both say to each other, one packet each. */
 enum notice_kind { NOTICE_SIGNAL = 1, NOTICE_ENDED = 2 };

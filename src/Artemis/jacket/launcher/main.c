@@ -1,7 +1,7 @@
 /*
  * jacket-run run     --socket PATH --member NAME --library PATH [--library-at PATH] [--launch FILE] -- COMMAND ARGS
  * jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE
- *                    [--monotonic-ns N] [--boottime-ns N]
+ *                    [--monotonic-ns N] [--boottime-ns N] [--processes several]
  *
  * run: resolves COMMAND, refuses in words what the jacket cannot support, writes the launch record, and starts the
  * program under the jacket. restart: starts the recorded program the same way, told to the jacket as a restart.
@@ -21,7 +21,7 @@ static const char usage[] =
     "use: jacket-run run --socket PATH --member NAME --library PATH [--library-at PATH] [--launch FILE]"
     " -- COMMAND ARGS\n"
     "  or: jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE"
-    " [--monotonic-ns N] [--boottime-ns N]";
+    " [--monotonic-ns N] [--boottime-ns N] [--processes several]";
 
 static int64_t number_of(const char *name, const char *text)
 {
@@ -45,6 +45,8 @@ static void take_option(struct options *options, const char *name, char *value)
         options->library_at = value;
     else if (!strcmp(name, "--launch"))
         options->launch_file = value;
+    else if (!strcmp(name, "--processes"))
+        options->is_group = options->restart && !strcmp(value, "several");
     else if (!strcmp(name, "--monotonic-ns")) {
         options->monotonic_ns = number_of(name, value);
         options->has_monotonic = 1;
@@ -97,7 +99,7 @@ static void prepare_restart(const struct options *options, struct launch *launch
     launch->environment = jacket_environment(launch->environment, options);
     set_limits(launch);
     /* The jacket goes back to the folder that the program stood in; here a relative name must only mean the same. */
-    if (chdir(launch->cwd) != 0)
+    if (!options->is_group && chdir(launch->cwd) != 0)
         warn("the folder %s cannot be entered: %s.", launch->cwd, strerror(errno));
 }
 
@@ -113,11 +115,12 @@ int main(int count, char **arguments)
         prepare_restart(&options, &launch);
     else
         prepare_run(&options, &launch);
-    refuse_unsupported(launch.exe);
+    if (!options.is_group)
+        refuse_unsupported(launch.exe);
     probe_kernel(launch.environment);
     if (!options.restart && options.launch_file)
         write_record(options.launch_file, &launch);
     fix_addresses();
     enter_namespaces(&options);
-    return supervise(&launch);
+    return supervise(&launch, &options);
 }

@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "launcher.h"
+#include "../wire.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +15,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -120,6 +122,16 @@ static void shift_clocks(const struct options *options)
     write_text("/proc/self/timens_offsets", text);
 }
 
+/* What the jackets share lies in memory that only the group sees, and that goes with its last process. */
+static void mount_common(const struct options *options)
+{
+    char *path = join(options->socket, COMMON_FOLDER, ""), *slash = memrchr(path, '/', strlen(options->socket));
+    strcpy(slash ? slash + 1 : path, COMMON_FOLDER);
+    if ((mkdir(path, 0700) != 0 && errno != EEXIST)
+        || mount("jacket", path, "tmpfs", MS_NOSUID | MS_NODEV, "mode=700,size=100%") != 0)
+        fail(EXIT_KERNEL, "no tmpfs can be mounted at %s (%s). " IN_CONTAINER, path, strerror(errno));
+}
+
 void enter_namespaces(const struct options *options)
 {
     int time = options->has_monotonic || options->has_boottime ? CLONE_NEWTIME : 0;
@@ -144,6 +156,7 @@ void enter_namespaces(const struct options *options)
         refuse_by_setting(errno);
         fail(EXIT_KERNEL, "the mount namespace cannot be set apart (%s). " IN_CONTAINER, strerror(errno));
     }
+    mount_common(options);
     if (strcmp(options->library, options->library_at)
         && mount(options->library, options->library_at, NULL, MS_BIND, NULL) != 0)
         fail(EXIT_KERNEL, "the jacket's library %s cannot be mounted at %s: %s.", options->library,

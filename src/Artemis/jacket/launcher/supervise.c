@@ -61,20 +61,21 @@ static int wait_for_end(pid_t init, int channel, int signals)
         if (waits[0].revents) {
             if (recv(channel, &notice, sizeof notice, 0) == sizeof notice)
                 return notice.signal;
-            return status_of(init); /* it could not start the program, or was killed itself */
+            return status_of(init); /* all have ended */
         }
         if (waits[1].revents)
             tell_signal(channel, signals);
     }
 }
 
-int supervise(const struct launch *launch)
+int supervise(const struct launch *launch, const struct options *options)
 {
     int channels[2];
     sigset_t passed_on, blocked, users_mask;
     choose_signals(&passed_on);
     blocked = passed_on;
     sigaddset(&blocked, SIGCHLD);
+    sigaddset(&blocked, JACKET_SIGNAL);
     sigprocmask(SIG_BLOCK, &blocked, &users_mask);
     sigdelset(&users_mask, JACKET_SIGNAL);
     int signals = signalfd(-1, &passed_on, SFD_CLOEXEC);
@@ -85,7 +86,7 @@ int supervise(const struct launch *launch)
         fail(EXIT_KERNEL, "the first process of the new namespace cannot be made: %s.", strerror(errno));
     if (init == 0) {
         close(channels[0]);
-        run_init(launch, channels[1], &users_mask);
+        run_init(launch, options, channels[1], &users_mask);
     }
     close(channels[1]);
     signal(SIGCHLD, SIG_DFL);

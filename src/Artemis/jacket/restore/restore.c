@@ -7,6 +7,7 @@
 #include "restore.h"
 #include <signal.h>
 #include "arena.h"
+#include "common.h"
 #include "conversation.h"
 #include "end_restart.h"
 #include "keep.h"
@@ -16,7 +17,7 @@
 #include "restore_captures.h"
 #include "restore_numbers.h"
 #include "restore_steps.h"
-#include "socket_options.h"
+#include "start.h"
 #include "syscalls.h"
 #include "text.h"
 #include "threads.h"
@@ -59,6 +60,7 @@ static void check_places(const struct process_state *state)
 static void take_over_arena(const struct process_state *state)
 {
     ARENA->generation = state->generation + 1;
+    ARENA->is_first = state->is_first;
     ARENA->last_number = 0;
     ARENA->must_be_full = 0;
     ARENA->number = ((const struct slab_head *)PLAN_BASE)->number;
@@ -75,20 +77,12 @@ static void watch_again(void)
     tracking_begin_again();
 }
 
-/* Files without a name were given one for us to open; before the program looks they have none again. */
-static void take_names_away(void)
-{
-    const struct capture *captures = PLAN_AT(SECTION_CAPTURES, struct capture);
-    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_CAPTURES, struct capture); i++)
-        if (captures[i].flags & CAPTURE_UNLINKED)
-            RAW(SYS_unlink, plan_string(captures[i].path));
-}
-
 static void rebuild(void)
 {
     const struct process_state *state = PLAN_AT(SECTION_PROCESS, struct process_state);
     uint64_t all = ~0ull;
     RAW(SYS_rt_sigprocmask, SIG_SETMASK, &all, 0, 8);
+    ARENA->in_group = state->in_group;
     check_places(state);
     end_rseq();
     make_room_aside();
@@ -100,9 +94,14 @@ static void rebuild(void)
     restore_protect_memory(state);
     if (RAW(SYS_chdir, plan_string(state->cwd)) < 0)
         end_restart("the program's folder is not there any more", 0);
-    restore_descriptors(state);
-    socket_options_restore();
-    take_names_away();
+    if (state->in_group) {
+        common_meet(STAGE_LOADED);
+        restore_numbers();
+    } else {
+        restore_descriptors();
+        finish_descriptors();
+    }
+    start_restore();
     take_over_arena(state);
     process_restore(state);
     watch_again();
@@ -111,16 +110,23 @@ static void rebuild(void)
     ARENA->on = 1;
     if (!conversation_progress(FRAME_RESTORED, 0, 0))
         end_restart("the checkpoint server has gone", 0);
+    if (state->in_group)
+        common_meet(STAGE_BUILT);
     restore_go_on();
 }
 
-void restore(void)
+void restore_ask_for_plan(void)
 {
     uint32_t answer = conversation_connect(MODE_RESTORE);
     if (answer != FRAME_RESTORE)
         end_restart(answer == FRAME_REFUSED ? (const char *)table(SCRATCH_CHANNEL)->data
                                             : "the checkpoint server does not answer", 0);
     plan_open((const char *)table(SCRATCH_CHANNEL)->data);
+}
+
+void restore(void)
+{
+    restore_ask_for_plan();
     on_arena_stack(rebuild);
     for (;;)
         RAW(SYS_exit_group, 77);

@@ -5,6 +5,9 @@
 /* Connects, is given a plan, and does not return. */
 __attribute__((noreturn)) void restore(void);
 
+/* The first of that: the plan is open afterwards. */
+void restore_ask_for_plan(void);
+
 /* rt_sigreturn: where a handler returns to. */
 void signal_return(void);
 

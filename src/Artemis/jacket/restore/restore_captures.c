@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "arena.h"
+#include "common.h"
 #include "descriptors.h"
 #include "end_restart.h"
 #include "plan.h"
@@ -69,15 +70,69 @@ void make_memfds(void)
     }
 }
 
+static const char *name_of(uint32_t index, char *room)
+{
+    const struct capture *capture = PLAN_AT(SECTION_CAPTURES, struct capture) + index;
+    if (capture->flags & CAPTURE_COMMON)
+        common_name(room, capture->device, capture->inode);
+    else if (capture->flags & CAPTURE_MEMFD)
+        numbered_path(room, GROUP_PATH_BYTES, "/proc/self/fd/", TABLE_AT(SCRATCH_MEMFDS, uint64_t)[index], "");
+    else
+        return plan_string(capture->path);
+    return room;
+}
+
 long open_capture(uint32_t capture, int flags)
 {
     if (capture > PLAN_COUNT(SECTION_CAPTURES, struct capture))
         end_restart("a file of the plan is not in it", capture);
-    int64_t memfd = TABLE_AT(SCRATCH_MEMFDS, int64_t)[capture - 1];
-    char path[64];
-    numbered_path(path, sizeof path, "/proc/self/fd/", (uint64_t)memfd, "");
-    const char *name = plan_string(PLAN_AT(SECTION_CAPTURES, struct capture)[capture - 1].path);
-    return RAW(SYS_openat, AT_FDCWD, memfd >= 0 ? path : name, flags, 0);
+    char path[GROUP_PATH_BYTES];
+    return RAW(SYS_openat, AT_FDCWD, name_of(capture - 1, path), flags, 0);
+}
+
+void share_captures(void)
+{
+    const struct capture *captures = PLAN_AT(SECTION_CAPTURES, struct capture);
+    char path[GROUP_PATH_BYTES], common[GROUP_PATH_BYTES];
+    for (uint32_t i = 0; i < PLAN_COUNT(SECTION_CAPTURES, struct capture); i++) {
+        if (captures[i].flags & CAPTURE_MEMFD)
+            RAW(SYS_fcntl, TABLE_AT(SCRATCH_MEMFDS, int64_t)[i], F_SETFD, 0);
+        common_name(common, captures[i].device, captures[i].inode);
+        long made = RAW(SYS_symlink, name_of(i, path), common);
+        if (made < 0)
+            end_restart_file(common, " cannot be made", made);
+    }
+}
+
+/* Others may have made it, and larger: unlike ftruncate, fallocate cuts nothing off. */
+int open_common_memory(const struct region *region)
+{
+    char path[GROUP_PATH_BYTES];
+    common_name(path, region->device, region->inode);
+    long fd = RAW(SYS_openat, AT_FDCWD, path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    long error = fd < 0 ? fd : RAW(SYS_fallocate, fd, 0, region->file_offset + region->end - region->start - 1, 1);
+    if (error < 0)
+        end_restart("shared memory cannot be made again", (uint64_t)-error);
+    return (int)fd;
+}
+
+void take_common_names_away(void)
+{
+    const struct region *regions = PLAN_AT(SECTION_REGIONS, struct region);
+    char path[GROUP_PATH_BYTES];
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_REGIONS, struct region); i++)
+        if (regions[i].kind & REGION_SHARED) {
+            common_name(path, regions[i].device, regions[i].inode);
+            RAW(SYS_unlink, path);
+        }
+}
+
+void take_names_away(void)
+{
+    const struct capture *captures = PLAN_AT(SECTION_CAPTURES, struct capture);
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_CAPTURES, struct capture); i++)
+        if (captures[i].flags & CAPTURE_UNLINKED)
+            RAW(SYS_unlink, plan_string(captures[i].path));
 }
 
 void seal_memfds(void)

@@ -32,7 +32,7 @@ static void refill(long fd, const struct descriptor *descriptor)
 }
 
 /* What a socket held that keeps messages apart: each is sent again. */
-static void send_again(long fd, const struct descriptor *descriptor)
+static void send_each(long fd, const struct descriptor *descriptor)
 {
     const uint8_t *content = (const uint8_t *)plan_section(SECTION_CHANNELS) + descriptor->channel;
     if (descriptor->socket_type == SOCK_STREAM)
@@ -43,6 +43,19 @@ static void send_again(long fd, const struct descriptor *descriptor)
             end_restart("a socket does not take back a message that waited in it", (uint64_t)descriptor->fd);
         at += sizeof length + ((length + 7) & ~7ull);
     }
+}
+
+/* The same octets in other pieces may need more room than they had, and nobody reads yet. */
+static void send_again(long fd, const struct descriptor *descriptor)
+{
+    uint32_t doubled = 0, length = sizeof doubled, most = INT32_MAX / 2;
+    if (!descriptor->channel_length)
+        return;
+    RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_SNDBUF, &doubled, &length);
+    RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_SNDBUF, &most, sizeof most);
+    RAW(SYS_fcntl, fd, F_SETFL, O_NONBLOCK);
+    send_each(fd, descriptor);
+    RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_SNDBUF, &(uint32_t){doubled / 2}, sizeof doubled);
 }
 
 static void shut(long fd, const struct descriptor *descriptor)
@@ -102,7 +115,6 @@ static void bind_to_name(long fd, const struct descriptor *descriptor)
 {
     const char *name = ((const struct sockaddr_un *)descriptor->address)->sun_path;
     const char *here = plan_string(PLAN_AT(SECTION_PROCESS, struct process_state)->cwd);
-    struct stat now;
     if (descriptor->folder && RAW(SYS_chdir, plan_string(descriptor->folder)) < 0)
         end_restart_file(plan_string(descriptor->folder), ", where the program has bound a socket, is not there", 0);
     make_free(name, descriptor);
@@ -114,8 +126,8 @@ static void bind_to_name(long fd, const struct descriptor *descriptor)
         make_free(plan_string(descriptor->name_now), descriptor);
         RAW(SYS_rename, name, plan_string(descriptor->name_now));
     }
-    if (RAW(SYS_fstat, fd, &now) == 0)
-        bound_anew(descriptor->inode, now.st_ino);
+    if (descriptor->folder)
+        bound_from_here((int)fd);
     RAW(SYS_chdir, here);
 }
 
@@ -179,6 +191,22 @@ long make_socket(const struct descriptor *descriptor)
     return fd;
 }
 
+void connect_mailboxes(void)
+{
+    const struct descriptor *all = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor);
+    const struct descriptor *end = all + PLAN_COUNT(SECTION_DESCRIPTORS, struct descriptor);
+    for (const struct descriptor *one = all; one < end; one++) {
+        bool sends = one->type == DESCRIPTOR_SOCKET && one->domain == AF_UNIX && one->peer_length;
+        for (const struct descriptor *peer = all; sends && peer < end; peer++) {
+            if (peer->device != one->device || peer->inode != one->values[0])
+                continue;
+            RAW(SYS_chdir, plan_string(peer->folder));
+            RAW(SYS_connect, one->fd, one->peer_address, one->peer_length);
+            RAW(SYS_chdir, plan_string(PLAN_AT(SECTION_PROCESS, struct process_state)->cwd));
+        }
+    }
+}
+
 /* A further open file of the same pipe: opened through the number of its first. */
 static long open_again(long end, uint32_t flags)
 {
@@ -195,6 +223,7 @@ uint64_t restore_pipe(uint64_t index)
     int ends[2];
     long in, out;
     if (path[0] == '/') {
+        RAW(SYS_mknodat, AT_FDCWD, path, first->mode, 0); /* another machine has none yet */
         in = put_aside(RAW(SYS_openat, AT_FDCWD, path, O_RDWR | O_NONBLOCK | O_CLOEXEC, 0));
         out = in;
     } else {
@@ -282,18 +311,19 @@ static long watch_through(const struct watch *watch, struct epoll_event *event)
     return added;
 }
 
+void watch_by_epoll(const struct watch *watch)
+{
+    struct epoll_event event = {.events = watch->events, .data.u64 = watch->data};
+    if (watch_through(watch, &event) < 0)
+        end_restart("epoll does not watch what it did", (uint64_t)watch->target);
+}
+
 void restore_watches(void)
 {
     const struct watch *watches = PLAN_AT(SECTION_WATCHES, struct watch);
-    const struct watch *end = watches + PLAN_COUNT(SECTION_WATCHES, struct watch);
-    for (int wanted = 0; watches + wanted < end; wanted++) {
-        const struct watch *watch = &watches[wanted];
-        if (descriptor_of(watch->fd)->type == DESCRIPTOR_INOTIFY) {
-            watch_by_inotify(watch);
-            continue;
-        }
-        struct epoll_event event = {.events = watch->events, .data.u64 = watch->data};
-        if (watch_through(watch, &event) < 0)
-            end_restart("epoll does not watch what it did", (uint64_t)watch->target);
-    }
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_WATCHES, struct watch); i++)
+        if (descriptor_of(watches[i].fd)->type == DESCRIPTOR_INOTIFY)
+            watch_by_inotify(&watches[i]);
+        else if (!watches[i].added_by)
+            watch_by_epoll(&watches[i]);
 }

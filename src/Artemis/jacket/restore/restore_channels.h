@@ -13,5 +13,8 @@ uint64_t restore_pipe(uint64_t index);
 void restore_pair(const struct descriptor *descriptor);
 /* What epoll and inotify watch. */
 void restore_watches(void);
+void watch_by_epoll(const struct watch *watch);
+/* When all sockets have their names: those that send datagrams to another one of the program's. */
+void connect_mailboxes(void);
 
 #endif

@@ -9,8 +9,10 @@
 #include "arena.h"
 #include "descriptors.h"
 #include "end_restart.h"
+#include "numbers.h"
 #include "plan.h"
 #include "posix_timers.h"
+#include "presence.h"
 #include "restore_captures.h"
 #include "restore_channels.h"
 #include "restore_numbers.h"
@@ -76,6 +78,8 @@ static long make(const struct descriptor *descriptor, const long *given)
     case DESCRIPTOR_FILE:
         file = make_file(descriptor);
         /* A stream may have been opened by somebody with more rights. */
+        if (file == -EACCES && descriptor->inherited >= 0)
+            return take_given(descriptor->inherited, given);
         return file == -EACCES && descriptor->fd < 3 ? take_given((int)descriptor->fd, given) : file;
     case DESCRIPTOR_INHERITED:
         return take_given(descriptor->inherited, given);
@@ -137,6 +141,12 @@ static void take_locks(void)
     }
 }
 
+/* It may be of another size, and shows something else. */
+static void tell_of_terminal(void)
+{
+    RAW(SYS_kill, RAW(SYS_getpid), SIGWINCH);
+}
+
 /* Who gets their signals; and the settings of terminals, which the shell has changed since. */
 static void give_settings(void)
 {
@@ -154,7 +164,10 @@ static void give_settings(void)
             continue;
         if (!same_octets(now, all[i].address, TERMINAL_BYTES))
             RAW(SYS_ioctl, all[i].fd, TERMINAL_SET, all[i].address);
-        RAW(SYS_kill, RAW(SYS_getpid), SIGWINCH); /* it may be of another size, and shows something else */
+        if (all[i].values[0])
+            RAW(SYS_ioctl, all[i].fd, TIOCSPGRP, &all[i].values[0]);
+        if (!ARENA->in_group)
+            tell_of_terminal();
     }
 }
 
@@ -166,17 +179,41 @@ static void clear_descriptors(long *given)
     RAW(SYS_close_range, 0, JACKET_FD_FIRST - 1, 0);
 }
 
-void restore_descriptors(const struct process_state *state)
+void restore_descriptors(void)
 {
     long given[3];
     clear_descriptors(given);
-    (void)state;
     make_all(given);
     for (int fd = 0; fd < 3; fd++)
         if (given[fd] >= 0)
             RAW(SYS_close, given[fd]);
+    connect_mailboxes();
     restore_watches();
     take_locks();
+    socket_options_restore();
+}
+
+void finish_descriptors(void)
+{
     seal_memfds();
     give_settings();
+    take_names_away();
+}
+
+void restore_numbers(void)
+{
+    const struct number *all = PLAN_AT(SECTION_NUMBERS, struct number);
+    int highest = jacket_highest_fd();
+    uint8_t settings[TERMINAL_BYTES];
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_NUMBERS, struct number); i++) {
+        if (RAW(SYS_fcntl, all[i].fd, F_SETFD, all[i].flags) < 0)
+            end_restart("a descriptor was not handed down", (uint64_t)all[i].fd);
+        if (all[i].fd < 3 && RAW(SYS_ioctl, all[i].fd, TERMINAL_GET, settings) == 0)
+            tell_of_terminal();
+        if (all[i].fd > highest)
+            highest = all[i].fd;
+    }
+    RAW(SYS_close_range, highest + 1, ~0u, 0); /* those that were only to be mapped */
+    take_common_names_away();
+    take_locks();
 }

@@ -99,12 +99,14 @@ static void map_region(const struct region *region)
     int fd = -1;
     if (!anonymous)
         fd = open_file(region);
+    else if (ARENA->in_group && sharing == MAP_SHARED)
+        fd = open_common_memory(region);
     if (sharing == MAP_PRIVATE || anonymous)
         protection |= PROT_READ | PROT_WRITE; /* until its pages are in */
     int grows = region->kind & REGION_GROWS ? MAP_GROWSDOWN : 0;
     long at = RAW(SYS_mmap, region->start, region->end - region->start, protection,
-                  sharing | grows | MAP_FIXED_NOREPLACE | MAP_NORESERVE | (anonymous ? MAP_ANONYMOUS : 0), fd,
-                  anonymous ? 0 : region->file_offset);
+                  sharing | grows | MAP_FIXED_NOREPLACE | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0), fd,
+                  fd < 0 ? 0 : region->file_offset);
     if (at != (long)region->start)
         end_restart("a region finds no place", region->start);
     if (fd >= 0)

@@ -19,7 +19,7 @@ long put_aside(long fd)
 }
 
 /* The program may have raised its limit since it was started, and have numbers up to that: process.c gives it back. */
-static void raise_limit(void)
+void raise_limit(void)
 {
     struct rlimit limit;
     if (RAW(SYS_prlimit64, 0, RLIMIT_NOFILE, 0, &limit) < 0)

@@ -10,5 +10,7 @@ void make_room_aside(void);
 long put_aside(long fd);
 /* Gives what was made its number and its flags; made < 0 ends the restart. */
 void place_descriptor(long made, const struct descriptor *descriptor);
+/* Of open files, as far as it goes. */
+void raise_limit(void);
 
 #endif

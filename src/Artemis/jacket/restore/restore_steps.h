@@ -16,7 +16,11 @@ void restore_protect_memory(const struct process_state *state);
 bool restore_keeps_vdso(const struct process_state *state);
 void restore_move_vdso(void);
 
-void restore_descriptors(const struct process_state *state);
+void restore_descriptors(void);
+/* When all is mapped, and all processes are there. */
+void finish_descriptors(void);
+/* In place of both, in one of several: it was executed with its descriptors. */
+void restore_numbers(void);
 
 /* Makes the other threads with their old ids; they wait. */
 void restore_make_threads(const struct process_state *state);

@@ -6,7 +6,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include "arena.h"
+#include "claims.h"
 #include "descriptors.h"
+#include "holdings.h"
 #include "keep.h"
 #include "names.h"
 #include "syscalls.h"
@@ -66,11 +68,17 @@ static bool has_lost_name(const struct descriptor *descriptor)
            (text_ends(path, deleted) && !leads_to(path, descriptor->device, descriptor->inode));
 }
 
+/* Mapped here, and open in some process of the cut. */
+static bool is_common(const struct shown *shown)
+{
+    return ARENA->in_group && shown->region && is_file_claimed(shown->device, shown->inode);
+}
+
 static bool wanted(const struct shown *shown)
 {
     if (shown->descriptor)
         return (shown->descriptor->flags & O_ACCMODE) != O_RDONLY || has_lost_name(shown->descriptor);
-    return (shown->region->kind & (REGION_MAY_WRITE | REGION_ANONYMOUS)) == REGION_MAY_WRITE;
+    return is_common(shown) || (shown->region->kind & (REGION_MAY_WRITE | REGION_ANONYMOUS)) == REGION_MAY_WRITE;
 }
 
 /*
@@ -91,6 +99,7 @@ static uint32_t name_of(const struct shown *shown, struct capture *capture)
             (has_name && find_other_name(path, shown->inode, ~0ull) &&
              leads_to(path, shown->device, shown->inode));
     if (!leads && shown->descriptor && has_name) {
+        blame(shown->descriptor->fd);
         fail_with(FAILURE_UNSUPPORTED, "The program has a file open that was called ", path,
                   " and has another name now, in another folder, which cannot be found: close it, or give it that "
                   "name.");
@@ -135,9 +144,15 @@ static bool capture_group(const struct shown *first, uint64_t count)
         if (first[i].descriptor)
             named = &first[i];
     }
+    if (is_common(first)) {
+        capture->flags |= CAPTURE_COMMON;
+        return true;
+    }
     if (named->descriptor && text_starts(string_at(named->descriptor->path), "/memfd:")) {
         long seals = RAW(SYS_fcntl, named->descriptor->fd, F_GET_SEALS);
-        named->descriptor->seals = seals > 0 ? (uint32_t)seals : 0;
+        for (uint64_t i = 0; i < count; i++)
+            if (first[i].descriptor)
+                first[i].descriptor->seals = seals > 0 ? (uint32_t)seals : 0;
         capture->flags |= CAPTURE_MEMFD;
     }
     if (named->descriptor) {
@@ -179,7 +194,7 @@ bool captures_save(void)
         bool belongs = false;
         for (end = i; end < count && all[end].device == all[i].device && all[end].inode == all[i].inode; end++)
             belongs |= wanted(&all[end]);
-        if (!(belongs ? capture_group(all + i, end - i) : mapped_once(all + i, end - i)))
+        if (!(belongs ? capture_group(all + i, end - i) : ARENA->in_group || mapped_once(all + i, end - i)))
             return false;
     }
     return true;

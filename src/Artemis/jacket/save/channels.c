@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include "arena.h"
 #include "descriptor_kinds.h"
+#include "holdings.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -32,7 +33,8 @@ static bool copy_content(struct descriptor *descriptor, uint64_t length)
     RAW(SYS_close, ends[0]);
     RAW(SYS_close, ends[1]);
     if (descriptor->channel_length != length)
-        return fail_number(FAILURE_SYSTEM, "The content of the pipe ", descriptor->fd, " could not be copied whole.");
+        return fail_number(FAILURE_SYSTEM, "The content of the pipe ", blame(descriptor->fd),
+                           " could not be copied whole.");
     return true;
 }
 
@@ -72,7 +74,8 @@ static bool has_no_filter(int64_t fd)
     uint32_t length = 0;
     long got = RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_GET_FILTER, 0, &length);
     return (got == 0 && !length) || (got < 0 && got != -EACCES) ||
-           fail_number(FAILURE_UNSUPPORTED, "Socket ", fd, " of the program has a filter, which cannot be saved.");
+           fail_number(FAILURE_UNSUPPORTED, "Socket ", blame(fd),
+                       " of the program has a filter, which cannot be saved.");
 }
 
 static void find_addresses(struct descriptor *descriptor)

@@ -9,13 +9,18 @@
 #include <sys/ucontext.h>
 #include "advice.h"
 #include "arena.h"
+#include "common.h"
 #include "conversation.h"
 #include "descriptors.h"
 #include "keep.h"
+#include "mapped.h"
 #include "maps.h"
+#include "numbers.h"
+#include "presence.h"
 #include "process.h"
 #include "signals.h"
 #include "slab.h"
+#include "start.h"
 #include "syscalls.h"
 #include "text.h"
 #include "threads.h"
@@ -28,11 +33,9 @@ static struct prepare *asked(void)
 
 static bool read_kernel_state(void)
 {
-    if (threads_in_vdso())
-        return fail(FAILURE_IN_VDSO, "A thread stood inside the vDSO: ask again.");
     table_clear(SECTION_STRINGS);
     string_add("");
-    return threads_may_be_saved() && process_save() && descriptors_save() &&
+    return process_save() && (ARENA->in_group ? numbers_save() : descriptors_save()) &&
            maps_read(SECTION_REGIONS, ARENA->start_brk) && advice_save() && guards_save() && captures_save();
 }
 
@@ -42,7 +45,9 @@ static bool take(void)
     bool full = (asked()->flags & PREPARE_FULL) || ARENA->must_be_full || ARENA->tracking == TRACKING_WHOLE;
     if (!read_kernel_state())
         return false;
-    keep_from_here();
+    mapped_let_go();
+    if (!ARENA->in_group) /* else process 1 has */
+        keep_from_here();
     captures_tell();
     ARENA->must_be_full = 1; /* from here on the marks of changed pages are used up */
     if (!tracking_scan(full))
@@ -60,10 +65,46 @@ static bool take(void)
     return true;
 }
 
+static bool stand_still(void)
+{
+    return process_may_be_saved() && threads_stop(asked()->stop_timeout_ms) && threads_may_be_saved() &&
+           (!threads_in_vdso() || fail(FAILURE_IN_VDSO, "A thread stood inside the vDSO: ask again."));
+}
+
+static bool track_from_now(void)
+{
+    if (!ARENA->tracking)
+        tracking_probe(ARENA->tracks_whole);
+    if (ARENA->own_fds[OWN_PAGEMAP] >= 0 || tracking_start())
+        return true;
+    own_fd_close(OWN_PAGEMAP);
+    return fail(FAILURE_UNSUPPORTED, "The program may not read its own pages (PR_SET_DUMPABLE), or has no free "
+                                     "descriptors from 1000 on (ulimit -n).");
+}
+
+/* One of several: nothing is looked at before all stand, and nobody goes on before all have looked. */
+static void lead_in_cut(void)
+{
+    if (!start_may_be_saved() || !stand_still() || !track_from_now()) {
+        conversation_failed(ARENA->failure_code, ARENA->failure_text);
+        return;
+    }
+    if (conversation_stand()) {
+        if (!take())
+            conversation_failed(ARENA->failure_code, ARENA->failure_text);
+        conversation_wait_resume(asked()->number);
+    }
+    while (COMMON->is_holding) /* until then a file that the program closes would stay open, locked and watched */
+        common_wait(&COMMON->is_holding, 1, 0);
+}
+
 /* Runs on the arena's stack while all stand. */
 static void lead(void)
 {
-    if (!process_may_be_saved() || !threads_stop(asked()->stop_timeout_ms) || !take()) {
+    ARENA->in_group = (asked()->flags & PREPARE_STAND) != 0;
+    if (ARENA->in_group)
+        return lead_in_cut();
+    if (!stand_still() || !take()) {
         conversation_failed(ARENA->failure_code, ARENA->failure_text);
         return;
     }
@@ -136,6 +177,8 @@ void jacket_handler(int signal, siginfo_t *info, void *context)
     if (!arena_stands)
         return;
     ARENA->generation++;
-    if (ARENA->on)
+    if (!ARENA_OWNER) /* a child that no hook has seen yet */
+        jacket_in_child();
+    if (ARENA->on && ARENA_OWNER == RAW(SYS_getpid)) /* a child of vfork runs in its parent's arena */
         enter((uint64_t)((ucontext_t *)context)->uc_mcontext.gregs[REG_RIP]);
 }

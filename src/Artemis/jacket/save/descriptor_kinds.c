@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include "arena.h"
+#include "common.h"
+#include "holdings.h"
 #include "names.h"
 #include "notes.h"
 #include "syscalls.h"
@@ -18,7 +20,7 @@ static bool unsupported(const struct descriptor *descriptor, const char *link)
     write_text(&writer, "The program has ");
     write_text(&writer, link);
     write_text(&writer, " open as descriptor ");
-    write_number(&writer, (uint64_t)descriptor->fd, 10);
+    write_number(&writer, (uint64_t)blame(descriptor->fd), 10);
     return fail_with(FAILURE_UNSUPPORTED, words, ", ", "which cannot be saved.");
 }
 
@@ -29,7 +31,7 @@ static bool is_inherited(struct descriptor *descriptor)
         int number = turn < 3 ? turn : turn - 3;
         if (turn < 3 && number != descriptor->fd)
             continue; /* first the one with its own number */
-        if (ARENA->stdio_inode[number] == descriptor->inode && ARENA->stdio_device[number] == descriptor->device) {
+        if (COMMON->stdio_inode[number] == descriptor->inode && COMMON->stdio_device[number] == descriptor->device) {
             descriptor->inherited = number;
             descriptor->type = DESCRIPTOR_INHERITED;
             return true;
@@ -54,7 +56,7 @@ static bool is_there(const struct descriptor *descriptor, const char *link)
     char words[FAILURE_TEXT_BYTES];
     struct writer writer = write_to(words, sizeof words);
     write_text(&writer, "Descriptor ");
-    write_number(&writer, (uint64_t)descriptor->fd, 10);
+    write_number(&writer, (uint64_t)blame(descriptor->fd), 10);
     write_text(&writer, " of the program leads to what is not there any more: ");
     return fail_with(FAILURE_UNSUPPORTED, words, link, ". Without it the program could not be built anew: close it.");
 }
@@ -64,6 +66,8 @@ static void terminal_save(struct descriptor *descriptor)
 {
     if (RAW(SYS_ioctl, descriptor->fd, TERMINAL_GET, descriptor->address) == 0)
         descriptor->address_length = TERMINAL_BYTES;
+    if (ARENA->in_group && descriptor->address_length)
+        RAW(SYS_ioctl, descriptor->fd, TIOCGPGRP, &descriptor->values[0]);
 }
 
 static uint64_t read_time(const char *info, const char *name)
@@ -153,7 +157,11 @@ static bool is_of_process(const char *link)
 
 bool descriptor_classify(struct descriptor *descriptor, const char *link, const char *info)
 {
+    if (S_ISREG(descriptor->mode))
+        is_inherited(descriptor); /* for a restart that may not open it */
     descriptor->type = DESCRIPTOR_FILE;
+    if (ARENA->in_group && is_of_process(link)) /* a restart opens files before it makes processes */
+        return fail_with(FAILURE_PASSING, "The program has ", link, " open, which cannot be saved: close it.");
     if ((descriptor->flags & O_PATH) || S_ISDIR(descriptor->mode) || is_of_process(link))
         return is_there(descriptor, link);
     if (S_ISREG(descriptor->mode))
@@ -182,7 +190,7 @@ bool descriptor_group(struct descriptor *first, uint64_t count)
         reads |= (first[i].flags & O_ACCMODE) != O_WRONLY;
         writes |= (first[i].flags & O_ACCMODE) != O_RDONLY;
     }
-    for (uint64_t i = 0; i < count && (named || (reads && writes)); i++)
+    for (uint64_t i = 0; i < count && (named || ARENA->in_group || (reads && writes)); i++)
         first[i].type = DESCRIPTOR_PIPE;
     return true;
 }

@@ -4,19 +4,20 @@
  */
 #define _GNU_SOURCE
 #include "descriptors.h"
-#include <dirent.h>
 #include <fcntl.h>
 #include <linux/kcmp.h>
 #include <sys/stat.h>
 #include "arena.h"
 #include "descriptor_kinds.h"
+#include "holdings.h"
+#include "names.h"
 #include "notes.h"
 #include "syscalls.h"
 #include "text.h"
 
 static bool unreadable(int fd)
 {
-    return fail_number(FAILURE_SYSTEM, "Descriptor ", fd, " of the program cannot be looked at.");
+    return fail_number(FAILURE_SYSTEM, "Descriptor ", blame(fd), " of the program cannot be looked at.");
 }
 
 /* The text of fdinfo, kept until the next file under /proc is read. */
@@ -73,31 +74,15 @@ static bool describe(struct descriptor *descriptor)
     return locks_save(descriptor, info) && descriptor_classify(descriptor, link, info);
 }
 
-static bool list_all(void)
+static bool add_descriptor(uint32_t fd, void *unused)
 {
-    uint8_t *listing = table(SCRATCH_TASKS)->data;
-    long folder = RAW(SYS_openat, AT_FDCWD, "/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0), got;
-    if (folder < 0)
-        return fail(FAILURE_SYSTEM, "/proc/self/fd cannot be read.");
-    while ((got = RAW(SYS_getdents64, folder, listing, 1 << 20)) > 0)
-        for (long at = 0; at < got;) {
-            struct dirent64 *entry = (struct dirent64 *)(listing + at);
-            at += entry->d_reclen;
-            const char *name = entry->d_name;
-            if (*name < '0' || *name > '9')
-                continue;
-            int fd = (int)read_number(&name, 10);
-            if (fd == folder || own_fd_is(fd))
-                continue;
-            struct descriptor *descriptor = table_add(SECTION_DESCRIPTORS, sizeof *descriptor);
-            if (!descriptor) {
-                RAW(SYS_close, folder);
-                return false;
-            }
-            descriptor->fd = fd;
-        }
-    RAW(SYS_close, folder);
-    return true;
+    (void)unused;
+    if (own_fd_is((int)fd))
+        return true;
+    struct descriptor *descriptor = table_add(SECTION_DESCRIPTORS, sizeof *descriptor);
+    if (descriptor)
+        descriptor->fd = fd;
+    return descriptor != 0;
 }
 
 /* Where among the open files of one group, kept in kcmp's order, this one belongs; -1: *same is the one it shares. */
@@ -161,17 +146,27 @@ static bool find_all_shared(void)
     return true;
 }
 
-bool descriptors_save(void)
+void descriptors_clear(void)
 {
     table_clear(SECTION_DESCRIPTORS);
     table_clear(SECTION_CHANNELS);
     table_clear(SECTION_LOCKS);
     table_clear(SECTION_WATCHES);
-    if (!list_all())
-        return false;
+}
+
+bool descriptors_save(void)
+{
+    descriptors_clear();
+    return each_number_in("/proc/self/fd", add_descriptor, 0) && descriptors_describe();
+}
+
+bool descriptors_describe(void)
+{
     struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
     for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++)
-        if (!describe(&all[i]))
+        if (!describe(&all[i])) {
+            blame(all[i].fd);
             return false;
+        }
     return find_all_shared() && pairs_resolve() && own_connections_refuse() && watches_resolve();
 }

@@ -51,7 +51,7 @@ struct descriptor {
     uint64_t channel;      /* where its content stands in SECTION_CHANNELS */
     uint64_t channel_length;
     uint64_t values[4];    /* eventfd: count, semaphore. timerfd: clock, ticks, left, interval (ns). signalfd: mask.
-                              pipe: capacity */
+                              pipe: capacity. terminal: the process group in the foreground */
     uint32_t domain, socket_type, protocol, address_length;
     uint32_t reuse_address, reuse_port, only_v6, padding;
     uint8_t address[ADDRESS_BYTES];      /* of a terminal: its settings */
@@ -89,9 +89,13 @@ struct watch {
     uint32_t events;
     uint32_t path;   /* inotify: in SECTION_STRINGS */
     int64_t through; /* epoll: a descriptor of the watched file, where the target is none any more; else -1 */
+    uint64_t added_by; /* epoll, in a cut: the member that has to add it itself, or 0 */
 };
 
 bool descriptors_save(void);
+/* Its first and last step: between them SECTION_DESCRIPTORS is filled with numbers. */
+void descriptors_clear(void);
+bool descriptors_describe(void);
 /* After the memory map was read: which files belong to the checkpoint. */
 bool captures_save(void);
 /* Tells the keeper which files the checkpoint holds. */

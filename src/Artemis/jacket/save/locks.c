@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 #include "arena.h"
 #include "descriptor_kinds.h"
+#include "holdings.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -27,7 +28,7 @@ static bool lock_save(const struct descriptor *descriptor, const char *at)
     lock->kind = text_starts(at, "POSIX") ? LOCK_POSIX : text_starts(at, "OFDLCK") ? LOCK_OPEN_FILE
                : text_starts(at, "FLOCK") ? LOCK_WHOLE_FILE : 0;
     if (!lock->kind)
-        return fail_number(FAILURE_UNSUPPORTED, "The program holds a lease on descriptor ", descriptor->fd,
+        return fail_number(FAILURE_UNSUPPORTED, "The program holds a lease on descriptor ", blame(descriptor->fd),
                            ", which cannot be saved.");
     skip_word(&at);
     skip_word(&at);
@@ -77,7 +78,7 @@ bool inotify_save(const struct descriptor *descriptor, const char *info)
     const char *at = info;
     int waiting = 0;
     if (RAW(SYS_ioctl, descriptor->fd, FIONREAD, &waiting) == 0 && waiting > 0)
-        return fail_number(FAILURE_UNSUPPORTED, "The inotify descriptor ", descriptor->fd,
+        return fail_number(FAILURE_PASSING, "The inotify descriptor ", blame(descriptor->fd),
                            " has events that were not read yet, which cannot be saved: ask again.");
     while ((at = text_find(at, "inotify wd:")) != 0) {
         struct watch *watch = table_add(SECTION_WATCHES, sizeof *watch);
@@ -131,7 +132,7 @@ static bool epoll_resolve(struct watch *watch)
             watch->through = all[i].fd;
             return true;
         }
-    return fail_number(FAILURE_UNSUPPORTED, "The epoll descriptor ", watch->fd,
+    return fail_number(FAILURE_UNSUPPORTED, "The epoll descriptor ", blame(watch->fd),
                        " watches an open file that the program has no number for any more, which cannot be saved.");
 }
 
@@ -160,7 +161,7 @@ static bool inotify_resolve(struct watch *watch)
             watch->path = all[k].path;
             return true;
         }
-    return fail_number(FAILURE_UNSUPPORTED, "The inotify descriptor ", watch->fd,
+    return fail_number(FAILURE_UNSUPPORTED, "The inotify descriptor ", blame(watch->fd),
                        " watches a file that the program does not have open, so its name is not known.");
 }
 

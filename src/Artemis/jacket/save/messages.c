@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include "arena.h"
 #include "descriptor_kinds.h"
+#include "holdings.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -36,10 +37,10 @@ static bool peek(const struct descriptor *descriptor, void *buffer, uint64_t roo
             RAW(SYS_close, ((const int *)CMSG_DATA(one))[i]);
     }
     if (carries)
-        return fail_number(FAILURE_UNSUPPORTED, "A descriptor is on its way through socket ", descriptor->fd,
+        return fail_number(FAILURE_PASSING, "A descriptor is on its way through socket ", blame(descriptor->fd),
                            " and was not received yet, which cannot be saved: ask again.");
     if (descriptor->socket_type == SOCK_DGRAM && message.msg_namelen > sizeof(sa_family_t))
-        return fail_number(FAILURE_UNSUPPORTED, "A message with its sender's name waits in socket ", descriptor->fd,
+        return fail_number(FAILURE_PASSING, "A message with its sender's name waits in socket ", blame(descriptor->fd),
                            ", which cannot be saved: ask again when it is read.");
     return true;
 }
@@ -55,7 +56,8 @@ static bool stream_save(struct descriptor *descriptor)
     if (!content || !peek(descriptor, content, (uint64_t)waiting, &got))
         return false;
     if (got != waiting)
-        return fail_number(FAILURE_SYSTEM, "The content of socket ", descriptor->fd, " could not be copied whole.");
+        return fail_number(FAILURE_SYSTEM, "The content of socket ", blame(descriptor->fd),
+                           " could not be copied whole.");
     descriptor->channel_length = (uint64_t)got;
     return true;
 }

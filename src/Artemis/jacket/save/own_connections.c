@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include "arena.h"
 #include "descriptor_kinds.h"
+#include "holdings.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -61,7 +62,7 @@ bool own_connections_refuse(void)
     }
     for (uint64_t i = 0; by_port && i < count; i++)
         if (is_tcp(&all[i]) && leads_here(&all[i], all, by_port))
-            return fail_number(FAILURE_UNSUPPORTED, "Socket ", all[i].fd,
+            return fail_number(FAILURE_UNSUPPORTED, "Socket ", blame(all[i].fd),
                                " of the program is a TCP connection to itself, which cannot be saved: close it.");
     return by_port != 0;
 }

@@ -5,7 +5,6 @@
 #include <linux/membarrier.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
 #include "arena.h"
 #include "notes.h"
 #include "posix_timers.h"
@@ -14,15 +13,10 @@
 #include "text.h"
 #include "threads.h"
 
-/* Children live on their own: without them the program would wait for something that does not exist. */
-static bool has_no_children(void)
+/* Signal 0 is sent to nobody. It finds every process of the namespace, zombies too, but this one and process 1. */
+static bool is_alone(void)
 {
-    siginfo_t info;
-    long answer = RAW(SYS_waitid, P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG | WNOWAIT | __WALL, 0);
-    if (answer == -ECHILD)
-        return true;
-    return fail(FAILURE_CHILDREN, "The program has child processes (alive, or ended and not yet waited for): "
-                                  "a checkpoint is possible when they are gone.");
+    return RAW(SYS_kill, -1, 0) == -ESRCH || fail(FAILURE_NOT_ALONE, "The program has several processes.");
 }
 
 /* What hooks have seen and the kernel does not tell. */
@@ -54,7 +48,7 @@ static bool has_no_keys(void)
 
 bool process_may_be_saved(void)
 {
-    return has_no_children() && hooks_allow() && has_no_keys();
+    return (ARENA->in_group || is_alone()) && hooks_allow() && has_no_keys();
 }
 
 /*
@@ -160,6 +154,8 @@ bool process_save(void)
     state->start_brk = ARENA->start_brk;
     state->generation = ARENA->generation;
     state->pid = (uint32_t)RAW(SYS_getpid);
+    state->is_first = ARENA->is_first;
+    state->in_group = ARENA->in_group;
     state->rseq_length = ARENA->rseq_length;
     state->rseq_offset = ARENA->rseq_offset;
     state->umask = (uint32_t)RAW(SYS_umask, 0);

@@ -23,6 +23,7 @@ struct process_state {
     uint32_t rseq_length;
     uint32_t main_slot;      /* which of SECTION_THREADS is the main thread */
     uint32_t pid;
+    uint32_t is_first, in_group; /* as in the arena */
     uint32_t umask;
     uint32_t cwd;            /* in SECTION_STRINGS */
     uint32_t dumpable;

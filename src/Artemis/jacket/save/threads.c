@@ -8,6 +8,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include "arena.h"
+#include "common.h"
 #include "signals.h"
 #include "syscalls.h"
 #include "text.h"
@@ -82,7 +83,7 @@ struct thread *thread_describe(uint64_t interrupted)
     thread->io_priority = (uint32_t)RAW(SYS_ioprio_get, 1, 0);
     thread->timer_slack_ns = (uint64_t)RAW(SYS_prctl, PR_GET_TIMERSLACK, 0, 0, 0, 0);
     RAW(SYS_sched_getaffinity, 0, sizeof thread->processors, thread->processors);
-    if (same_octets(thread->processors, ARENA->processors, sizeof thread->processors))
+    if (same_octets(thread->processors, COMMON->processors, sizeof thread->processors))
         zero_octets(thread->processors, sizeof thread->processors);
     thread->has_own_rseq = !find_rseq(thread);
     return thread;
@@ -126,17 +127,6 @@ static long signal_others(uint32_t pid, uint32_t self, uint32_t round)
     return complete ? others : LISTING_INCOMPLETE;
 }
 
-static bool main_thread_has_ended(void)
-{
-    if (read_whole("/proc/self/stat") < 0)
-        return false;
-    const char *at = (const char *)table(SCRATCH_TEXT)->data, *last = at;
-    for (; *at; at++)
-        if (*at == ')')
-            last = at;
-    return last[1] == ' ' && last[2] == 'Z';
-}
-
 bool threads_stop(uint64_t timeout_ms)
 {
     uint32_t pid = (uint32_t)RAW(SYS_getpid), self = (uint32_t)RAW(SYS_gettid);
@@ -151,7 +141,7 @@ bool threads_stop(uint64_t timeout_ms)
             return true;
         }
         if (clock_ns(1) > deadline) {
-            if (main_thread_has_ended())
+            if (has_ended(pid))
                 return fail(FAILURE_UNSUPPORTED, "The program's main thread has ended while others go on.");
             if (others == LISTING_INCOMPLETE)
                 return fail(FAILURE_STOP_TIMEOUT, "The program makes and ends threads too fast to be stopped.");

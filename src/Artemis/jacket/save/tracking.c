@@ -11,6 +11,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include "arena.h"
+#include "claims.h"
 #include "maps.h"
 #include "pagemap.h"
 #include "syscalls.h"
@@ -99,6 +100,8 @@ static bool scan_region(const struct region *region, bool full)
 {
     enum backing backing = backing_of(region);
     bool readable = region->protection & 1;
+    if (ARENA->in_group && (region->kind & REGION_SHARED) && readable && !claim_memory(region))
+        return true;
     if (backing == NAMELESS_FILE && readable)
         RAW(SYS_madvise, region->start, region->end - region->start, MADV_POPULATE_READ); /* its file has no name */
     else if ((region->kind & REGION_SHARED) && readable)

@@ -14,6 +14,7 @@
 #include <sys/un.h>
 #include "arena.h"
 #include "descriptor_kinds.h"
+#include "holdings.h"
 #include "names.h"
 #include "syscalls.h"
 #include "text.h"
@@ -169,8 +170,8 @@ static bool accepts_none_of_us(const struct descriptor *listener)
         const uint32_t *waiting = RTA_DATA(attribute);
         uint64_t count = attribute->rta_type == UNIX_DIAG_ICONS ? RTA_PAYLOAD(attribute) / sizeof *waiting : 0;
         for (uint64_t i = 0; i < count; i++)
-            if (waiting[i] && find_inode(listener->device, waiting[i]))
-                return fail_number(FAILURE_UNSUPPORTED, "The program has connected to its own socket ", listener->fd,
+            if (waiting[i] ? find_inode(listener->device, waiting[i]) != 0 : ARENA->in_group) /* 0: has closed since */
+                return fail_number(FAILURE_PASSING, "The program has connected to its own socket ", blame(listener->fd),
                                    " and not accepted that yet, which cannot be saved: ask again.");
     }
     return true;

@@ -78,9 +78,7 @@ internal sealed class Jacketed : IAsyncDisposable
 
     internal async Task<CcrOutcome> CheckpointAsync() => await _host!.Server.CheckpointAsync();
 
-    /// <summary>
-    /// A checkpoint that has to succeed; one that is refused, since a child is alive just then, is asked for again.
-    /// </summary>
+    /// <summary>A checkpoint that has to succeed; one that is refused for the moment is asked for again.</summary>
     internal async Task TakeAsync()
     {
         for (int tries = 1; IsAlive; tries++)
@@ -113,8 +111,7 @@ internal sealed class Jacketed : IAsyncDisposable
     /// <summary>Starts it again, with a server of its own: as after the machine's end.</summary>
     internal async Task<RestartReport> RestartAsync(long? at = null, bool restoresFiles = true)
     {
-        await _host!.DisposeAsync();
-        await HostAsync(new GroupSettings());
+        await ServeAnewAsync();
         RestartReport report = await _host!.Server.RestartAsync(new RestartRequest
         {
             At = at,
@@ -126,6 +123,13 @@ internal sealed class Jacketed : IAsyncDisposable
         });
         Restarts++;
         return report;
+    }
+
+    /// <summary>Ends its server, and starts another one.</summary>
+    internal async Task ServeAnewAsync()
+    {
+        await _host!.DisposeAsync();
+        await HostAsync(new GroupSettings());
     }
 
     /// <summary>The exit code.</summary>
@@ -152,8 +156,8 @@ internal sealed class Jacketed : IAsyncDisposable
     {
         if (Folder.Member is { } pid)
         {
-            using Process left = Process.GetProcessById(pid);
-            left.Kill();
+            _ = Signals.Send(pid, Signals.Kill);
+            await Eventually.HoldsAsync(() => Folder.Member is null, "the killed program is gone");
         }
 
         await (_host?.DisposeAsync() ?? ValueTask.CompletedTask);

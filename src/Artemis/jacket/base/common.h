@@ -1,0 +1,55 @@
+/* Memory that all jackets of a group share. Like the arena it is no part of a checkpoint: a restart begins it anew. */
+#ifndef CCR_JACKET_COMMON_H
+#define CCR_JACKET_COMMON_H
+
+#include "arena.h"
+#include "text.h"
+
+#define BOUND_MOST 256
+#define GROUP_PATH_BYTES 192
+
+/* At a restart nobody goes beyond one of these before all have reached it. */
+enum stage {
+    STAGE_MADE,   /* every process has its id, parent and session */
+    STAGE_JOINED, /* and its process group */
+    STAGE_MOVED,  /* so have those that founded one group and went to another */
+    STAGE_LOADED, /* helpers have gone: no id that a thread needs is taken */
+    STAGE_BUILT,
+    STAGE_COUNT,
+};
+
+struct common {
+    uint32_t is_begun;
+    volatile uint32_t is_holding;             /* process 1 has copies of the members' descriptors */
+    volatile uint32_t stages_passed;
+    volatile uint32_t arrived[STAGE_COUNT];
+    volatile uint32_t has_failed;             /* a process could not be built anew */
+    uint64_t processors[16];                  /* of the launcher: a thread that has chosen no others runs on all */
+    uint64_t stdio_device[3], stdio_inode[3]; /* what the launcher gave as 0, 1 and 2 */
+    uint32_t bound_count;
+    struct {
+        uint64_t socket;
+        char folder[248];
+    } bound[BOUND_MOST];
+};
+
+#define COMMON ((struct common *)table(SCRATCH_COMMON)->data)
+
+/* Maps it, and the keeper. may_begin: this may be the first jacket since the launch. */
+bool common_map(bool may_begin);
+
+/* A name in the group's folder, which is where the server's socket is; to has GROUP_PATH_BYTES. */
+struct writer in_group_folder(char *to, const char *name);
+/* The name under which all processes of a restart find what was this file. */
+void common_name(char *to, uint64_t device, uint64_t inode);
+
+/* As futex_wait and futex_wake_all, between processes. True: the time is over. */
+bool common_wait(volatile uint32_t *word, uint32_t value, uint64_t wait_ns);
+void common_wake(volatile uint32_t *word);
+/* Waits until process 1 has seen all arrive. */
+void common_meet(enum stage stage);
+
+/* Whether a process or thread is gone, or a zombie. */
+bool has_ended(uint32_t id);
+
+#endif

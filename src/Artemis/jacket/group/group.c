@@ -1,0 +1,166 @@
+/*
+ * Process 1 of the namespace loads this library, and calls it for a cut and for a restart of several processes. It is
+ * everybody's ancestor, and has all rights in an ordinary user's namespace: so it may take their descriptors. What they
+ * share is saved and made again by the code for one process, and no server has to understand any of it.
+ */
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <signal.h>
+#include "claims.h"
+#include "common.h"
+#include "end_restart.h"
+#include "holdings.h"
+#include "keep.h"
+#include "keeper.h"
+#include "notes.h"
+#include "plan.h"
+#include "restore.h"
+#include "restore_captures.h"
+#include "restore_numbers.h"
+#include "restore_steps.h"
+#include "slab.h"
+#include "syscalls.h"
+#include "tree.h"
+
+#define EXPORTED __attribute__((visibility("default")))
+
+static bool begin(const struct group_call *call)
+{
+    if (arena_stands)
+        return COMMON->is_begun;
+    if (arena_map() != 0)
+        return false;
+    struct writer socket = write_to(ARENA->socket_path, sizeof ARENA->socket_path);
+    struct writer member = write_to(ARENA->member, sizeof ARENA->member);
+    write_text(&socket, call->socket);
+    write_text(&member, call->member);
+    for (unsigned i = 0; i < sizeof ARENA->library - 1 && call->preload[i] && call->preload[i] != ':'; i++)
+        ARENA->library[i] = call->preload[i];
+    ARENA->in_group = 1;
+    ARENA->entered_ns = clock_ns(1);
+    hooks_note_owner(); /* any member may have done these */
+    hooks_note_semaphore();
+    raise_limit();
+    return common_map(true);
+}
+
+static void save_state(const struct group_call *call)
+{
+    struct group_state *state = table_add(SECTION_PROCESS, sizeof *state);
+    state->process.cwd = string_add("/");
+    state->first = call->first;
+    state->status = call->status;
+    struct writer last = write_to(state->last_pid, sizeof state->last_pid);
+    if (read_whole(LAST_PID_FILE) > 0)
+        write_text(&last, (const char *)table(SCRATCH_TEXT)->data);
+}
+
+/* The server names parents before their children. */
+static uint32_t first_holder(int64_t copy)
+{
+    const struct holding *holding = TABLE_AT(SECTION_HOLDINGS, struct holding);
+    while (holding->copy != copy)
+        holding++;
+    return holding->pid;
+}
+
+/* epoll hears of the signals of that process alone which has added the signalfd. */
+static void leave_signals_to_members(void)
+{
+    const struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
+    struct watch *watches = TABLE_AT(SECTION_WATCHES, struct watch);
+    uint64_t count = TABLE_COUNT_OF(SECTION_WATCHES, struct watch);
+    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++)
+        for (uint64_t k = 0; all[i].type == DESCRIPTOR_SIGNALFD && k < count; k++)
+            if (watches[k].through == all[i].fd)
+                watches[k].added_by = first_holder(watches[k].fd);
+}
+
+/* Who stands is told behind the slab's path. */
+static bool save_members(const struct group_call *call)
+{
+    uint64_t before = sizeof(struct prepare) + text_length(ARENA->slab_path) + 1;
+    const struct standing_member *members = (const void *)(table(SCRATCH_CHANNEL)->data + before);
+    uint64_t count = (table(SCRATCH_CHANNEL)->used - before) / sizeof *members;
+    bool is_saved = tree_save(members, count, (uint32_t)call->first);
+    for (uint64_t i = 0; is_saved && i < count; i++)
+        is_saved = holdings_list(&members[i]);
+    return is_saved;
+}
+
+/* Under the lock: a cut that was given up has let the members go on. */
+static bool claim_captures(void)
+{
+    const struct capture *captures = TABLE_AT(SECTION_CAPTURES, struct capture);
+    bool is_claimed = true;
+    keeper_lock();
+    keep_from_here();
+    for (uint64_t i = 0; is_claimed && i < TABLE_COUNT_OF(SECTION_CAPTURES, struct capture); i++)
+        is_claimed = claim_file(captures[i].device, captures[i].inode);
+    keeper_unlock();
+    captures_tell();
+    return is_claimed;
+}
+
+static bool save(const struct group_call *call)
+{
+    for (unsigned i = 0; i < SECTION_COUNT; i++)
+        table_clear(i);
+    save_state(call);
+    if (!save_members(call) || !holdings_take() || !descriptors_describe() || !captures_save())
+        return false;
+    leave_signals_to_members();
+    return claim_captures() && slab_open(ARENA->slab_path) && slab_write_head(ARENA->number, false);
+}
+
+/* The jacket's signal has come. */
+EXPORTED void jacket_group_answer(struct group_call *call)
+{
+    if (!begin(call) || !conversation_look(&ARENA->asked, ARENA->slab_path, sizeof ARENA->slab_path))
+        return;
+    ARENA->number = ARENA->asked.number;
+    ARENA->entered_ns = clock_ns(1);
+    ARENA->failure_code = ARENA->failure_pid = 0;
+    if (!save(call))
+        conversation_failed(ARENA->failure_code, ARENA->failure_text);
+    else if (conversation_progress(FRAME_TENTATIVE, ARENA->slab_pages_offset, 0))
+        conversation_wait_resume(ARENA->number); /* the server reads files through our descriptors */
+    holdings_drop();
+}
+
+/* Programs remember the ids of children that have ended: new ones must not get them soon. */
+static void restore_state(struct group_call *call)
+{
+    const struct group_state *state = PLAN_AT(SECTION_PROCESS, struct group_state);
+    long fd = RAW(SYS_openat, AT_FDCWD, LAST_PID_FILE, O_WRONLY | O_CLOEXEC, 0);
+    RAW(SYS_write, fd, state->last_pid, text_length(state->last_pid));
+    RAW(SYS_close, fd);
+    call->first = state->first;
+    call->status = state->status;
+}
+
+/* Returns when all run. Of the caller's descriptors only those from JACKET_FD_FIRST to 31 above it stay open. */
+EXPORTED void jacket_group_restart(struct group_call *call)
+{
+    uint64_t all = ~0ull, before;
+    RAW(SYS_rt_sigprocmask, SIG_SETMASK, &all, &before, 8);
+    if (!begin(call))
+        RAW(SYS_exit_group, 77);
+    restore_ask_for_plan();
+    keep_if_begun();
+    make_room_aside();
+    make_memfds();
+    restore_descriptors();
+    share_captures();
+    tree_make();
+    tree_await(STAGE_BUILT);
+    finish_descriptors();
+    restore_state(call);
+    if (!conversation_progress(FRAME_RESTORED, 0, 0) || !conversation_wait_resume(0))
+        end_restart("the checkpoint server has gone", 0);
+    own_fd_close(OWN_SOCKET);
+    holdings_drop();
+    plan_close();
+    tree_pass(STAGE_BUILT);
+    RAW(SYS_rt_sigprocmask, SIG_SETMASK, &before, 0, 8);
+}

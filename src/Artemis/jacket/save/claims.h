@@ -1,0 +1,15 @@
+/* In a cut each shared thing is saved once: by the process that claims it first. */
+#ifndef CCR_JACKET_CLAIMS_H
+#define CCR_JACKET_CLAIMS_H
+
+#include <stdbool.h>
+#include "wire.h"
+
+/* Process 1 claims the files of its captures, before any member looks. */
+bool claim_file(uint64_t device, uint64_t inode);
+bool is_file_claimed(uint64_t device, uint64_t inode);
+
+/* A part of shared memory; false: another member saves it. */
+bool claim_memory(const struct region *region);
+
+#endif

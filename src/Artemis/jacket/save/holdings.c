@@ -1,0 +1,111 @@
+#define _GNU_SOURCE
+#include "holdings.h"
+#include <fcntl.h>
+#include <linux/kcmp.h>
+#include "common.h"
+#include "descriptors.h"
+#include "names.h"
+#include "syscalls.h"
+
+#define ROOM_FOR_OWN 32 /* numbers that stay free for the jackets and the launcher */
+
+static bool add_holding(uint32_t fd, void *with)
+{
+    const struct standing_member *member = with;
+    for (unsigned i = 0; i < OWN_FD_COUNT; i++)
+        if (member->own_fds[i] == (int32_t)fd)
+            return true;
+    struct holding *holding = table_add(SECTION_HOLDINGS, sizeof *holding);
+    if (holding)
+        *holding = (struct holding){member->pid, (int32_t)fd, -1};
+    return holding != 0;
+}
+
+bool holdings_list(const struct standing_member *member)
+{
+    char path[48];
+    numbered_path(path, sizeof path, "/proc/", member->pid, "/fd");
+    if (each_number_in(path, add_holding, (void *)member))
+        return true;
+    ARENA->failure_pid = member->pid;
+    return false;
+}
+
+static bool not_taken(const struct holding *holding, long error)
+{
+    ARENA->failure_pid = holding->pid;
+    if (error == -EMFILE || error == -EINVAL)
+        return fail(FAILURE_SYSTEM, "The program's processes have more files open together than one process may: "
+                                    "raise the hard limit (ulimit -Hn).");
+    return fail_number(FAILURE_SYSTEM, "The program's descriptors cannot be looked at (pidfd_getfd, error ", -error,
+                       "): it has ended, or the system forbids that (kernel.yama.ptrace_scope=3).");
+}
+
+static long copy_of(const struct holding *holding, int32_t lowest)
+{
+    long process = RAW(SYS_pidfd_open, holding->pid, 0);
+    long taken = process < 0 ? process : RAW(SYS_pidfd_getfd, process, holding->fd, 0);
+    long copy = taken < 0 ? taken : RAW(SYS_fcntl, taken, F_DUPFD_CLOEXEC, lowest);
+    RAW(SYS_close, taken);
+    RAW(SYS_close, process);
+    return copy;
+}
+
+/* The copies are kept in the order that kcmp gives to open files, so that each is found fast, and taken once. */
+static bool take(struct holding *holding, int32_t lowest)
+{
+    int64_t *ordered = TABLE_AT(SCRATCH_SORT, int64_t);
+    uint64_t count = TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor), low = 0, high = count;
+    while (low < high) {
+        uint64_t middle = (low + high) / 2;
+        long order = RAW(SYS_kcmp, holding->pid, 1, KCMP_FILE, holding->fd, ordered[middle]);
+        if (order <= 0) {
+            holding->copy = ordered[middle];
+            return order == 0 || not_taken(holding, order);
+        }
+        if (order == 1)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    struct descriptor *descriptor = table_add(SECTION_DESCRIPTORS, sizeof *descriptor);
+    if (!descriptor)
+        return false;
+    for (uint64_t at = count; at > low; at--)
+        ordered[at] = ordered[at - 1];
+    ordered[low] = descriptor->fd = holding->copy = copy_of(holding, lowest);
+    return holding->copy >= 0 || not_taken(holding, holding->copy);
+}
+
+bool holdings_take(void)
+{
+    struct holding *all = TABLE_AT(SECTION_HOLDINGS, struct holding);
+    uint64_t count = TABLE_COUNT_OF(SECTION_HOLDINGS, struct holding);
+    int32_t highest = JACKET_FD_FIRST;
+    for (uint64_t i = 0; i < count; i++)
+        if (all[i].fd > highest)
+            highest = all[i].fd;
+    COMMON->is_holding = 1;
+    for (uint64_t i = 0; i < count; i++)
+        if (!take(&all[i], highest + ROOM_FOR_OWN))
+            return false;
+    return true;
+}
+
+void holdings_drop(void)
+{
+    RAW(SYS_close_range, JACKET_FD_FIRST + ROOM_FOR_OWN, ~0u, 0);
+    COMMON->is_holding = 0;
+    common_wake(&COMMON->is_holding);
+}
+
+int64_t blame(int64_t fd)
+{
+    const struct holding *all = TABLE_AT(SECTION_HOLDINGS, struct holding);
+    for (uint64_t i = 0; ARENA_OWNER == 1 && i < TABLE_COUNT_OF(SECTION_HOLDINGS, struct holding); i++)
+        if (all[i].copy == fd) {
+            ARENA->failure_pid = all[i].pid;
+            return all[i].fd;
+        }
+    return fd;
+}

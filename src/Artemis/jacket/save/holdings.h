@@ -1,0 +1,25 @@
+/* In a cut process 1 takes a copy of each open file of the members, and saves them as if it had opened them all. */
+#ifndef CCR_JACKET_HOLDINGS_H
+#define CCR_JACKET_HOLDINGS_H
+
+#include "conversation.h"
+
+#define SECTION_HOLDINGS SECTION_SIGNALS /* in the head of process 1 */
+
+/* One descriptor of one member. */
+struct holding {
+    uint32_t pid;
+    int32_t fd;
+    int64_t copy; /* in process 1: above the numbers of all members */
+};
+
+/* Notes the descriptors of a member that stands. */
+bool holdings_list(const struct standing_member *member);
+/* Takes the copies, and names them in SECTION_DESCRIPTORS. */
+bool holdings_take(void);
+void holdings_drop(void);
+
+/* For a refusal: the number by which the program knows a descriptor. It notes in which process. */
+int64_t blame(int64_t fd);
+
+#endif

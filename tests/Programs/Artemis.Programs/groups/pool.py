@@ -1,0 +1,28 @@
+"""A pool of workers, a counter in shared memory, and children of every kind: round after round, as rounds.sh."""
+import multiprocessing
+import os
+import subprocess
+
+calls = multiprocessing.Value("q", 0)
+
+
+def square(number: int) -> int:
+    with calls.get_lock():
+        calls.value += 1
+    return number * number
+
+
+def main() -> None:
+    with multiprocessing.get_context("fork").Pool(3, maxtasksperchild=200) as pool:
+        rounds = 0
+        while not os.path.exists("go"):
+            rounds += 1
+            assert pool.map(square, range(100), 1) == [n * n for n in range(100)]
+            assert calls.value == 100 * rounds
+            assert subprocess.check_output(["/bin/cat"], input=b"through", env={}) == b"through"
+            assert os.system("exit 3") == 3 << 8
+            assert os.waitpid(os.posix_spawn("/bin/false", ["false"], {}), 0)[1] == 1 << 8
+            print(rounds, flush=True)
+
+
+main()

@@ -1,0 +1,2 @@
+// Two classes at a time: each runs several processes.
+[assembly: CollectionBehavior(MaxParallelThreads = 2)]

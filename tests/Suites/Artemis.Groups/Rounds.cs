@@ -1,0 +1,50 @@
+using Ccr.Artemis.Processes.Support;
+using Ccr.TestSupport;
+
+namespace Ccr.Artemis.Groups;
+
+/// <summary>
+/// Programs that work round after round, check each one themselves, and print its number, until the file "go" is there.
+/// </summary>
+internal static class Rounds
+{
+    private const int PatienceSeconds = 120;
+
+    /// <summary>One of tests/Programs/Artemis.Programs, ready for a shell.</summary>
+    internal static string Named(string program) => $"'{Path.Combine(AppContext.BaseDirectory, "programs", program)}'";
+
+    internal static string CommandOf(string kind) => kind switch
+    {
+        "ring" => Named("ring"),
+        "pool" => $"python3 {Named("pool.py")}",
+        _ => $"bash {Named("rounds.sh")} {kind}",
+    } + " > output 2>&1";
+
+    /// <summary>Waits for the end of the next round.</summary>
+    internal static Task GoOnAsync(Work work)
+    {
+        int done = Count(work);
+        return Eventually.HoldsAsync(() => Count(work) > done, $"round {done + 1} ends", PatienceSeconds);
+    }
+
+    /// <summary>Lets it end: it has printed each number once, and nothing else.</summary>
+    internal static async Task EndWellAsync(Work work, Func<Task<int>> ended)
+    {
+        await GoOnAsync(work);
+        work.Write("go", "");
+        int code = await ended();
+        Assert.True(code == 0 && Count(work) > 0, $"ended with {code}: {work.Said()}");
+    }
+
+    private static int Count(Work work)
+    {
+        string path = Path.Combine(work.Folder, Jacketed.Output);
+        string[] lines = File.Exists(path) ? File.ReadAllText(path).Split('\n')[..^1] : [];
+        if (!lines.SequenceEqual(Enumerable.Range(1, lines.Length).Select(round => $"{round}")))
+        {
+            Assert.Fail(work.Said());
+        }
+
+        return lines.Length;
+    }
+}

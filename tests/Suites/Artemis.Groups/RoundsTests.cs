@@ -1,0 +1,71 @@
+using Ccr.Artemis.Processes.Support;
+using Ccr.TestSupport;
+
+namespace Ccr.Artemis.Groups;
+
+/// <summary>Programs of several processes are cut and killed at random times, and go on as if they had not been.</summary>
+public sealed class RoundsTests
+{
+    private static int Kills =>
+        int.TryParse(Environment.GetEnvironmentVariable("CCR_ARTEMIS_KILLS"), out int asked) ? asked : 3;
+
+    [Theory]
+    [InlineData("ring")]
+    [InlineData("pipeline")]
+    [InlineData("jobs")]
+    [InlineData("files")]
+    [InlineData("make")]
+    [InlineData("pool")]
+    public async Task No_round_is_lost_or_done_twice(string kind)
+    {
+        Random random = new(kind.Length);
+        using Work work = new();
+        await using Jacketed program = await Jacketed.StartAsync(work.Folder, "-- " + Rounds.CommandOf(kind));
+        await Rounds.GoOnAsync(work);
+        for (int kill = 0; kill < Kills; kill++)
+        {
+            for (int cut = 0; cut < 3; cut++)
+            {
+                await Moment.AfterAsync(random.Next(50));
+                await program.TakeAsync();
+            }
+
+            await Rounds.GoOnAsync(work);
+            await (kill % 2 == 0 ? program.KillAsync() : KillOneByOneAsync(program));
+            await program.RestartAsync();
+        }
+
+        await Rounds.EndWellAsync(work, program.EndAsync);
+    }
+
+    [Fact]
+    public Task Children_of_every_kind_notice_nothing() => Trial.RunAsync(
+        (_, times) => $"{Rounds.Named("fork_exec")} {80 * times} > output 2>&1",
+        async (program, work) =>
+        {
+            Random random = new(1);
+            for (int kill = 0; kill < 4; kill++)
+            {
+                await work.PartAsync(random, 0.05, 0.15);
+                await program.TakeAsync();
+                await work.PartAsync(random, 0.05, 0.15);
+                await program.KillAsync();
+                await program.RestartAsync();
+            }
+        });
+
+    /// <summary>The youngest first: their parents see it, and act on it, before they are killed too.</summary>
+    private static async Task KillOneByOneAsync(Jacketed program)
+    {
+        while (program.Folder.Init is { } init)
+        {
+            foreach (int pid in ProcessTree.Below(init).AsEnumerable().Reverse())
+            {
+                _ = Signals.Send(pid, Signals.Kill);
+                await Moment.AfterAsync(1);
+            }
+        }
+
+        await program.EndAsync();
+    }
+}

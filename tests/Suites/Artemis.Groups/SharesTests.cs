@@ -1,0 +1,72 @@
+using Ccr.Artemis.Processes.Support;
+using Ccr.Client;
+using Ccr.TestSupport;
+
+namespace Ccr.Artemis.Groups;
+
+/// <summary>
+/// What several processes share comes back as it was, also a second time; or the checkpoint is refused in words that
+/// name the process and the thing, and all go on unharmed.
+/// </summary>
+public sealed class SharesTests
+{
+    public static TheoryData<string> Kept =>
+    [
+        "tree sessions", "tree groups", "tree zombies", "tree threads", "tree raw", "tree title", "tree shell",
+        "files offset", "files pipes", "files events", "files signals", "files notices", "files locks",
+        "memory anonymous", "memory memfd", "memory unlinked", "memory posix", "memory semaphore", "memory mutex",
+        "sockets pair", "sockets by-name", "sockets mailbox",
+    ];
+
+    [Theory]
+    [MemberData(nameof(Kept))]
+    public async Task It_comes_back_as_it_was(string what)
+    {
+        using Work work = new();
+        await using Jacketed program = await StartAsync(work, what);
+        for (int generation = 0; generation < 2; generation++)
+        {
+            CcrOutcome outcome = await program.CheckpointAsync();
+            Assert.True(outcome.IsCommitted, outcome.ToString());
+            await program.KillAsync();
+            await program.RestartAsync();
+        }
+
+        await program.TakeAsync(); // nor does a cut harm it
+        await EndsWellAsync(program, work);
+    }
+
+    [Theory]
+    [InlineData("tree one-folder", "CLONE_FS")]
+    [InlineData("tree adopted", "another session has adopted it")]
+    [InlineData("tree stopped", "is stopped")]
+    [InlineData("tree small-files", "ulimit -f")]
+    [InlineData("files namespace", "net:.* open as descriptor 0")]
+    [InlineData("memory two-names", "is mapped under two names")]
+    [InlineData("sockets tcp", "Socket 4 .* TCP connection")]
+    public async Task What_could_not_come_back_is_refused(string what, string words)
+    {
+        using Work work = new();
+        await using Jacketed program = await StartAsync(work, what);
+
+        CcrOutcome outcome = await program.CheckpointAsync();
+
+        Assert.Matches($@"Process \d+ \(shares_\w+\): .*{words}", outcome.ToString());
+        await EndsWellAsync(program, work);
+    }
+
+    private static async Task<Jacketed> StartAsync(Work work, string what)
+    {
+        Jacketed program = await Jacketed.StartAsync(work.Folder, $"-- {Rounds.Named("shares_")}{what} > output 2>&1");
+        await Eventually.HoldsAsync(() => work.Said().Length > 0, $"'{what}' says something");
+        return program;
+    }
+
+    private static async Task EndsWellAsync(Jacketed program, Work work)
+    {
+        work.Write("go", "");
+        await Eventually.HoldsAsync(() => work.Said() != "has it\n", "it has looked");
+        Assert.True(work.Said() == "has it\nas before\n", work.Said());
+        Assert.Equal(0, await program.EndAsync());
+    }
+}
