@@ -111,7 +111,7 @@ internal sealed class Cut(
         standing.Progress = sum;
     }
 
-    /// <summary>A newcomer gets the lowest free slot, and gives all its pages: they hide those of its last owner.</summary>
+    /// <summary>A newcomer gets the lowest free slot, and gives all its pages: they hide the last owner's.</summary>
     private async Task AskToLookAsync()
     {
         HashSet<int?> taken = [MemberHead.FirstSlot, MemberHead.InitSlot, .. _members.Select(member => member.Slot)];
@@ -148,7 +148,7 @@ internal sealed class Cut(
             : throw new InvalidDataException(ProcessTree.About(member.Pid, $"It said {frame.Type}, not {expected}."));
     }
 
-    /// <summary>A file that is mapped under a name that it has lost would come back as memory, beside the file.</summary>
+    /// <summary>A file mapped under a name that it has lost would come back as memory, beside the file.</summary>
     private void RefuseWhatWouldComeApart()
     {
         Dictionary<FileKey, bool> isMemory = [];

@@ -20,7 +20,7 @@ internal sealed class Gathering(Connections connections, int init, long number, 
     private readonly ConcurrentDictionary<MemberConnection, bool> _asked = new();
     private readonly ConcurrentDictionary<int, (MemberConnection Member, Frame Said)> _standing = new();
 
-    /// <summary>Why a process would not stand if it were asked now, in a sentence; null: it would, or is gone.</summary>
+    /// <summary>Why a process would not stand if asked now, in a sentence; null: it would, or is gone.</summary>
     internal static string? WhyNot(int pid, int init)
     {
         string? why = ProcessStatus.OfLiving(pid) switch

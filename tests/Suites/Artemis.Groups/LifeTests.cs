@@ -4,7 +4,7 @@ using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Groups;
 
-/// <summary>Processes come and go, and so do servers and machines: the group lasts until its last process ends.</summary>
+/// <summary>Processes, servers and machines come and go: the group lasts until its last process ends.</summary>
 public sealed class LifeTests
 {
     private const string Waits = "until [ -e go ]; do sleep 0.05; done";

@@ -3,7 +3,7 @@ using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Groups;
 
-/// <summary>Programs of several processes are cut and killed at random times, and go on as if they had not been.</summary>
+/// <summary>Several processes are cut and killed at random times, and go on as if they had not been.</summary>
 public sealed class RoundsTests
 {
     private static int Kills =>
