@@ -26,6 +26,9 @@ public sealed record RestartRequest
 
     /// <summary>False only for tests that show what happens without.</summary>
     internal bool RestoresFiles { get; init; } = true;
+
+    /// <summary>Its registers; tests pretend to have an older one.</summary>
+    internal uint Processor { get; init; } = ProcessorCheck.Here;
 }
 
 /// <summary>What a restart did.</summary>
@@ -61,6 +64,7 @@ internal sealed class ProgramRestart(
             ReadOnlyMemory<PageEntry> pages = image.Pages.InOrder();
             byte[] head = store.Segments.Of(number)!.ReadParts().Head;
             Check(number, image, pages, cancellation);
+            ProcessorCheck.Run(head, image, store.Segments, request.Processor);
             WornLibrary? library = LibraryRestore.PutBack(options.Folder, number, image, store.Segments, head);
             Dictionary<int, string> files = request.RestoresFiles ? RestoreFiles(number, image, head) : [];
             PendingRestore restore = new(options.Folder, image, WritePlans(head, pages.Span, files, library));

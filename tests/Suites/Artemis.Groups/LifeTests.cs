@@ -107,6 +107,23 @@ public sealed class LifeTests
     }
 
     [Fact]
+    public async Task A_processor_with_fewer_registers_is_refused_before_anything_is_touched()
+    {
+        using Work work = new();
+        await using Jacketed program = await Jacketed.StartAsync(work.Folder, "-- " + Rounds.CommandOf("ring"));
+        await program.TakeAsync();
+        await Rounds.GoOnAsync(work);
+        await program.KillAsync();
+        string said = work.Said();
+
+        CheckpointFailedException refused =
+            await Assert.ThrowsAsync<CheckpointFailedException>(() => program.RestartAsync(processor: 0b11));
+
+        Assert.Contains("on a processor with AVX", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(said, work.Said());
+    }
+
+    [Fact]
     public async Task The_backup_takes_the_whole_group_over()
     {
         using Work work = new();

@@ -13,8 +13,8 @@ public sealed class UpgradeTests
 
     /// <summary>
     /// What the first released version stored, its jacket beside it: the program counts on where it stopped. Where the
-    /// C library has been updated since, it is refused in words. Once it has run here, it needs the old version no
-    /// more.
+    /// C library has been updated since, or the processor lacks AVX-512, it is refused in words. Once it has run here,
+    /// it needs the old version no more.
     /// </summary>
     [Fact]
     public async Task A_checkpoint_of_the_first_release_goes_on()
@@ -29,7 +29,7 @@ public sealed class UpgradeTests
             }
             catch (CheckpointFailedException refused)
             {
-                Assert.Contains("was changed since the checkpoint", refused.Message, StringComparison.Ordinal);
+                Assert.Matches("was changed since the checkpoint|processor with .*this one lacks", refused.Message);
                 return;
             }
 

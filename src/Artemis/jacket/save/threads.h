@@ -12,7 +12,7 @@ struct context {
 
 /* One of SECTION_THREADS. */
 struct thread {
-    struct context context;
+    struct context context; /* first: the server finds the signal's frame by its rsp */
     uint64_t fs_base;
     uint64_t gs_base;
     uint64_t clear_tid;     /* zeroed and woken by the kernel when the thread ends */

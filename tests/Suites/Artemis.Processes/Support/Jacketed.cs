@@ -109,13 +109,14 @@ internal sealed class Jacketed : IAsyncDisposable
     }
 
     /// <summary>Starts it again, with a server of its own: as after the machine's end.</summary>
-    internal async Task<RestartReport> RestartAsync(long? at = null, bool restoresFiles = true)
+    internal async Task<RestartReport> RestartAsync(long? at = null, bool restoresFiles = true, uint? processor = null)
     {
         await ServeAnewAsync();
         RestartReport report = await _host!.Server.RestartAsync(new RestartRequest
         {
             At = at,
             RestoresFiles = restoresFiles,
+            Processor = processor ?? ProcessorCheck.Here,
             Tell = Note,
             Launch = launch => _ended = Shell(
                 Quoted([JacketFiles.Launcher, .. JacketFiles.RestartArguments(Folder, launch)])
