@@ -81,6 +81,7 @@ internal sealed class Cut(
 
         ProgressBody told = await ExpectAsync(init, FrameType.Tentative, cancellation).ConfigureAwait(false);
         standing.Slabs[MemberHead.InitSlot] = ((long)told.SlabLength, false);
+        standing.Progress = told;
         return new MemberHead(init.InnerPid, MemberHead.InitSlot, slab.HeadOf(told));
     }
 
@@ -98,7 +99,7 @@ internal sealed class Cut(
         standing.Members = [.. heads, common];
         standing.Head = GroupHead.Write(standing.Members, isFull: standing.Before is null);
         standing.LookAtFiles(init.Pid, options);
-        ProgressBody sum = default;
+        ProgressBody sum = standing.Progress;
         foreach ((MemberConnection member, MemberHead head) in _members.Zip(heads))
         {
             ProgressBody told = await ExpectAsync(member, FrameType.Tentative, cancellation).ConfigureAwait(false);

@@ -93,7 +93,7 @@ internal sealed unsafe class Slab : IPageMemory, IDisposable
     internal byte[] HeadOf(ProgressBody told)
     {
         Map((long)told.SlabLength);
-        return new SlabView(At(0, (int)told.SlabLength)).Octets.ToArray();
+        return new SlabView(At(0, (int)Math.Min(told.SlabLength, int.MaxValue))).Octets.ToArray();
     }
 
     public ReadOnlySpan<byte> At(long offset, int length) => offset >= 0 && length <= _mapped - offset

@@ -50,7 +50,7 @@
 #define COMMON_FOLDER "common/"
 #define PLANS_FOLDER "plans/"
 
-/* Process 1 calls the library, which may be an older Ccr's, with this: jacket_group_answer, jacket_group_restart. */
+/* Process 1 calls the library, which may be an older Ccr's, with this: see the functions of group/group.c. */
 struct group_call {
     const char *socket;
     const char *member;
@@ -227,6 +227,8 @@ enum region_kind {
     REGION_MERGED = 1 << 14,
     REGION_HUGE = 1 << 15,
     REGION_NEVER_HUGE = 1 << 16,
+    REGION_SYSTEM_V = 1 << 17,  /* its inode is 1 + the id of the segment */
+    REGION_ELSEWHERE = 1 << 18, /* shared memory whose pages another process of the cut has saved */
 };
 
 struct region {

@@ -8,9 +8,7 @@
 #include <linux/io_uring.h>
 #include <signal.h>
 #include <sys/inotify.h>
-#include <sys/ipc.h>
 #include <sys/mman.h>
-#include <sys/shm.h>
 #include <sys/syscall.h>
 #include <fcntl.h>
 
@@ -19,12 +17,6 @@ enum { OCTETS = 4096, ENTRIES = 4, RING_OCTETS = 4096 };
 static int descriptor, folder;
 static void *mapped, *mapped_again;
 static aio_context_t context;
-
-static void system_v_enter(void)
-{
-    int id = shmget(IPC_PRIVATE, OCTETS, 0600);
-    MUST(id >= 0 && shmat(id, NULL, 0) != (void *)-1 && shmctl(id, IPC_RMID, NULL) == 0);
-}
 
 static void on_timer(union sigval value)
 {
@@ -92,7 +84,6 @@ static const struct {
     const char *name;
     void (*enter)(void), (*leave)(void);
 } kinds[] = {
-    {"system-v", system_v_enter, NULL}, /* noted for good */
     {"thread-timer", thread_timer_enter, NULL},
     {"ring", ring_enter, ring_leave},
     {"aio", aio_enter, aio_leave},

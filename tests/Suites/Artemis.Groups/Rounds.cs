@@ -10,6 +10,9 @@ internal static class Rounds
 {
     private const int PatienceSeconds = 120;
 
+    internal static int Kills =>
+        int.TryParse(Environment.GetEnvironmentVariable("CCR_ARTEMIS_KILLS"), out int asked) ? asked : 3;
+
     /// <summary>One of tests/Programs/Artemis.Programs, ready for a shell.</summary>
     internal static string Named(string program) => $"'{Path.Combine(AppContext.BaseDirectory, "programs", program)}'";
 

@@ -6,9 +6,6 @@ namespace Ccr.Artemis.Groups;
 /// <summary>Several processes are cut and killed at random times, and go on as if they had not been.</summary>
 public sealed class RoundsTests
 {
-    private static int Kills =>
-        int.TryParse(Environment.GetEnvironmentVariable("CCR_ARTEMIS_KILLS"), out int asked) ? asked : 3;
-
     [Theory]
     [InlineData("ring")]
     [InlineData("pipeline")]
@@ -22,7 +19,7 @@ public sealed class RoundsTests
         using Work work = new();
         await using Jacketed program = await Jacketed.StartAsync(work.Folder, "-- " + Rounds.CommandOf(kind));
         await Rounds.GoOnAsync(work);
-        for (int kill = 0; kill < Kills; kill++)
+        for (int kill = 0; kill < Rounds.Kills; kill++)
         {
             for (int cut = 0; cut < 3; cut++)
             {

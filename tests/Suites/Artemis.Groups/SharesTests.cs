@@ -15,7 +15,8 @@ public sealed class SharesTests
         "tree sessions", "tree groups", "tree zombies", "tree threads", "tree raw", "tree title", "tree shell",
         "files offset", "files pipes", "files events", "files signals", "files notices", "files locks",
         "memory anonymous", "memory memfd", "memory unlinked", "memory posix", "memory semaphore", "memory mutex",
-        "sockets pair", "sockets by-name", "sockets mailbox",
+        "sockets pair", "sockets by-name", "sockets mailbox", "sockets tcp", "sockets tcp-closed", "sockets families",
+        "sockets udp", "sysv memory", "sysv detached", "sysv semaphores", "sysv queue",
     ];
 
     [Theory]
@@ -43,7 +44,12 @@ public sealed class SharesTests
     [InlineData("tree small-files", "ulimit -f")]
     [InlineData("files namespace", "net:.* open as descriptor 0")]
     [InlineData("memory two-names", "is mapped under two names")]
-    [InlineData("sockets tcp", "Socket 4 .* TCP connection")]
+    [InlineData("files queue", "POSIX message queue")]
+    [InlineData("sockets tcp-full", "TCP socket 5 .* has more to read")]
+    [InlineData("sockets tcp-closed-full", "TCP socket 5 .* has more to read")]
+    [InlineData("sockets tcp-unaccepted", "TCP socket 3 .* has not accepted")]
+    [InlineData("sysv undone", "SEM_UNDO")]
+    [InlineData("sysv foreign", "System V semaphores .* made outside the group")]
     public async Task What_could_not_come_back_is_refused(string what, string words)
     {
         using Work work = new();

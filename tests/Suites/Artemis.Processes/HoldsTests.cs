@@ -19,7 +19,7 @@ public sealed class HoldsTests
         "sockets renamed", "sockets mailbox", "sockets pair", "sockets udp", "sockets options", "events count",
         "events watched", "events owner", "events point", "memory memfd", "memory guarded", "memory wiped",
         "memory growing", "memory given-back", "memory guards", "process settings", "process plugin",
-        "process cut", "process fibre",
+        "process cut", "process fibre", "sockets itself",
     ];
 
     private static readonly Dictionary<string, string> Refused = new()
@@ -27,7 +27,6 @@ public sealed class HoldsTests
         ["files folder"] = "leads to what is not there any more",
         ["files namespace"] = "net:[",
         ["sockets nameless"] = "has lost that name",
-        ["sockets itself"] = "is a TCP connection to itself",
         ["sockets unaccepted"] = "has connected to its own socket",
         ["sockets on-its-way"] = "A descriptor is on its way",
         ["sockets filter"] = "has a filter",

@@ -79,15 +79,17 @@ public sealed class KilledServerTests(ITestOutputHelper output)
             group.Restart();
             await Eventually.HoldsAsync(
                 () => !group.IsServed || group.Folder.Member is not null, "it is killed, or the program is there", 30);
-            if (await IsKilledAsync(group))
+            bool isKilled = await IsKilledAsync(group);
+            group.KillNever();
+            if (isKilled || group.Steps.Length >= k) // on a busy machine it seems quiet while it dies
             {
+                await group.EndAsync();
                 killedAt.Add(group.Steps[^1]);
             }
 
             Assert.Equal(next, Next(group));
         }
 
-        group.KillNever();
         await IsServedAsync(group, stepping, witness);
         await CommittedAsync(group, witness);
         await EndAsync(group, stepping);

@@ -11,7 +11,6 @@ namespace Ccr.Artemis.Processes;
 public sealed class UnsupportedTests
 {
     [Theory]
-    [InlineData("system-v", "System V shared memory (shmget)", false)]
     [InlineData("thread-timer", "as those do that the C library makes for AIO, timers", false)]
     [InlineData("ring", "io_uring", true)]
     [InlineData("aio", "[aio]", true)]

@@ -65,6 +65,7 @@ struct arena {
 
     uint32_t is_first;            /* the process that was launched */
     uint32_t in_group;            /* this checkpoint, or restart, is one of several processes */
+    uint32_t has_claimed;         /* it has saved shared memory at its last cut */
     uint32_t is_random;           /* its addresses were randomised */
     uint32_t tracks_whole;        /* was told not to look for changed pages */
     uint32_t tracking;            /* 0: not found out yet */

@@ -6,6 +6,7 @@
 #include "text.h"
 
 #define BOUND_MOST 256
+#define SYSV_MOST 4096
 #define GROUP_PATH_BYTES 192
 
 /* At a restart nobody goes beyond one of these before all have reached it. */
@@ -18,14 +19,28 @@ enum stage {
     STAGE_COUNT,
 };
 
+enum sysv_kind { SYSV_MEMORY, SYSV_SEMAPHORES, SYSV_QUEUE };
+enum sysv_use { SYSV_MADE = 1 /* by the group */, SYSV_UNDONE = 2 /* SEM_UNDO */, SYSV_HUGE = 4 /* SHM_HUGETLB */ };
+
+/* A System V object that some process of the group has used. */
+struct sysv_object {
+    uint16_t kind;
+    uint16_t use;
+    int32_t id;
+    uint32_t pid; /* the first that did */
+};
+
 struct common {
     uint32_t is_begun;
     volatile uint32_t is_holding;             /* process 1 has copies of the members' descriptors */
+    volatile uint32_t claiming_first;         /* members that saved shared memory last time, until they have looked */
     volatile uint32_t stages_passed;
     volatile uint32_t arrived[STAGE_COUNT];
     volatile uint32_t has_failed;             /* a process could not be built anew */
     uint64_t processors[16];                  /* of the launcher: a thread that has chosen no others runs on all */
     uint64_t stdio_device[3], stdio_inode[3]; /* what the launcher gave as 0, 1 and 2 */
+    uint32_t sysv_count, has_more_sysv;       /* under the keeper's lock */
+    struct sysv_object sysv[SYSV_MOST];
     uint32_t bound_count;
     struct {
         uint64_t socket;

@@ -232,11 +232,11 @@ bool conversation_wait_resume(uint64_t number)
 
 bool conversation_stand(void)
 {
-    struct {
+    struct __attribute__((packed)) {
         struct progress progress;
         struct standing_member member;
     } body = {.progress = {.number = ARENA->number, .elapsed_ns = clock_ns(1) - ARENA->entered_ns},
-              .member.pid = ARENA_OWNER};
+              .member = {.pid = ARENA_OWNER, .has_claimed = ARENA->has_claimed}};
     for (unsigned i = 0; i < OWN_FD_COUNT; i++)
         body.member.own_fds[i] = ARENA->own_fds[i];
     return send_frame(FRAME_STANDING, &body, sizeof body) && receive_frame(true) == FRAME_LOOK &&

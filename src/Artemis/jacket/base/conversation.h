@@ -8,6 +8,7 @@
 /* What a member that stands tells process 1, by way of the server. */
 struct __attribute__((packed)) standing_member {
     uint32_t pid;
+    uint32_t has_claimed;
     int32_t own_fds[OWN_FD_COUNT];
 };
 

@@ -163,6 +163,14 @@ static bool split_at_brk(unsigned table_index, struct region *region, uint64_t s
     return true;
 }
 
+/* The kernel shows the segment's id as its inode: that may be 0, or the inode of other shared memory. */
+static void take_as_system_v(struct region *region)
+{
+    region->kind |= REGION_SYSTEM_V | REGION_ELSEWHERE | (may_write(region) ? REGION_MAY_WRITE : 0);
+    region->device = ~0ull;
+    region->inode++;
+}
+
 bool maps_read(unsigned table_index, uint64_t start_brk)
 {
     long length = read_whole("/proc/self/maps");
@@ -184,6 +192,8 @@ bool maps_read(unsigned table_index, uint64_t start_brk)
         if (text_starts(path, "/dev/shm/sem.") && text_ends(path, " (deleted)"))
             find_other_name(path, region->inode, ~0ull); /* sem_open maps a draft, and names it afterwards */
         region->kind = kind_in_full(region, path);
+        if (text_starts(path, "/SYSV") && (region->kind & REGION_DELETED))
+            take_as_system_v(region);
         bool as_before = before && before->path && text_equal(string_at(before->path), path);
         region->path = as_before ? before->path : string_add(path);
         look_at_file(region, before, path);

@@ -7,6 +7,9 @@
 
 /* Where the plan is mapped: inside the slab's reservation, which no program memory reaches. */
 #define PLAN_BASE (SLAB_BASE + (1ull << 39))
+/* Likewise, where System V memory is attached while it is saved or filled. */
+#define SYSV_BASE (SLAB_BASE + (1ull << 38))
+#define SYSV_BYTES (PLAN_BASE - SYSV_BASE)
 
 void plan_open(const char *path);
 void plan_close(void);

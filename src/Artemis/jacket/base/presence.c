@@ -42,7 +42,7 @@ static void forget_parent(void)
     for (unsigned i = 0; i < OWN_FD_COUNT; i++)
         own_fd_close(i);
     ARENA->standing.round += ARENA->standing.round & 1;
-    ARENA->standing.parked = ARENA->saving_signals = ARENA->is_first = 0;
+    ARENA->standing.parked = ARENA->saving_signals = ARENA->is_first = ARENA->has_claimed = 0;
     ARENA->leading = LEADING_NOBODY;
     ARENA->must_be_full = 1;
     hooks_note_locked(0);

@@ -5,7 +5,7 @@
 #include "holdings.h"
 #include "plan.h"
 #include "process.h"
-#include "restore_channels.h"
+#include "restore_watches.h"
 #include "syscalls.h"
 
 #define VARIABLE_BYTES (128 << 10) /* the kernel's limit */

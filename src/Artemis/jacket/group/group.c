@@ -20,6 +20,7 @@
 #include "restore_steps.h"
 #include "slab.h"
 #include "syscalls.h"
+#include "sysv.h"
 #include "tree.h"
 
 #define EXPORTED __attribute__((visibility("default")))
@@ -83,8 +84,11 @@ static bool save_members(const struct group_call *call)
     const struct standing_member *members = (const void *)(table(SCRATCH_CHANNEL)->data + before);
     uint64_t count = (table(SCRATCH_CHANNEL)->used - before) / sizeof *members;
     bool is_saved = tree_save(members, count, (uint32_t)call->first);
-    for (uint64_t i = 0; is_saved && i < count; i++)
+    COMMON->claiming_first = 0;
+    for (uint64_t i = 0; is_saved && i < count; i++) {
+        COMMON->claiming_first += members[i].has_claimed;
         is_saved = holdings_list(&members[i]);
+    }
     return is_saved;
 }
 
@@ -107,7 +111,7 @@ static bool save(const struct group_call *call)
     for (unsigned i = 0; i < SECTION_COUNT; i++)
         table_clear(i);
     save_state(call);
-    if (!save_members(call) || !holdings_take() || !descriptors_describe() || !captures_save())
+    if (!save_members(call) || !holdings_take() || !descriptors_describe() || !captures_save() || !sysv_save())
         return false;
     leave_signals_to_members();
     return claim_captures() && slab_open(ARENA->slab_path) && slab_write_head(ARENA->number, false);
@@ -121,11 +125,23 @@ EXPORTED void jacket_group_answer(struct group_call *call)
     ARENA->number = ARENA->asked.number;
     ARENA->entered_ns = clock_ns(1);
     ARENA->failure_code = ARENA->failure_pid = 0;
-    if (!save(call))
+    uint64_t slab_length, pages;
+    if (!save(call) || !slab_write_pages(&slab_length, &pages))
         conversation_failed(ARENA->failure_code, ARENA->failure_text);
-    else if (conversation_progress(FRAME_TENTATIVE, ARENA->slab_pages_offset, 0))
+    else if (conversation_progress(FRAME_TENTATIVE, slab_length, pages))
         conversation_wait_resume(ARENA->number); /* the server reads files through our descriptors */
+    RAW(SYS_munmap, SYSV_BASE, SYSV_BYTES);
     holdings_drop();
+}
+
+/* The program was killed. If it can go on from a checkpoint, its System V objects would only be in the way. */
+EXPORTED void jacket_group_died(struct group_call *call)
+{
+    if (!begin(call) || !KEEPER->is_on)
+        return;
+    for (uint32_t i = 0; i < COMMON->sysv_count; i++)
+        if (COMMON->sysv[i].use & SYSV_MADE)
+            sysv_control(&COMMON->sysv[i], IPC_RMID, 0);
 }
 
 /* Programs remember the ids of children that have ended: new ones must not get them soon. */
@@ -152,9 +168,11 @@ EXPORTED void jacket_group_restart(struct group_call *call)
     make_memfds();
     restore_descriptors();
     share_captures();
+    sysv_make();
     tree_make();
     tree_await(STAGE_BUILT);
     finish_descriptors();
+    sysv_finish();
     restore_state(call);
     if (!conversation_progress(FRAME_RESTORED, 0, 0) || !conversation_wait_resume(0))
         end_restart("the checkpoint server has gone", 0);

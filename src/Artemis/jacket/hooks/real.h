@@ -51,7 +51,7 @@ int __openat_2(int folder, const char *path, int flags);
     X(timer_create) X(timer_settime) X(eventfd) X(pthread_create) X(sigaltstack) \
     X(_Fork) X(clone) X(execve) X(execvpe) X(fexecve) X(execveat) X(posix_spawn) X(posix_spawnp) X(system) X(popen) \
     X(shm_open) X(shm_unlink) X(sem_open) X(sem_unlink) \
-    X(shmget) X(semget) X(msgget) X(msgrcv) X(msgsnd) X(semop) X(semtimedop) \
+    X(shmget) X(shmat) X(semget) X(msgget) X(msgrcv) X(msgsnd) X(semop) X(semtimedop) \
     X(open) X(openat) X(__open_2) X(__openat_2) X(fopen) X(freopen) X(mkostemps) X(mkdtemp) X(truncate) X(ftruncate) \
     X(unlink) X(unlinkat) X(remove) X(rmdir) X(rename) X(renameat) X(renameat2) X(link) X(linkat) X(symlink) \
     X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(bind)

@@ -77,26 +77,6 @@ static bool died(int status)
     return number && number != SIGHUP && number != SIGINT && number != SIGTERM && number != SIGPIPE;
 }
 
-/* False when nobody is left to reap. */
-static bool reap(struct group_call *group, int channel)
-{
-    int status = 0;
-    bool was_asked = false;
-    pid_t pid;
-    while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
-        if (pid == group->first) {
-            group->first = 0;
-            group->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-            was_asked = WIFSIGNALED(status);
-            if (died(status))
-                return false;
-        }
-    struct notice notice = {.kind = NOTICE_ENDED, .signal = group->status};
-    if (was_asked && pid == 0) /* the user does not wait for what it has left */
-        send(channel, &notice, sizeof notice, MSG_NOSIGNAL);
-    return pid == 0;
-}
-
 /* False: the library is an older Ccr's, which knows one process only. */
 static bool call_library(const struct options *options, const char *name, struct group_call *group)
 {
@@ -107,6 +87,29 @@ static bool call_library(const struct options *options, const char *name, struct
     if (function)
         function(group);
     return function != NULL;
+}
+
+/* False when nobody is left to reap. */
+static bool reap(const struct options *options, struct group_call *group, int channel)
+{
+    int status = 0;
+    bool was_asked = false;
+    pid_t pid;
+    while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
+        if (pid == group->first) {
+            group->first = 0;
+            group->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+            was_asked = WIFSIGNALED(status);
+            if (died(status)) {
+                kill(-1, SIGKILL);
+                call_library(options, "jacket_group_died", group);
+                return false;
+            }
+        }
+    struct notice notice = {.kind = NOTICE_ENDED, .signal = group->status};
+    if (was_asked && pid == 0) /* the user does not wait for what it has left */
+        send(channel, &notice, sizeof notice, MSG_NOSIGNAL);
+    return pid == 0;
 }
 
 /* The answer is the channel, which has to make way for the program's descriptors. */
@@ -144,7 +147,7 @@ static int watch_signals(int descriptor, const struct group_call *group)
 static void serve(const struct options *options, struct group_call *group)
 {
     struct pollfd waits[2] = {{.fd = 0, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
-    while (reap(group, 0)) {
+    while (reap(options, group, 0)) {
         struct notice notice;
         struct signalfd_siginfo seen = {0};
         waits[1].fd = watch_signals(waits[1].fd, group);

@@ -1,15 +1,15 @@
-/* A restart's pipes and sockets, with what was inside them; and what epoll and inotify watch. */
+/* A restart's pipes and sockets, with what was inside them. */
 #define _GNU_SOURCE
 #include "restore_channels.h"
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <sys/epoll.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include "arena.h"
+#include "descriptor_kinds.h"
 #include "end_restart.h"
+#include "endpoints.h"
 #include "names.h"
 #include "plan.h"
 #include "process.h"
@@ -17,7 +17,9 @@
 #include "syscalls.h"
 #include "text.h"
 
-static void refill(long fd, const struct descriptor *descriptor)
+#define LINGER_SECONDS 70 /* TIME_WAIT lasts 60 */
+
+void refill(long fd, const struct descriptor *descriptor)
 {
     const uint8_t *content = (const uint8_t *)plan_section(SECTION_CHANNELS) + descriptor->channel;
     if (descriptor->channel > plan_octets(SECTION_CHANNELS) ||
@@ -131,19 +133,29 @@ static void bind_to_name(long fd, const struct descriptor *descriptor)
     RAW(SYS_chdir, here);
 }
 
+/* Without SO_REUSEADDR the connections of the killed program hold its port for a while. */
+static long bind_when_free(long fd, const struct descriptor *descriptor)
+{
+    bool lingers = descriptor->protocol == IPPROTO_TCP;
+    for (int waited = 0;; waited++) {
+        long bound = RAW(SYS_bind, fd, descriptor->address, descriptor->address_length);
+        if (bound != -EADDRINUSE || !lingers || waited == LINGER_SECONDS)
+            return bound;
+        lingers = port_lingers(endpoint_of(descriptor->address).port);
+        RAW(SYS_nanosleep, &(struct kernel_timespec){.seconds = lingers}, 0);
+    }
+}
+
 static void bind_to_address(long fd, const struct descriptor *descriptor)
 {
     uint32_t yes = 1;
     RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEPORT, &descriptor->reuse_port, sizeof yes);
-    if (descriptor->domain == AF_INET6)
-        RAW(SYS_setsockopt, fd, IPPROTO_IPV6, IPV6_V6ONLY, &descriptor->only_v6, sizeof yes);
     socket_options_before_bind(fd, descriptor);
-    long bound = RAW(SYS_bind, fd, descriptor->address, descriptor->address_length);
+    long bound = bind_when_free(fd, descriptor);
     if (bound < 0 && !descriptor->peer_length) /* who only sends to one peer may do so from anywhere */
         end_restart(bound == -EADDRINUSE ? "the program's address is taken by another"
                                          : "this machine does not have the program's address", (uint64_t)-bound);
-    RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEADDR, &descriptor->reuse_address, sizeof yes);
 }
 
 static void bind_again(long fd, const struct descriptor *descriptor)
@@ -181,11 +193,14 @@ long make_socket(const struct descriptor *descriptor)
     long fd = RAW(SYS_socket, descriptor->domain, descriptor->socket_type, descriptor->protocol);
     if (fd < 0)
         return fd;
+    if (descriptor->domain == AF_INET6)
+        RAW(SYS_setsockopt, fd, IPPROTO_IPV6, IPV6_V6ONLY, &descriptor->only_v6, sizeof descriptor->only_v6);
     bind_again(fd, descriptor);
     if (descriptor->type == DESCRIPTOR_LISTENER)
         RAW(SYS_listen, fd, 4096); /* the kernel cuts it to what it allows */
     else if (descriptor->domain == AF_UNIX)
         fill_mailbox(descriptor);
+    RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEADDR, &descriptor->reuse_address, sizeof descriptor->reuse_address);
     if (descriptor->peer_length) /* who is not there any more, the program finds out as ever */
         RAW(SYS_connect, fd, descriptor->peer_address, descriptor->peer_length);
     return fd;
@@ -249,7 +264,7 @@ uint64_t restore_pipe(uint64_t index)
     return index;
 }
 
-static const struct descriptor *descriptor_of(int64_t fd)
+const struct descriptor *descriptor_of(int64_t fd)
 {
     const struct descriptor *all = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor);
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_DESCRIPTORS, struct descriptor); i++)
@@ -273,57 +288,4 @@ void restore_pair(const struct descriptor *descriptor)
     shut(there, peer);
     place_descriptor(here, descriptor);
     place_descriptor(there, peer);
-}
-
-static void watch_by_inotify(const struct watch *watch)
-{
-    const uint32_t settable = 0x01000fff | 0x1c000000; /* events, and what inotify keeps of the flags */
-    for (;;) {
-        long number = RAW(SYS_inotify_add_watch, watch->fd, plan_string(watch->path), watch->events & settable);
-        if (number == watch->target)
-            break;
-        if (number < 0 || number > watch->target)
-            end_restart_file(plan_string(watch->path), " cannot be watched by inotify again", number);
-        RAW(SYS_inotify_rm_watch, watch->fd, number); /* numbers are given in turn */
-    }
-    int waiting = 0;
-    if (RAW(SYS_ioctl, watch->fd, FIONREAD, &waiting) == 0 && waiting > 0) /* remarks on those just removed */
-        RAW(SYS_read, watch->fd, table(SCRATCH_CHANNEL)->data, waiting);
-}
-
-/*
- * Watched through a number that has led elsewhere since, or nowhere: for the moment it leads to that file again.
- */
-static long watch_through(const struct watch *watch, struct epoll_event *event)
-{
-    if (watch->through < 0)
-        return RAW(SYS_epoll_ctl, watch->fd, EPOLL_CTL_ADD, watch->target, event);
-    long flags = RAW(SYS_fcntl, watch->target, F_GETFD);
-    long others = flags < 0 ? -1 : RAW(SYS_fcntl, watch->target, F_DUPFD_CLOEXEC, ARENA->aside_first);
-    RAW(SYS_dup3, watch->through, watch->target, O_CLOEXEC);
-    long added = RAW(SYS_epoll_ctl, watch->fd, EPOLL_CTL_ADD, watch->target, event);
-    if (others < 0) {
-        RAW(SYS_close, watch->target);
-        return added;
-    }
-    RAW(SYS_dup3, others, watch->target, flags & FD_CLOEXEC ? O_CLOEXEC : 0);
-    RAW(SYS_close, others);
-    return added;
-}
-
-void watch_by_epoll(const struct watch *watch)
-{
-    struct epoll_event event = {.events = watch->events, .data.u64 = watch->data};
-    if (watch_through(watch, &event) < 0)
-        end_restart("epoll does not watch what it did", (uint64_t)watch->target);
-}
-
-void restore_watches(void)
-{
-    const struct watch *watches = PLAN_AT(SECTION_WATCHES, struct watch);
-    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_WATCHES, struct watch); i++)
-        if (descriptor_of(watches[i].fd)->type == DESCRIPTOR_INOTIFY)
-            watch_by_inotify(&watches[i]);
-        else if (!watches[i].added_by)
-            watch_by_epoll(&watches[i]);
 }

@@ -1,4 +1,4 @@
-/* Pipes, sockets, and what is watched, in a restart. */
+/* Pipes and sockets in a restart. */
 #ifndef CCR_JACKET_RESTORE_CHANNELS_H
 #define CCR_JACKET_RESTORE_CHANNELS_H
 
@@ -11,9 +11,9 @@ long make_socket(const struct descriptor *descriptor);
 /* All ends of the pipe that begins at this index; the index behind them. */
 uint64_t restore_pipe(uint64_t index);
 void restore_pair(const struct descriptor *descriptor);
-/* What epoll and inotify watch. */
-void restore_watches(void);
-void watch_by_epoll(const struct watch *watch);
+/* Writes what waited in a descriptor to its other end. */
+void refill(long fd, const struct descriptor *descriptor);
+const struct descriptor *descriptor_of(int64_t fd);
 /* When all sockets have their names: those that send datagrams to another one of the program's. */
 void connect_mailboxes(void);
 

@@ -15,8 +15,10 @@
 #include "presence.h"
 #include "restore_captures.h"
 #include "restore_channels.h"
+#include "restore_loopback.h"
 #include "restore_numbers.h"
 #include "restore_steps.h"
+#include "restore_watches.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -114,7 +116,7 @@ static void make_all(const long *given)
             i = restore_pipe(i) - 1; /* all its ends at once */
             continue;
         }
-        if (all[i].same_as >= 0)
+        if (all[i].same_as >= 0 || all[i].type == DESCRIPTOR_CONNECTION)
             continue;
         if (all[i].type == DESCRIPTOR_PAIR)
             restore_pair(&all[i]);
@@ -183,6 +185,7 @@ void restore_descriptors(void)
 {
     long given[3];
     clear_descriptors(given);
+    restore_connections();
     make_all(given);
     for (int fd = 0; fd < 3; fd++)
         if (given[fd] >= 0)
@@ -191,6 +194,7 @@ void restore_descriptors(void)
     restore_watches();
     take_locks();
     socket_options_restore();
+    restore_datagrams();
 }
 
 void finish_descriptors(void)

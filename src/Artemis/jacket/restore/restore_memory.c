@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/shm.h>
 #include <sys/stat.h>
 #include "arena.h"
 #include "end_restart.h"
@@ -91,6 +92,18 @@ static int open_file(const struct region *region)
     return (int)fd;
 }
 
+/* Process 1 has made and filled it. It can only be attached whole, and the program may have kept a part. */
+static void attach_region(const struct region *region)
+{
+    uint64_t length = region->end - region->start;
+    long at = RAW(SYS_shmat, region->inode - 1, SYSV_BASE, region->kind & REGION_MAY_WRITE ? 0 : SHM_RDONLY);
+    if (at >= 0)
+        at = RAW(SYS_mremap, at + region->file_offset, length, length, MREMAP_MAYMOVE | MREMAP_FIXED, region->start);
+    if (at < 0)
+        end_restart("System V memory cannot be attached again", (uint64_t)-at);
+    RAW(SYS_munmap, SYSV_BASE, SYSV_BYTES);
+}
+
 static void map_region(const struct region *region)
 {
     bool anonymous = (region->kind & (REGION_ANONYMOUS | REGION_VDSO | REGION_VVAR)) && !region->capture;
@@ -151,7 +164,9 @@ void restore_map_memory(const struct process_state *state)
     const struct region *saved = PLAN_AT(SECTION_REGIONS, struct region);
     cut_heap_holes(state);
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_REGIONS, struct region); i++)
-        if (is_mapped_here(state, &saved[i]))
+        if (saved[i].kind & REGION_SYSTEM_V)
+            attach_region(&saved[i]);
+        else if (is_mapped_here(state, &saved[i]))
             map_region(&saved[i]);
 }
 

@@ -1,6 +1,7 @@
 /* What lies inside pipes, and what sockets are. Nothing is taken out: the program goes on with it. */
 #define _GNU_SOURCE
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include "arena.h"
@@ -84,6 +85,9 @@ static void find_addresses(struct descriptor *descriptor)
     if (RAW(SYS_getsockname, descriptor->fd, descriptor->address, &descriptor->address_length) < 0)
         descriptor->address_length = 0;
     long error = RAW(SYS_getpeername, descriptor->fd, descriptor->peer_address, &descriptor->peer_length);
+    if (error < 0 && descriptor->protocol == IPPROTO_TCP) /* of a connection that is not made yet, or is over */
+        RAW(SYS_getsockopt, descriptor->fd, SOL_SOCKET, SO_PEERNAME, descriptor->peer_address,
+            &(uint32_t){descriptor->address_length});
     if (error < 0 || is_stream(descriptor))
         descriptor->peer_length = 0; /* only datagrams are sent there again */
 }
@@ -106,10 +110,14 @@ bool socket_save(struct descriptor *descriptor)
         descriptor->type = is_stream(descriptor) && connected ? DESCRIPTOR_LOST_SOCKET : DESCRIPTOR_SOCKET;
     if (descriptor->domain == AF_UNIX && !unix_socket_save(descriptor, connected))
         return false;
+    if (descriptor->protocol == IPPROTO_UDP && descriptor->domain != AF_NETLINK && !datagrams_save(descriptor))
+        return false;
     if (descriptor->type == DESCRIPTOR_LOST_SOCKET && descriptor->domain != AF_UNIX)
         return true; /* it leads outside, and comes back at its end */
     descriptor->reuse_address = option(fd, SOL_SOCKET, SO_REUSEADDR);
     descriptor->reuse_port = option(fd, SOL_SOCKET, SO_REUSEPORT);
+    if (descriptor->domain == AF_INET6)
+        descriptor->only_v6 = option(fd, IPPROTO_IPV6, IPV6_V6ONLY);
     socket_options_save(descriptor);
     return has_no_filter(fd);
 }

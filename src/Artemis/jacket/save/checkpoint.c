@@ -9,6 +9,7 @@
 #include <sys/ucontext.h>
 #include "advice.h"
 #include "arena.h"
+#include "claims.h"
 #include "common.h"
 #include "conversation.h"
 #include "descriptors.h"
@@ -36,7 +37,8 @@ static bool read_kernel_state(void)
     table_clear(SECTION_STRINGS);
     string_add("");
     return process_save() && (ARENA->in_group ? numbers_save() : descriptors_save()) &&
-           maps_read(SECTION_REGIONS, ARENA->start_brk) && advice_save() && guards_save() && captures_save();
+           maps_read(SECTION_REGIONS, ARENA->start_brk) && advice_save() && guards_save() && captures_save() &&
+           claim_memory();
 }
 
 /* True when the checkpoint is tentative. */

@@ -1,8 +1,12 @@
 /* Claims stand in the keeper's table, which each checkpoint begins anew, under names that no file can have. */
 #include "claims.h"
+#include "common.h"
 #include "keeper.h"
 #include "known.h"
+#include "sysv_objects.h"
 #include "text.h"
+
+#define PATIENCE_NS 50000000
 
 bool is_file_claimed(uint64_t device, uint64_t inode)
 {
@@ -17,7 +21,7 @@ bool claim_file(uint64_t device, uint64_t inode)
 }
 
 /* Parts that only overlap are saved twice, with the same content. */
-bool claim_memory(const struct region *region)
+static bool claim_part(const struct region *region)
 {
     char part[48];
     struct writer writer = write_to(part, sizeof part);
@@ -31,4 +35,36 @@ bool claim_memory(const struct region *region)
         known_add(region->inode, name, KNOWN_WHOLE);
     keeper_unlock();
     return is_free;
+}
+
+/* So its pages keep their addresses in the store, and only one slab has to be large. Nothing else depends on it. */
+static void let_last_owners_go_first(void)
+{
+    for (uint32_t left; (left = COMMON->claiming_first) != 0;)
+        if (common_wait(&COMMON->claiming_first, left, PATIENCE_NS))
+            COMMON->claiming_first = 0;
+}
+
+bool claim_memory(void)
+{
+    const uint32_t shared = REGION_SHARED | REGION_ANONYMOUS;
+    bool goes_first = ARENA->has_claimed;
+    struct region *region = TABLE_AT(SECTION_REGIONS, struct region);
+    ARENA->has_claimed = 0;
+    for (uint64_t left = TABLE_COUNT_OF(SECTION_REGIONS, struct region); left; left--, region++) {
+        if ((region->kind & REGION_SYSTEM_V) && !sysv_find(SYSV_MEMORY, (int)region->inode - 1))
+            return fail(FAILURE_UNSUPPORTED, "The program has got System V shared memory past the C library.");
+        if (!ARENA->in_group || (region->kind & (shared | REGION_ELSEWHERE)) != shared || region->capture ||
+            !(region->protection & 1))
+            continue;
+        if (!goes_first)
+            let_last_owners_go_first();
+        if (claim_part(region))
+            ARENA->has_claimed = 1;
+        else
+            region->kind |= REGION_ELSEWHERE;
+    }
+    if (goes_first && COMMON->claiming_first && __atomic_sub_fetch(&COMMON->claiming_first, 1, __ATOMIC_SEQ_CST) == 0)
+        common_wake(&COMMON->claiming_first);
+    return true;
 }

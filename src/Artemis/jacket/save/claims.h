@@ -9,7 +9,7 @@
 bool claim_file(uint64_t device, uint64_t inode);
 bool is_file_claimed(uint64_t device, uint64_t inode);
 
-/* A part of shared memory; false: another member saves it. */
-bool claim_memory(const struct region *region);
+/* Marks as REGION_ELSEWHERE the shared memory that another process saves. */
+bool claim_memory(void);
 
 #endif

@@ -155,6 +155,13 @@ static bool is_of_process(const char *link)
     return text_starts(link, "/proc/") && link[6] >= '0' && link[6] <= '9';
 }
 
+/* It looks like a file in the root folder. */
+static bool is_message_queue(const struct descriptor *descriptor, const char *link)
+{
+    uint64_t attributes[8];
+    return !text_find(link + 1, "/") && RAW(SYS_mq_getsetattr, descriptor->fd, 0, attributes) == 0;
+}
+
 bool descriptor_classify(struct descriptor *descriptor, const char *link, const char *info)
 {
     if (S_ISREG(descriptor->mode))
@@ -164,6 +171,8 @@ bool descriptor_classify(struct descriptor *descriptor, const char *link, const 
         return fail_with(FAILURE_PASSING, "The program has ", link, " open, which cannot be saved: close it.");
     if ((descriptor->flags & O_PATH) || S_ISDIR(descriptor->mode) || is_of_process(link))
         return is_there(descriptor, link);
+    if (S_ISREG(descriptor->mode) && is_message_queue(descriptor, link))
+        return unsupported(descriptor, "a POSIX message queue");
     if (S_ISREG(descriptor->mode))
         return link[0] == '/' || unsupported(descriptor, link); /* a namespace, a process */
     if (S_ISCHR(descriptor->mode))

@@ -17,10 +17,14 @@ bool watches_resolve(void);
 bool socket_save(struct descriptor *descriptor);
 bool pipe_save(struct descriptor *descriptor);
 bool unix_socket_save(struct descriptor *descriptor, bool connected);
-/* What waits in a UNIX socket. */
+/* What waits in a UNIX or TCP socket. */
 bool messages_save(struct descriptor *descriptor);
-/* Where the other end of a TCP connection is the program's too, or waits to be accepted by it. */
-bool own_connections_refuse(void);
+/* TCP connections within the program. */
+bool own_connections_save(void);
+/* Whether a connection within this machine is over, and holds a port still. */
+bool port_lingers(uint16_t port);
+/* What waits in a UDP socket, and was sent on this machine. */
+bool datagrams_save(struct descriptor *descriptor);
 /* Which sockets are the two ends of one connection within the program. */
 bool pairs_resolve(void);
 

@@ -168,5 +168,5 @@ bool descriptors_describe(void)
             blame(all[i].fd);
             return false;
         }
-    return find_all_shared() && pairs_resolve() && own_connections_refuse() && watches_resolve();
+    return find_all_shared() && pairs_resolve() && own_connections_save() && watches_resolve();
 }

@@ -20,6 +20,7 @@ enum descriptor_type {
     DESCRIPTOR_SOCKET,     /* not connected: made again and bound again */
     DESCRIPTOR_PAIR,       /* connected sockets, both ends in this process */
     DESCRIPTOR_LOST_SOCKET,
+    DESCRIPTOR_CONNECTION, /* TCP within this machine: the other end is here too, or has sent its last */
 };
 
 #define ADDRESS_BYTES 128
@@ -60,7 +61,7 @@ struct descriptor {
     uint32_t folder;         /* UNIX: from where it was bound by a relative name, in SECTION_STRINGS */
     uint32_t name_now;       /* UNIX: the name of its file, where that is another one now */
     uint32_t name_mode;      /* UNIX: the rights of that file */
-    uint32_t shut;           /* UNIX: 1 for reading, 2 for writing */
+    uint32_t shut;           /* 1 for reading, 2 for writing */
     uint32_t settime_flags;  /* timerfd: TFD_TIMER_ABSTIME */
     int32_t owner[2];        /* who gets its signals: F_SETOWN_EX */
     int32_t owner_signal;    /* F_SETSIG */

@@ -1,68 +1,179 @@
 /*
- * Connections of the program to itself over TCP. Those that lead outside come back at their end, as after a crash of
- * the other side; here the other side is the program, which could not have crashed alone.
+ * TCP connections within the program. Those that lead outside come back at their end, as after a crash of the other
+ * side; here the other side could not have crashed alone. An ordinary user can look at what has arrived, but not at
+ * what waits to be sent or accepted: while there is any such, there is no checkpoint.
  */
 #define _GNU_SOURCE
 #include <netinet/in.h>
-#include <sys/socket.h>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <linux/tcp.h>
+#include <poll.h>
+#include <sys/ioctl.h>
 #include "arena.h"
 #include "descriptor_kinds.h"
+#include "endpoints.h"
 #include "holdings.h"
 #include "syscalls.h"
-#include "text.h"
 
-#define PORTS 65536
+#define UNREAD_MOST (1 << 20) /* a new connection surely takes so much back */
+#define ANSWER_BYTES (1 << 20)
 
-/* Family, port and address: a socket's own, or its peer's. */
-struct end {
-    uint16_t port;
-    uint8_t host[16];
+/* As bits; the C library's header does not go together with the kernel's. */
+enum state {
+    FIN_WAIT1 = 1 << 4, FIN_WAIT2 = 1 << 5, CLOSED = 1 << 7, CLOSE_WAIT = 1 << 8, LAST_ACK = 1 << 9, CLOSING = 1 << 11,
+    TIME_WAIT = 1 << 6,
+    SENDS_ITS_END = FIN_WAIT1 | LAST_ACK | CLOSING,
+    HAS_SHUT = SENDS_ITS_END | FIN_WAIT2 | CLOSED,
+    HAS_GOT_END = CLOSE_WAIT | LAST_ACK | CLOSING | CLOSED,
 };
 
-static struct end end_of(const uint8_t *address)
+/* SCRATCH_SORT: the TCP sockets by their own port, then by the peer's, which is 0 for a listener. */
+struct by_ports {
+    uint64_t ports;
+    struct descriptor *socket;
+};
+
+static struct tcp_info info_of(const struct descriptor *socket)
 {
-    const struct sockaddr_in *four = (const struct sockaddr_in *)address;
-    const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)address;
-    struct end end = {.port = four->sin_port};
-    if (four->sin_family == AF_INET6)
-        copy_octets(end.host, &six->sin6_addr, sizeof end.host);
-    else
-        copy_octets(end.host, &four->sin_addr, sizeof four->sin_addr);
-    return end;
+    struct tcp_info info = {0};
+    RAW(SYS_getsockopt, socket->fd, IPPROTO_TCP, TCP_INFO, &info, &(uint32_t){sizeof info});
+    return info;
 }
 
-static bool is_tcp(const struct descriptor *one)
+static bool is_in(const struct tcp_info *info, enum state states)
 {
-    return one->same_as < 0 && one->protocol == IPPROTO_TCP &&
-           (one->type == DESCRIPTOR_LISTENER || one->type == DESCRIPTOR_LOST_SOCKET);
+    return (1u << info->tcpi_state) & states;
 }
 
-/* One that is connected within this machine, to a port that the program has. */
-static bool leads_here(const struct descriptor *one, const struct descriptor *all, const uint32_t *by_port)
+static bool not_now(const struct descriptor *socket, const char *why)
 {
-    struct end own = end_of(one->address), peer = end_of(one->peer_address);
-    if (one->type != DESCRIPTOR_LOST_SOCKET || !peer.port || !same_octets(own.host, peer.host, sizeof own.host))
-        return false;
-    uint32_t place = by_port[peer.port];
-    return place && (all[place - 1].type == DESCRIPTOR_LISTENER ||
-                     end_of(all[place - 1].peer_address).port == own.port);
+    return fail_number(FAILURE_PASSING, "TCP socket ", blame(socket->fd), why);
 }
 
-/* Many connections have a listener's port: that one is remembered. */
-bool own_connections_refuse(void)
+static struct descriptor *socket_at(struct endpoint own, struct endpoint peer)
 {
-    const struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
-    uint64_t count = TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor);
-    table_clear(SCRATCH_SORT);
-    uint32_t *by_port = table_add(SCRATCH_SORT, PORTS * sizeof *by_port);
-    for (uint64_t i = 0; by_port && i < count; i++) {
-        uint32_t *place = is_tcp(&all[i]) ? &by_port[end_of(all[i].address).port] : 0;
-        if (place && (!*place || all[i].type == DESCRIPTOR_LISTENER))
-            *place = (uint32_t)i + 1;
+    const struct by_ports *all = TABLE_AT(SCRATCH_SORT, struct by_ports);
+    uint64_t ports = (uint64_t)own.port << 16 | peer.port, count = TABLE_COUNT_OF(SCRATCH_SORT, struct by_ports);
+    uint64_t low = 0;
+    for (uint64_t high = count, middle; low < high;)
+        if (all[middle = (low + high) / 2].ports < ports)
+            low = middle + 1;
+        else
+            high = middle;
+    for (; low < count && all[low].ports == ports; low++) {
+        struct endpoint its = endpoint_of(all[low].socket->address);
+        if ((same_host(its, own) || is_any_host(its)) &&
+            (!peer.port || same_host(endpoint_of(all[low].socket->peer_address), peer)))
+            return all[low].socket;
     }
-    for (uint64_t i = 0; by_port && i < count; i++)
-        if (is_tcp(&all[i]) && leads_here(&all[i], all, by_port))
-            return fail_number(FAILURE_UNSUPPORTED, "Socket ", blame(all[i].fd),
-                               " of the program is a TCP connection to itself, which cannot be saved: close it.");
-    return by_port != 0;
+    return 0;
+}
+
+static bool finds_unheld(long netlink)
+{
+    long got;
+    while ((got = RAW(SYS_recvfrom, netlink, table(SCRATCH_CHANNEL)->data, ANSWER_BYTES, MSG_DONTWAIT, 0, 0)) > 0)
+        for (struct nlmsghdr *head = TABLE_AT(SCRATCH_CHANNEL, struct nlmsghdr); NLMSG_OK(head, got);
+             head = NLMSG_NEXT(head, got)) {
+            const struct inet_diag_msg *one = NLMSG_DATA(head);
+            if (head->nlmsg_type == SOCK_DIAG_BY_FAMILY && !one->idiag_inode &&
+                is_within_machine(endpoint_from(one->idiag_family, one->id.idiag_src, 0),
+                                  endpoint_from(one->idiag_family, one->id.idiag_dst, 0)))
+                return true;
+        }
+    return false;
+}
+
+/* An end within this machine that no process has: closed, or not accepted yet. */
+static bool has_unheld_end(uint16_t port, uint16_t peer_port, enum state states)
+{
+    struct {
+        struct nlmsghdr head;
+        struct inet_diag_req_v2 request;
+    } question = {
+        {.nlmsg_len = sizeof question, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+        {.sdiag_protocol = IPPROTO_TCP, .idiag_states = states, .id = {.idiag_sport = port, .idiag_dport = peer_port}}};
+    long netlink = RAW(SYS_socket, AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    bool is_found = false;
+    for (int turn = 0; turn < 2 && !is_found; turn++) {
+        question.request.sdiag_family = turn ? AF_INET6 : AF_INET;
+        is_found = RAW(SYS_write, netlink, &question, sizeof question) > 0 && finds_unheld(netlink);
+    }
+    RAW(SYS_close, netlink);
+    return is_found;
+}
+
+bool port_lingers(uint16_t port)
+{
+    return has_unheld_end(port, 0, TIME_WAIT | FIN_WAIT2 | SENDS_ITS_END);
+}
+
+static bool has_all_arrived(const struct tcp_info *here, const struct descriptor *peer)
+{
+    struct tcp_info there = info_of(peer);
+    return is_in(here, HAS_GOT_END) ||
+           (!there.tcpi_notsent_bytes && there.tcpi_bytes_sent - there.tcpi_bytes_retrans == here->tcpi_bytes_received);
+}
+
+static bool connection_save(struct descriptor *socket)
+{
+    static const char is_behind[] = " of the program has more to read than a checkpoint can see: ask again when it has "
+                                    "caught up, or use a UNIX socket.";
+    struct endpoint own = endpoint_of(socket->address), other = endpoint_of(socket->peer_address);
+    const struct descriptor *peer = socket_at(other, own);
+    if (peer && socket_at(own, other) != socket)
+        return not_now(socket, " of the program has the ports of an earlier one that is still open: close that.");
+    if (!peer && !is_within_machine(own, other))
+        return true;
+    struct tcp_info info = info_of(socket);
+    int unread = 0;
+    RAW(SYS_ioctl, socket->fd, FIONREAD, &unread);
+    if (!peer && !is_in(&info, HAS_GOT_END)) {
+        if (socket_at(other, (struct endpoint){0}))
+            return not_now(socket, " leads to the program itself, which has not accepted it yet: ask again.");
+        return !unread || !has_unheld_end(other.port, own.port, SENDS_ITS_END) || not_now(socket, is_behind);
+    }
+    struct pollfd urgent = {.fd = (int)socket->fd, .events = POLLPRI};
+    RAW(SYS_poll, &urgent, 1, 0);
+    if (unread > UNREAD_MOST || (urgent.revents & POLLPRI) || (peer && !has_all_arrived(&info, peer)))
+        return not_now(socket, is_behind);
+    if (peer == socket)
+        return not_now(socket, " of the program is its own peer, which cannot be saved: close it.");
+    socket->type = DESCRIPTOR_CONNECTION;
+    socket->peer = peer ? (int32_t)peer->fd : -1;
+    socket->shut = is_in(&info, HAS_SHUT) ? 2 : 0;
+    /* Else what a kill leaves of it keeps the restart from its ports for a minute. */
+    if (peer)
+        RAW(SYS_setsockopt, socket->fd, SOL_SOCKET, SO_REUSEADDR, &(uint32_t){1}, sizeof(uint32_t));
+    socket_options_save(socket);
+    return messages_save(socket);
+}
+
+/* A member may have connected, sent and closed. A listener tells as "unacked" how many wait. */
+static bool listener_may_be_saved(const struct descriptor *socket)
+{
+    return !ARENA->in_group || !info_of(socket).tcpi_unacked ||
+           !has_unheld_end(endpoint_of(socket->address).port, 0, CLOSE_WAIT) ||
+           not_now(socket, " of the program has not accepted a connection yet that may be its own: ask again.");
+}
+
+bool own_connections_save(void)
+{
+    struct descriptor *one = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
+    struct by_ports *all = TABLE_AT(SCRATCH_SORT, struct by_ports);
+    uint64_t count = 0;
+    for (uint64_t left = TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); left; left--, one++)
+        if (one->same_as < 0 && one->protocol == IPPROTO_TCP &&
+            (one->type == DESCRIPTOR_LISTENER || one->type == DESCRIPTOR_LOST_SOCKET))
+            all[count++] = (struct by_ports){
+                (uint64_t)endpoint_of(one->address).port << 16 | endpoint_of(one->peer_address).port, one};
+    table(SCRATCH_SORT)->used = count * sizeof *all;
+    sort_by_keys(all, count, sizeof *all, 1);
+    for (uint64_t i = 0; i < count; i++)
+        if (all[i].socket->type == DESCRIPTOR_LISTENER ? !listener_may_be_saved(all[i].socket)
+                                                       : !connection_save(all[i].socket))
+            return false;
+    return true;
 }

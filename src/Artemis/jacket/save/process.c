@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include "arena.h"
+#include "common.h"
 #include "notes.h"
 #include "posix_timers.h"
 #include "signals.h"
@@ -16,7 +17,8 @@
 /* Signal 0 is sent to nobody. It finds every process of the namespace, zombies too, but this one and process 1. */
 static bool is_alone(void)
 {
-    return RAW(SYS_kill, -1, 0) == -ESRCH || fail(FAILURE_NOT_ALONE, "The program has several processes.");
+    return (!COMMON->sysv_count && RAW(SYS_kill, -1, 0) == -ESRCH) ||
+           fail(FAILURE_NOT_ALONE, "The program has several processes, or System V objects.");
 }
 
 /* What hooks have seen and the kernel does not tell. */

@@ -11,7 +11,6 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include "arena.h"
-#include "claims.h"
 #include "maps.h"
 #include "pagemap.h"
 #include "syscalls.h"
@@ -54,7 +53,7 @@ static bool may_be_watched(const struct region *region)
 /* Whether its pages belong to the image: a shared file is the file's, and nothing of the jacket's text changes. */
 static bool has_pages(const struct region *region)
 {
-    if (region->kind & REGION_VVAR)
+    if (region->kind & (REGION_VVAR | REGION_ELSEWHERE))
         return false;
     if ((region->kind & REGION_SHARED) && (region->capture || !(region->kind & REGION_ANONYMOUS)))
         return false;
@@ -100,8 +99,6 @@ static bool scan_region(const struct region *region, bool full)
 {
     enum backing backing = backing_of(region);
     bool readable = region->protection & 1;
-    if (ARENA->in_group && (region->kind & REGION_SHARED) && readable && !claim_memory(region))
-        return true;
     if (backing == NAMELESS_FILE && readable)
         RAW(SYS_madvise, region->start, region->end - region->start, MADV_POPULATE_READ); /* its file has no name */
     else if ((region->kind & REGION_SHARED) && readable)

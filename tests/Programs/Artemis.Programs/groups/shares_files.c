@@ -1,6 +1,7 @@
 /* Open files of every kind that a fork hands down. */
 #include "shares.h"
 
+#include <mqueue.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
@@ -101,6 +102,7 @@ static void notices(void)
     struct inotify_event event;
     int file = open("file", O_RDWR | O_CREAT, 0600), inotify = inotify_init();
     int number = inotify_add_watch(inotify, "file", IN_MODIFY);
+    MUST(open(".", O_RDONLY) >= 0 && inotify_add_watch(inotify, ".", IN_DELETE_SELF) > number);
     if (!member()) {
         hold();
         put(file, "changed");
@@ -140,5 +142,18 @@ static void name_space(void)
     hold();
 }
 
+static void queue(void)
+{
+    char name[32];
+    snprintf(name, sizeof name, "/ccr-shares-%d", first);
+    MUST(mq_open(name, O_RDONLY | O_CREAT, 0600, NULL) >= 0);
+    if (!member()) {
+        hold();
+        done();
+    }
+    hold();
+    MUST(mq_unlink(name) == 0);
+}
+
 KINDS({"offset", offset}, {"pipes", pipes}, {"events", events}, {"signals", signals}, {"notices", notices},
-      {"locks", locks}, {"namespace", name_space})
+      {"locks", locks}, {"namespace", name_space}, {"queue", queue})

@@ -8,14 +8,15 @@
 
 static const struct sockaddr_un named = {AF_UNIX, "socket"};
 
-/* Sends numbered octets until nothing more fits; how many. */
-static size_t fill(int fd)
+/* Sends numbered octets until they are enough, or nothing more fits; how many. */
+static size_t fill(int fd, size_t enough)
 {
-    static unsigned char octets[251 * 256];
+    static unsigned char octets[251 * 128];
     size_t sent = 0;
     for (size_t i = 0; i < sizeof octets; i++)
         octets[i] = i % 251;
-    for (ssize_t more; (more = send(fd, octets + sent % 251, sizeof octets - 251, MSG_DONTWAIT)) > 0;)
+    ssize_t more;
+    while (sent < enough && (more = send(fd, octets + sent % 251, sizeof octets - 251, MSG_DONTWAIT)) > 0)
         sent += (size_t)more;
     return sent;
 }
@@ -33,9 +34,9 @@ static size_t drain(int fd)
     return all;
 }
 
-static void talk(int here, int there)
+static void talk(int here, int there, size_t enough)
 {
-    size_t sent = fill(here);
+    size_t sent = fill(here, enough);
     if (!member()) {
         close(here);
         put(there, "before ");
@@ -56,7 +57,7 @@ static void pair(void)
 {
     int ends[2];
     MUST(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
-    talk(ends[0], ends[1]);
+    talk(ends[0], ends[1], SIZE_MAX);
 }
 
 static int connected(int type, const void *address, socklen_t octets)
@@ -71,7 +72,7 @@ static void by_name(void)
     int listener = socket(AF_UNIX, SOCK_STREAM, 0);
     MUST(bind(listener, (const void *)&named, sizeof named) == 0 && listen(listener, 8) == 0);
     int here = connected(SOCK_STREAM, &named, sizeof named);
-    talk(here, accept(listener, NULL, NULL));
+    talk(here, accept(listener, NULL, NULL), SIZE_MAX);
     put(connected(SOCK_STREAM, &named, sizeof named), "anew");
     expect(accept(listener, NULL, NULL), "anew");
 }
@@ -97,16 +98,98 @@ static int bound(int type, struct sockaddr_in *address)
     int fd = socket(AF_INET, type, 0);
     socklen_t octets = sizeof *address;
     *address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    MUST(type != SOCK_STREAM || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0);
     MUST(bind(fd, (void *)address, octets) == 0 && getsockname(fd, (void *)address, &octets) == 0);
     MUST(type != SOCK_STREAM || listen(fd, 8) == 0);
     return fd;
 }
 
-static void tcp(void)
+static void by_tcp(size_t enough)
 {
-    struct sockaddr_in address;
+    struct sockaddr_in address, peer;
     int listener = bound(SOCK_STREAM, &address), here = connected(SOCK_STREAM, &address, sizeof address);
-    talk(here, accept(listener, NULL, NULL));
+    talk(here, accept(listener, NULL, NULL), enough);
+    MUST(getsockopt(here, SOL_SOCKET, SO_PEERNAME, &peer, &(socklen_t){sizeof peer}) == 0);
+    MUST(peer.sin_port == address.sin_port);
+    put(connected(SOCK_STREAM, &address, sizeof address), "anew");
+    expect(accept(listener, NULL, NULL), "anew");
 }
 
-KINDS({"pair", pair}, {"by-name", by_name}, {"mailbox", mailbox}, {"tcp", tcp})
+static void tcp(void)
+{
+    by_tcp(1);
+}
+
+static void tcp_full(void)
+{
+    by_tcp(SIZE_MAX);
+}
+
+/* The sender has closed its end. */
+static void left_behind(size_t enough, int is_accepted)
+{
+    struct sockaddr_in address;
+    int listener = bound(SOCK_STREAM, &address), sender = connected(SOCK_STREAM, &address, sizeof address);
+    int reader = is_accepted ? accept(listener, NULL, NULL) : -1;
+    size_t sent = fill(sender, enough);
+    close(sender);
+    if (!member()) {
+        hold();
+        MUST(drain(is_accepted ? reader : accept(listener, NULL, NULL)) == sent);
+        done();
+    }
+    hold();
+}
+
+static void tcp_closed(void)
+{
+    left_behind(1, 1);
+}
+
+static void tcp_closed_full(void)
+{
+    left_behind(SIZE_MAX, 1);
+}
+
+static void tcp_unaccepted(void)
+{
+    left_behind(1, 0);
+}
+
+/* A listener of IPv6 that takes IPv4 too, and one that does not. */
+static void families(void)
+{
+    struct sockaddr_in6 six = {.sin6_family = AF_INET6};
+    int both = socket(AF_INET6, SOCK_STREAM, 0), only = socket(AF_INET6, SOCK_DGRAM, 0), yes = 1;
+    MUST(setsockopt(only, IPPROTO_IPV6, IPV6_V6ONLY, &yes, sizeof yes) == 0);
+    MUST(setsockopt(both, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0);
+    MUST(inet_pton(AF_INET6, "::ffff:127.0.0.1", &six.sin6_addr) == 1 && bind(both, (void *)&six, sizeof six) == 0);
+    MUST(listen(both, 8) == 0 && getsockname(both, (void *)&six, &(socklen_t){sizeof six}) == 0);
+    struct sockaddr_in four = {AF_INET, six.sin6_port, {htonl(INADDR_LOOPBACK)}, {0}};
+    int here = connected(SOCK_STREAM, &four, sizeof four);
+    talk(here, accept(both, NULL, NULL), 1);
+    MUST(getsockopt(only, IPPROTO_IPV6, IPV6_V6ONLY, &yes, &(socklen_t){sizeof yes}) == 0 && yes);
+}
+
+static void udp(void)
+{
+    struct sockaddr_in address, from;
+    char text[8];
+    int box = bound(SOCK_DGRAM, &address);
+    if (!member()) {
+        int sender = connected(SOCK_DGRAM, &address, sizeof address);
+        put(sender, "one");
+        put(sender, "two");
+        hold();
+        expect(sender, "two");
+        done();
+    }
+    hold();
+    expect(box, "one");
+    MUST(recvfrom(box, text, sizeof text, 0, (void *)&from, &(socklen_t){sizeof from}) == 3);
+    MUST(sendto(box, text, 3, 0, (void *)&from, sizeof from) == 3 && recv(box, text, 1, MSG_DONTWAIT) == -1);
+}
+
+KINDS({"pair", pair}, {"by-name", by_name}, {"mailbox", mailbox}, {"tcp", tcp}, {"tcp-full", tcp_full},
+      {"tcp-closed", tcp_closed}, {"tcp-closed-full", tcp_closed_full}, {"tcp-unaccepted", tcp_unaccepted},
+      {"families", families}, {"udp", udp})

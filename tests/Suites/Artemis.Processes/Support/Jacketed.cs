@@ -141,13 +141,18 @@ internal sealed class Jacketed : IAsyncDisposable
     {
         try
         {
-            return (Directory.GetDirectories($"/proc/{Pid}/task").Length, OpensAndCloses ? "" : Descriptors(Pid));
+            string[] threads = Directory.GetDirectories($"/proc/{Pid}/task");
+            return OpensAndCloses ? (1 + threads.Skip(1).Count(IsNoCopier), "") : (threads.Length, Descriptors(Pid));
         }
         catch (DirectoryNotFoundException)
         {
             throw new EndedEarlyException();
         }
     }
+
+    /// <summary>The jacket's own thread, which copies a file before it is changed, blocks all signals.</summary>
+    private static bool IsNoCopier(string thread) =>
+        ProcessStatus.Read(thread) is { Threads: > 0 } status && !status.Blocks(WireWords.JacketSignal);
 
     private static string Descriptors(int pid) => string.Join(
         ' ', Directory.GetFileSystemEntries($"/proc/{pid}/fd").Select(Path.GetFileName)

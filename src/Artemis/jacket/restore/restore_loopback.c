@@ -1,0 +1,159 @@
+/* Connections are made anew, and what waited in them is sent again. That needs no rights. */
+#define _GNU_SOURCE
+#include "restore_loopback.h"
+#include <fcntl.h>
+#include "end_restart.h"
+#include "endpoints.h"
+#include "plan.h"
+#include "restore_channels.h"
+#include "restore_numbers.h"
+#include "syscalls.h"
+
+#define FOR_EACH(one) \
+    for (const struct descriptor *one = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor), \
+                                 *end = one + PLAN_COUNT(SECTION_DESCRIPTORS, struct descriptor); one < end; one++)
+
+/* The killed program's connection may hold a port still (TIME_WAIT), and another machine has other addresses. */
+enum giving_up { PORT_HERE = 1, PORT_THERE = 2, HOSTS = 4, ALL_OF_THEM = 7 };
+
+static void set_option(long fd, int name, uint32_t value)
+{
+    RAW(SYS_setsockopt, fd, SOL_SOCKET, name, &value, sizeof value);
+}
+
+static union ip_address address_of(const void *saved, bool any_port, bool on_loopback)
+{
+    union ip_address address = ip_address_in(saved);
+    const uint32_t loopback = __builtin_bswap32(INADDR_LOOPBACK);
+    if (any_port)
+        address.four.sin_port = 0;
+    if (on_loopback && address.four.sin_family == AF_INET)
+        address.four.sin_addr.s_addr = loopback;
+    else if (on_loopback && IN6_IS_ADDR_V4MAPPED(&address.six.sin6_addr))
+        address.six.sin6_addr.s6_addr32[3] = loopback;
+    else if (on_loopback)
+        address.six.sin6_addr = (struct in6_addr)IN6ADDR_LOOPBACK_INIT;
+    return address;
+}
+
+/* The address is afterwards the one that it has got. */
+static long bound_to(union ip_address *address, int type)
+{
+    long fd = put_aside(RAW(SYS_socket, address->four.sin_family, type, 0));
+    set_option(fd, SO_REUSEADDR, type == SOCK_STREAM);
+    if (RAW(SYS_bind, fd, address, sizeof *address) == 0 &&
+        RAW(SYS_getsockname, fd, address, &(uint32_t){sizeof *address}) == 0)
+        return fd;
+    RAW(SYS_close, fd);
+    return -1;
+}
+
+/* The port may be one that others know. */
+static long accept_from(long listener, struct endpoint wanted)
+{
+    for (;;) {
+        union ip_address from;
+        long fd = put_aside(RAW(SYS_accept, listener, &from, &(uint32_t){sizeof from}));
+        if (fd < 0 || same_endpoint(endpoint_of(&from), wanted))
+            return fd;
+        RAW(SYS_close, fd);
+    }
+}
+
+static bool try_connect(const struct descriptor *one, const void *peer, unsigned given_up, long *ends)
+{
+    union ip_address here = address_of(one->address, given_up & PORT_HERE, given_up & HOSTS);
+    union ip_address there = address_of(peer, given_up & PORT_THERE, given_up & HOSTS);
+    union ip_address target = address_of(one->peer_address, true, given_up & HOSTS); /* there, in this end's family */
+    long listener = bound_to(&there, SOCK_STREAM);
+    ends[0] = bound_to(&here, SOCK_STREAM);
+    target.four.sin_port = there.four.sin_port;
+    bool is_made = RAW(SYS_listen, listener, 4096) == 0 && RAW(SYS_connect, ends[0], &target, sizeof target) == 0 &&
+                   RAW(SYS_getsockname, ends[0], &here, &(uint32_t){sizeof here}) == 0 &&
+                   (ends[1] = accept_from(listener, endpoint_of(&here))) >= 0;
+    RAW(SYS_close, listener);
+    if (!is_made)
+        RAW(SYS_close, ends[0]);
+    return is_made;
+}
+
+/* Asking for so much at once makes room for it, and unlike SO_RCVBUF leaves the kernel free to make more. */
+static void send_unread(long from, long to, const struct descriptor *reader)
+{
+    set_option(to, SO_RCVLOWAT, 2 * (uint32_t)reader->channel_length);
+    RAW(SYS_setsockopt, from, SOL_SOCKET, SO_SNDTIMEO, &(struct kernel_timespec){.seconds = 10},
+        sizeof(struct kernel_timespec));
+    refill(from, reader);
+}
+
+static void finish_end(long fd, const struct descriptor *one)
+{
+    if (one->shut)
+        RAW(SYS_shutdown, fd, SHUT_WR);
+    place_descriptor(fd, one);
+}
+
+static void restore_connection(const struct descriptor *one)
+{
+    const struct descriptor *peer = one->peer < 0 ? 0 : descriptor_of(one->peer);
+    long ends[2];
+    for (unsigned given_up = 0; !try_connect(one, peer ? peer->address : one->peer_address, given_up, ends); given_up++)
+        if (given_up == ALL_OF_THEM)
+            end_restart("a TCP connection within the program cannot be made again: is the loopback up?", 0);
+    send_unread(ends[1], ends[0], one);
+    if (peer) {
+        send_unread(ends[0], ends[1], peer);
+        finish_end(ends[1], peer);
+    } else {
+        RAW(SYS_close, ends[1]);
+    }
+    finish_end(ends[0], one);
+}
+
+void restore_connections(void)
+{
+    FOR_EACH(one)
+        if (one->type == DESCRIPTOR_CONNECTION && one->fd > one->peer)
+            restore_connection(one);
+}
+
+static bool is_udp(const struct descriptor *one)
+{
+    return one->type == DESCRIPTOR_SOCKET && one->protocol == IPPROTO_UDP && one->domain != AF_NETLINK &&
+           one->same_as < 0;
+}
+
+/* The program's own socket, or one in the place of a sender that has gone. */
+static long sender_at(union ip_address address)
+{
+    struct endpoint sender = endpoint_of(&address);
+    FOR_EACH(one) {
+        struct endpoint its = endpoint_of(one->address);
+        if (is_udp(one) && its.port == sender.port && (is_any_host(its) || same_host(its, sender)))
+            return RAW(SYS_dup, one->fd);
+    }
+    return bound_to(&address, SOCK_DGRAM);
+}
+
+/* A socket of either family sends to an address of IPv4. */
+static void send_datagram(const struct datagram *datagram, struct endpoint to)
+{
+    if (is_any_host(to))
+        to.host = endpoint_of(&datagram->sender).host;
+    union ip_address target = {.six = {.sin6_family = AF_INET6, .sin6_port = to.port, .sin6_addr = to.host}};
+    if (IN6_IS_ADDR_V4MAPPED(&to.host))
+        target.four = (struct sockaddr_in){AF_INET, to.port, {to.host.s6_addr32[3]}, {0}};
+    long sender = sender_at(datagram->sender);
+    RAW(SYS_sendto, sender, datagram + 1, datagram->length, MSG_DONTWAIT, &target, sizeof target);
+    RAW(SYS_close, sender);
+}
+
+void restore_datagrams(void)
+{
+    FOR_EACH(one)
+        for (uint64_t at = 0; is_udp(one) && at < one->channel_length;) {
+            const struct datagram *datagram = (const void *)(PLAN_AT(SECTION_CHANNELS, uint8_t) + one->channel + at);
+            send_datagram(datagram, endpoint_of(one->address));
+            at += (sizeof *datagram + datagram->length + 7) & ~7ull;
+        }
+}

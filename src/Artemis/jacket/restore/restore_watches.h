@@ -1,0 +1,11 @@
+/* What epoll and inotify watch, in a restart. */
+#ifndef CCR_JACKET_RESTORE_WATCHES_H
+#define CCR_JACKET_RESTORE_WATCHES_H
+
+#include "descriptors.h"
+
+/* All but those that a member has to add itself. */
+void restore_watches(void);
+void watch_by_epoll(const struct watch *watch);
+
+#endif
