@@ -1,5 +1,5 @@
+using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
-using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Groups;
 

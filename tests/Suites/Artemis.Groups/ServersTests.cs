@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
 

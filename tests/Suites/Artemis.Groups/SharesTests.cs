@@ -1,3 +1,4 @@
+using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 using Ccr.TestSupport;

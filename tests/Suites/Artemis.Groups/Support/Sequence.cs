@@ -1,11 +1,12 @@
 using System.Diagnostics;
+using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 using Ccr.Databases.Testing;
 using Ccr.Demo;
 using Ccr.Processes;
 using Ccr.TestSupport;
 
-namespace Ccr.Artemis.Processes.Support;
+namespace Ccr.Artemis.Groups.Support;
 
 /// <summary>
 /// samples/MemoryInStep as a user runs it: a PostgreSQL cluster, a manager that knows it, and the sample under

@@ -1,10 +1,11 @@
 using System.Diagnostics;
+using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 using Ccr.Demo;
 using Ccr.Protocol.Names;
 using Ccr.TestSupport;
 
-namespace Ccr.Artemis.Processes.Support;
+namespace Ccr.Artemis.Groups.Support;
 
 /// <summary>
 /// A node that is lost as a whole: its manager, its Location Server, what runs or keeps a group on it, and its disk. It

@@ -1,8 +1,9 @@
+using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
 using Xunit.Abstractions;
 
-namespace Ccr.Artemis.Processes;
+namespace Ccr.Artemis.Groups;
 
 /// <summary>
 /// Memory as a resource: samples/MemoryInStep counts in memory alone, and each of its atomic actions has two branches,

@@ -1,7 +1,8 @@
+using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
 
-namespace Ccr.Artemis.Processes;
+namespace Ccr.Artemis.Groups;
 
 /// <summary>
 /// A program whose machine is lost, disk and all, goes on at the one that keeps its backup; then that one is lost too.

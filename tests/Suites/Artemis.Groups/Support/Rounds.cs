@@ -1,7 +1,7 @@
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
 
-namespace Ccr.Artemis.Groups;
+namespace Ccr.Artemis.Groups.Support;
 
 /// <summary>
 /// Programs that work round after round, check each one themselves, and print its number, until the file "go" is there.
