@@ -66,7 +66,10 @@ prepare() {
 build() {
   local wanted="$commits ${taken[*]} $project" file
   # tests/NAME is the group NAME, wherever in tests/ it lay at that time.
-  file=$(cd "$tree" && find tests -path "*/${project#tests/}/*.csproj") && [ -n "$file" ] || return 1
+  file=$(cd "$tree" && find tests -path "*/${project#tests/}/*.csproj")
+  # The test may have belonged to another group then.
+  [ -n "$file" ] || file=$(cd "$tree" && ls "$(dirname "$(grep -rlw --include='*.cs' "$name" tests)")"/*.csproj)
+  [ -n "$file" ] || return 1
   library=$(basename "$file" .csproj)
   assembly=$(sed -n 's:.*<AssemblyName>\(.*\)</AssemblyName>.*:\1:p' "$tree/$file")
   library=$tree/artifacts/bin/$library/release/${assembly:-$library}.dll
