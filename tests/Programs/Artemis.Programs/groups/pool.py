@@ -13,7 +13,7 @@ def square(number: int) -> int:
 
 
 def main() -> None:
-    with multiprocessing.get_context("fork").Pool(3, maxtasksperchild=200) as pool:
+    with multiprocessing.get_context("fork").Pool(3) as pool:
         rounds = 0
         while not os.path.exists("go"):
             rounds += 1
