@@ -80,10 +80,17 @@ internal sealed class FilesBefore(string folder)
     /// be brought back to, the first copy is what it held at the earlier one.
     /// </summary>
     /// <param name="timesNs">Of these checkpoints.</param>
-    internal void ForgetRepeated(IReadOnlyCollection<long> timesNs)
+    /// <param name="isAnotherBegun">Whether one is being taken that is not among them: it needs a copy too.</param>
+    internal void ForgetRepeated(IReadOnlyCollection<long> timesNs, Func<bool> isAnotherBegun)
     {
+        IReadOnlyList<KeptNote> notes = Since(0);
+        if (isAnotherBegun())
+        {
+            return;
+        }
+
         Dictionary<FileId, (KeptKind Kind, int After)> last = [];
-        foreach (KeptNote note in Since(0).Reverse())
+        foreach (KeptNote note in notes.Reverse())
         {
             int after = timesNs.Count(time => time < note.AtNs);
             bool isRepeated = note.Kind == KeptKind.Content

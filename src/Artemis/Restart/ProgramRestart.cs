@@ -215,8 +215,8 @@ internal sealed class ProgramRestart(
         if (before.HasLostSince(sinceNs))
         {
             request.Tell(
-                $"Not all that the program changed after checkpoint {number} could be kept as it was (full disk, or no "
-                + "right to read it): look at its files.");
+                $"Not all that the program changed after checkpoint {number} could be kept as it was (full disk, no "
+                + "right to read it, or a child without a jacket): look at its files.");
         }
 
         if (store.Read(state => state.Checkpoints.Any(

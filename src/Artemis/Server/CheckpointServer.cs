@@ -27,6 +27,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     private readonly Task _periodic;
     private readonly Task _telling;
     private Task _compacting = Task.CompletedTask;
+    private int _begun; // counts the checkpoints that were asked for
     private int _disposed;
 
     private CheckpointServer(CheckpointServerOptions options, IDisposable claim, GroupStore store)
@@ -154,6 +155,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         await _taking.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
+            Interlocked.Increment(ref _begun);
             Taken taken = await _taker.TakeAsync(_gate, cancellation).ConfigureAwait(false);
             if (_backup is not null)
             {
@@ -174,13 +176,14 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <summary>Whatever has become of a checkpoint: those that are not committed take room too.</summary>
     private void HasEnded()
     {
+        int begun = Volatile.Read(ref _begun);
         if (_compacting.IsCompleted)
         {
-            _compacting = Task.Run(Tidy);
+            _compacting = Task.Run(() => Tidy(begun));
         }
     }
 
-    private void Tidy()
+    private void Tidy(int begun)
     {
         try
         {
@@ -188,7 +191,8 @@ public sealed class CheckpointServer : IAsyncDisposable
             if (restartable.Length > 0)
             {
                 _options.Folder.Before.ForgetUntil(restartable.Min(one => one.AtNs), restartable[0].Number);
-                _options.Folder.Before.ForgetRepeated([.. restartable.Select(one => one.AtNs)]);
+                _options.Folder.Before.ForgetRepeated(
+                    [.. restartable.Select(one => one.AtNs)], () => Volatile.Read(ref _begun) != begun);
             }
 
             if (_store.IsCompactionDue)

@@ -62,8 +62,8 @@ internal sealed class GroupBranches(
         }
         catch (CheckpointFailedException failed)
         {
-            turn.Leave(branch);
             hasEnded();
+            turn.Leave(branch);
             return BranchVote.Refuse(failed.Message);
         }
     }

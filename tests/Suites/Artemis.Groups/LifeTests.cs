@@ -72,6 +72,25 @@ public sealed class LifeTests
     }
 
     [Fact]
+    public async Task A_restart_says_that_a_child_without_a_jacket_may_have_changed_files()
+    {
+        using Work work = new();
+        await using Jacketed program = await StartAsync(
+            work, $"{Waits}; env PATH=/nowhere:{Rounds.Named("")} unjacketed go; sleep 600");
+        await program.TakeAsync();
+        await program.KillAsync();
+        await program.RestartAsync();
+        Assert.DoesNotContain(program.Log, line => line.Contains("Not all", StringComparison.Ordinal));
+        work.Write("go", "");
+        await SaidAsync(work, "no jacket here\nto the end\n");
+
+        await program.KillAsync();
+        await program.RestartAsync();
+
+        Assert.Contains(program.Log, line => line.Contains("a child without a jacket", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task A_checkpoint_restarts_though_the_program_has_become_another_one_since()
     {
         using Work work = new();

@@ -76,7 +76,8 @@ public sealed class ChangesUndoneTests : IDisposable
             Note($"{at}-content-{IdOf("b")}-6", "b");
         }
 
-        new FilesBefore(In("before")).ForgetRepeated([0, 3]); // a restart may go back to 0, and to 3
+        new FilesBefore(In("before")).ForgetRepeated([0], () => true); // the one at 3 is not promised yet
+        new FilesBefore(In("before")).ForgetRepeated([0, 3], () => false); // a restart may go back to 0, and to 3
         Assert.Equal(
             ["1-kept", "4-kept"],
             Directory.GetFiles(In("before"), "*-kept").Select(Path.GetFileName).Order());

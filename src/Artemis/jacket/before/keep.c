@@ -169,3 +169,14 @@ void keep_if_begun(void)
     known_forget_all();
     KEEPER->is_on = RAW(SYS_access, KEEPER->note, 0) == 0;
 }
+
+void keep_unseen(void)
+{
+    struct change change = change_begin();
+    if (change.is_held && KEEPER->is_on) {
+        keeper_lock();
+        lose();
+        keeper_unlock();
+    }
+    change_end(&change);
+}

@@ -21,6 +21,9 @@ void keep_cut(int descriptor);
 /* What was made a moment ago, by its name, or "" and a descriptor: nothing of it has to be kept. */
 void keep_made(int folder, const char *path);
 
+/* Before a program is executed whose changes no hook will see: a restart owns to that. */
+void keep_unseen(void);
+
 /* All stand: from now on it is kept what this checkpoint would have to go back to. */
 void keep_from_here(void);
 /* The checkpoint holds this file whole. */

@@ -4,6 +4,7 @@
  * They run between fork and exec, and in signal handlers: the stack is all the memory they take.
  */
 #define _GNU_SOURCE
+#include "next_program.h"
 #include "preload.h"
 #include "real.h"
 
@@ -13,12 +14,12 @@
 extern char **environ;
 
 /* Calls a real exec with the jacket's environment, or with the program's where it gets none. */
-#define EXECUTE(programs, call) \
+#define EXECUTE(name, searches, programs, call) \
     do { \
-        size_t room = jacket_environment_octets(programs); \
+        jacket_before_exec(); \
+        size_t room = next_program_is_given_jacket(name, searches) ? jacket_environment_octets(programs) : 0; \
         char *const *environment = \
             room ? jacket_environment_in(alloca(room), programs, jacket_is_first()) : (char *const *)(programs); \
-        jacket_before_exec(); \
         int result = real()->call; \
         jacket_exec_failed(); \
         return result; \
@@ -29,22 +30,22 @@ HOOK int execve(const char *path, char *const *arguments, char *const *programs)
 {
     if (access(path, X_OK) != 0)
         return real()->execve(path, arguments, programs);
-    EXECUTE(programs, execve(path, arguments, environment));
+    EXECUTE(path, false, programs, execve(path, arguments, environment));
 }
 
 HOOK int execvpe(const char *name, char *const *arguments, char *const *programs)
 {
-    EXECUTE(programs, execvpe(name, arguments, environment));
+    EXECUTE(name, true, programs, execvpe(name, arguments, environment));
 }
 
 HOOK int fexecve(int descriptor, char *const *arguments, char *const *programs)
 {
-    EXECUTE(programs, fexecve(descriptor, arguments, environment));
+    EXECUTE("", false, programs, fexecve(descriptor, arguments, environment));
 }
 
 HOOK int execveat(int folder, const char *path, char *const *arguments, char *const *programs, int flags)
 {
-    EXECUTE(programs, execveat(folder, path, arguments, environment, flags));
+    EXECUTE(folder == AT_FDCWD ? path : "", false, programs, execveat(folder, path, arguments, environment, flags));
 }
 
 HOOK int execv(const char *path, char *const *arguments)

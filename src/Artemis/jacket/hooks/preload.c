@@ -6,6 +6,7 @@
 #define _GNU_SOURCE
 #include "preload.h"
 #include "real.h"
+#include "arena.h"
 #include "syscalls.h"
 
 #include <stdlib.h>
@@ -86,7 +87,11 @@ __attribute__((constructor)) static void take_out(int count, char **arguments, c
             *kept++ = users;
     }
     *kept = NULL;
-    library_octets = ours[OURS_COUNT - 1] ? strlen(ours[OURS_COUNT - 1]) : 0;
+    if (!jacket_is_on())
+        return;
+    mask_own_signal(SIG_BLOCK); /* a checkpoint, and a restart elsewhere, may have come even before this */
+    jacket_environment_moved(ARENA->socket_path, ARENA->library);
+    mask_own_signal(SIG_UNBLOCK);
 }
 
 /* A restart may find the group in another folder: what the program executes next has to find it too. */

@@ -1,22 +1,66 @@
 /* These execute a program inside the C library, where the hooks of exec do not reach. It wears the jacket too. */
 #define _GNU_SOURCE
+#include "keep.h"
+#include "next_program.h"
 #include "preload.h"
+#include "syscalls.h"
 #include "real.h"
 
 #include <alloca.h>
 #include <string.h>
 
-#define SPAWN(name) \
+/* A file action, as glibc has laid it out since 2.29. */
+struct action {
+    enum { ACTION_OPEN = 2, ACTION_CHDIR, ACTION_FCHDIR } kind;
+    union {
+        struct {
+            int descriptor;
+            const char *path;
+            int flags;
+            mode_t mode;
+        };
+        const char *folder;
+    };
+};
+
+/* The child opens these before it has a jacket. */
+static void keep_what_is_opened(const posix_spawn_file_actions_t *actions)
+{
+    const struct action *action = (const struct action *)actions->__actions;
+    struct change change = change_begin();
+    long folder = AT_FDCWD;
+    for (int left = actions->__used; change.is_held && left; left--, action++) {
+        long before = folder;
+        if (action->kind == ACTION_OPEN && (action->flags & (O_ACCMODE | O_CREAT | O_TRUNC)))
+            keep_opened(&change, (int)folder, action->path, action->flags);
+        else if (action->kind == ACTION_CHDIR)
+            folder = RAW(SYS_openat, folder, action->folder, O_PATH | O_CLOEXEC, 0);
+        else if (action->kind == ACTION_FCHDIR)
+            folder = RAW(SYS_openat, action->descriptor, ".", O_PATH | O_CLOEXEC, 0);
+        if (folder != before)
+            RAW(SYS_close, before);
+    }
+    RAW(SYS_close, folder);
+    change_end(&change);
+}
+
+/* No checkpoint comes between what is kept and the child. Its own jacket frees the signal again. */
+#define SPAWN(name, searches) \
     HOOK int name(pid_t *child, const char *path, const posix_spawn_file_actions_t *actions, \
                   const posix_spawnattr_t *attributes, char *const *arguments, char *const *programs) \
     { \
-        size_t room = jacket_environment_octets(programs); \
+        mask_own_signal(SIG_BLOCK); \
+        if (actions) \
+            keep_what_is_opened(actions); \
+        size_t room = next_program_is_given_jacket(path, searches) ? jacket_environment_octets(programs) : 0; \
         char *const *environment = room ? jacket_environment_in(alloca(room), programs, false) : programs; \
-        return real()->name(child, path, actions, attributes, arguments, environment); \
+        int error = real()->name(child, path, actions, attributes, arguments, environment); \
+        mask_own_signal(SIG_UNBLOCK); \
+        return error; \
     }
 
-SPAWN(posix_spawn)
-SPAWN(posix_spawnp)
+SPAWN(posix_spawn, false)
+SPAWN(posix_spawnp, true)
 
 enum { ARGUMENT_OCTETS_MAX = 128 << 10 }; /* the kernel's */
 

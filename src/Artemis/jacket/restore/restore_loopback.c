@@ -97,7 +97,9 @@ static void restore_connection(const struct descriptor *one)
 {
     const struct descriptor *peer = one->peer < 0 ? 0 : descriptor_of(one->peer);
     long ends[2];
-    for (unsigned given_up = 0; !try_connect(one, peer ? peer->address : one->peer_address, given_up, ends); given_up++)
+    unsigned always = peer ? 0 : PORT_THERE; /* that port may be another program's */
+    const void *there = peer ? peer->address : one->peer_address;
+    for (unsigned given_up = always; !try_connect(one, there, given_up | always, ends); given_up++)
         if (given_up == ALL_OF_THEM)
             end_restart("a TCP connection within the program cannot be made again: is the loopback up?", 0);
     send_unread(ends[1], ends[0], one);

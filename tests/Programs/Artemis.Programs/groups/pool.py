@@ -22,6 +22,9 @@ def main() -> None:
             assert subprocess.check_output(["/bin/cat"], input=b"through", env={}) == b"through"
             assert os.system("exit 3") == 3 << 8
             assert os.waitpid(os.posix_spawn("/bin/false", ["false"], {}), 0)[1] == 1 << 8
+            append = [(os.POSIX_SPAWN_OPEN, 1, "lines", os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)]
+            os.waitpid(os.posix_spawnp("echo", ["echo"], os.environ, file_actions=append), 0)
+            assert os.path.getsize("lines") == rounds
             print(rounds, flush=True)
 
 
