@@ -189,7 +189,7 @@ public sealed class FasterAtomicActionLog : IAtomicActionLog
             if (_failure is null)
             {
                 ForceRecords();
-                WriteWitness(cleanStop: true);
+                WriteWitness(cleanStop: _tail.TryTrim());
             }
         }
         catch (LogFailedException)
@@ -226,7 +226,7 @@ public sealed class FasterAtomicActionLog : IAtomicActionLog
     {
         _writer.Reset();
         new LogRecord(Self.Log, _sequence + 1, content, _sequence - _forcedSequence).Write(_writer);
-        ReadOnlySpan<byte> envelope = _writer.Written;
+        ReadOnlyMemory<byte> envelope = _writer.WrittenMemory;
         Invariant.Holds(envelope.Length <= _geometry.EnvelopeOctetsMax, "a log record fits a page of the log");
         int octets = LogGeometry.EntryOctets(envelope.Length);
         if (!_space.Fits(UsedOctets, octets))

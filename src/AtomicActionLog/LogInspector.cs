@@ -22,7 +22,7 @@ public static class LogInspector
     /// <exception cref="LogFailedException">The directory holds no log that this program can read.</exception>
     public static IEnumerable<InspectedRecord> Read(string directory)
     {
-        LogFiles files = new(directory);
+        LogFiles files = new(directory) { MayBeInUse = true };
         return Read(files, IdentityOf(files));
     }
 
@@ -30,7 +30,7 @@ public static class LogInspector
     /// <exception cref="LogFailedException">The directory holds no log that this program can read.</exception>
     public static LogReport Verify(string directory)
     {
-        LogFiles files = new(directory);
+        LogFiles files = new(directory) { MayBeInUse = true };
         LogIdentityFile identity = IdentityOf(files);
         SortedDictionary<string, long> kinds = new(StringComparer.Ordinal);
         long first = 0;

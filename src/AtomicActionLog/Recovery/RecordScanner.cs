@@ -241,5 +241,18 @@ internal sealed class RecordScanner : IDisposable
         _position = _pageLength;
     }
 
-    private int Read(Stream file) => file.ReadAtLeast(_page, _page.Length, throwOnEndOfStream: false);
+    // A running manager may overtake us in the zeros that it has written ahead, so that we see a hole that never was.
+    // All before the last octet that we saw was written before that one, and is read again.
+    private int Read(Stream file)
+    {
+        int length = file.ReadAtLeast(_page, _page.Length, throwOnEndOfStream: false);
+        if (_files.MayBeInUse)
+        {
+            int seen = length == _page.Length ? length : _page.AsSpan(0, length).LastIndexOfAnyExcept((byte)0) + 1;
+            file.Position -= length;
+            _ = file.ReadAtLeast(_page.AsSpan(0, seen), seen, throwOnEndOfStream: false);
+        }
+
+        return length;
+    }
 }

@@ -10,6 +10,9 @@ internal sealed class LogFiles(string directory, IDisk? disk = null)
     /// <summary>The log's directory, as a full path.</summary>
     internal string Root { get; } = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
 
+    /// <summary>True for a reader without the log's lock: a manager may write meanwhile.</summary>
+    internal bool MayBeInUse { get; init; }
+
     /// <summary>The disk that holds them.</summary>
     internal IDisk Disk { get; } = disk ?? SystemDisk.Instance;
 

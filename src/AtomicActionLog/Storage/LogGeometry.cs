@@ -43,6 +43,12 @@ internal readonly record struct LogGeometry(int PageOctets, int SegmentOctets)
     /// <summary>Octets that an envelope takes in the log, alignment included.</summary>
     internal static int EntryOctets(int envelopeOctets) => EntryHeaderOctets + ((envelopeOctets + 3) & ~3);
 
+    /// <summary>The address at which the sector of an address begins.</summary>
+    internal static long SectorOf(long address) => address & ~(SectorOctets - 1L);
+
+    /// <summary>The address at which the page of an address begins.</summary>
+    internal long PageOf(long address) => address & ~(PageOctets - 1L);
+
     internal int SegmentOf(long address) => (int)(address / SegmentOctets);
 
     internal long StartOf(int segment) => (long)segment * SegmentOctets;
