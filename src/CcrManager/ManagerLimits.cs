@@ -24,14 +24,14 @@ public static class ManagerLimits
     /// <summary>Turns that a pool thread does before it queues for its next share.</summary>
     public const int PoolTurnsMax = 64;
 
-    /// <summary>Inputs of one session that may wait in the lanes; past it the session is closed.</summary>
+    /// <summary>Inputs of one session that may wait in the lanes; then it is not read for a while.</summary>
     public const int SessionInputsMax = 16_384;
 
-    /// <summary>Inputs of one link that may wait in the lanes; past it the link is closed.</summary>
+    /// <summary>Inputs of one link that may wait in the lanes; then it is not read for a while.</summary>
     public const int LinkInputsMax = 65_536;
 
     /// <summary>
-    /// Octets of one connection's inputs that may wait in the lanes; past it the connection is closed.
+    /// Octets of one connection's inputs that may wait in the lanes; then it is not read for a while.
     /// </summary>
     public const long InputOctetsMax = 64L << 20;
 

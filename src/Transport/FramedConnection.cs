@@ -20,7 +20,9 @@ public sealed class FramedConnection : IAsyncDisposable
     private readonly FramedConnectionOptions _options;
     private readonly OutBuffer _out;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _closed = new();
     private string? _closeReason;
+    private Task? _pause;
 
     private FramedConnection(Carrier carrier, IFrameSink sink, FramedConnectionOptions options)
     {
@@ -56,6 +58,9 @@ public sealed class FramedConnection : IAsyncDisposable
     /// <summary>True once the connection is closed, by whom ever; nothing is sent any more.</summary>
     public bool IsClosed => Volatile.Read(ref _closeReason) is not null;
 
+    /// <summary>True when the other end is in this process, and is reached past the socket.</summary>
+    public bool IsInProcess => _carrier is MemoryCarrier;
+
     /// <summary>Ends after <see cref="IFrameSink.OnClosed"/> has returned.</summary>
     public Task Ended => _ended.Task;
 
@@ -90,6 +95,12 @@ public sealed class FramedConnection : IAsyncDisposable
     public void Flush() => _out.Flush();
 
     /// <summary>
+    /// For the sink, within <see cref="IFrameSink.OnFrame"/>: the batch ends with this frame, and nothing more is read
+    /// until the task has ended. The sender is slowed down, and no thread waits. Null changes nothing.
+    /// </summary>
+    public void PauseUntil(Task? room) => _pause = room ?? _pause;
+
+    /// <summary>
     /// Closes the connection, once; later calls change nothing. What is buffered is given to the carrier as far as it
     /// takes it. <see cref="IFrameSink.OnClosed"/> follows on the receiving thread.
     /// </summary>
@@ -104,6 +115,7 @@ public sealed class FramedConnection : IAsyncDisposable
 
         _out.Close();
         _carrier.Close();
+        _ = _closed.CancelAsync(); // the receive loop must not go on in the caller's thread
     }
 
     /// <summary>Closes the connection and waits until its sink has been told (unless the sink itself calls).</summary>
@@ -170,7 +182,15 @@ public sealed class FramedConnection : IAsyncDisposable
             }
 
             buffer.Received(received);
-            if (GiveFrames(buffer) is string wrong)
+            string? wrong = GiveFrames(buffer);
+            while (_pause is { } pause)
+            {
+                _pause = null;
+                await pause.WaitAsync(_closed.Token).ConfigureAwait(false);
+                wrong = GiveFrames(buffer);
+            }
+
+            if (wrong is not null)
             {
                 Call((sink, connection) => sink.OnUnreadable(connection, wrong));
                 Close(wrong);
@@ -187,7 +207,7 @@ public sealed class FramedConnection : IAsyncDisposable
         {
             string? wrong = null;
             bool given = false;
-            while (!IsClosed)
+            while (!IsClosed && _pause is null)
             {
                 int limit = _options.FrameOctetsMax;
                 BerError error = BerFrame.Measure(buffer.Pending, out int frameOctets, limit);

@@ -193,16 +193,10 @@ internal sealed class LinkReceiver(
         return status.Ok ? number : null;
     }
 
-    private void Enqueue(Link link, LaneHost lane, Input input, int octets)
+    private static void Enqueue(Link link, LaneHost lane, Input input, int octets)
     {
-        if (link.Inflow.TryTake(octets))
-        {
-            lane.Enqueue(input, link.Inflow, octets);
-        }
-        else
-        {
-            Break(link, "It sends faster than it can be served, and more waits than the limit allows.");
-        }
+        link.Connection!.PauseUntil(link.Inflow.Take(octets));
+        lane.Enqueue(input, link.Inflow, octets);
     }
 
     private void Break(Link link, string why)

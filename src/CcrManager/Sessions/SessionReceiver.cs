@@ -340,16 +340,10 @@ internal sealed class SessionReceiver(
     private void ToLane(Session session, AtomicActionId action, SessionMessage message, int octets) =>
         Enqueue(session, lanes.Of(action), new SessionReceived(session.Id, message), octets);
 
-    private void Enqueue(Session session, LaneHost lane, Input input, int octets)
+    private static void Enqueue(Session session, LaneHost lane, Input input, int octets)
     {
-        if (session.Inflow.TryTake(octets))
-        {
-            lane.Enqueue(input, session.Inflow, octets);
-        }
-        else
-        {
-            Break(session, "It sends faster than it can be served, and more waits than the limit allows.");
-        }
+        session.Connection.PauseUntil(session.Inflow.Take(octets));
+        lane.Enqueue(input, session.Inflow, octets);
     }
 
     private void Break(Session session, string why)

@@ -1,0 +1,56 @@
+using Ccr.CcrManager.Lanes;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+using Ccr.TestSupport;
+
+namespace Ccr.CcrManager.Tests;
+
+/// <summary>A connection that says more than its lanes can take is slowed down, and loses nothing.</summary>
+public sealed class BusyLanesTests
+{
+    private const string Server = "tokyo.files";
+
+    [Fact]
+    public async Task AServerThatConfirmsFiftyThousandBranchesAtOnceKeepsItsSession()
+    {
+        await using ManagerFixture manager = await ManagerFixture.StartAsync("tokyo", options => options.Lanes = 1);
+        await using var server = await manager.ServerAsync(Server);
+        LaneHost lane = manager.Service.Runtime!.Lanes[0];
+        TaskCompletionSource busy = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<int> waited = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = Task.Run(() => lane.Post(new LaneJob(_ =>
+        {
+            busy.SetResult();
+            SpinWait.SpinUntil(() => lane.Waiting >= ManagerLimits.SessionInputsMax, TimeSpan.FromMinutes(1));
+            waited.SetResult(lane.Waiting);
+        })));
+        await busy.Task;
+
+        AeTitle tokyo = AeTitle.Of(NodeName.Parse("tokyo"));
+        for (ulong number = 1; number <= 50_000; number++)
+        {
+            Suffix suffix = Suffix.OfCounter(1, number);
+            server.Say(new Done(Server, new(tokyo, suffix), new(tokyo, suffix), DoneOutcome.Committed, ""));
+        }
+
+        server.Say(new AskOutcome(7, new(tokyo, Suffix.OfCounter(1, 60_000))));
+
+        Assert.Equal(7, (await server.UntilAsync<OutcomeIs>()).Reference);
+        Assert.InRange(await waited.Task, ManagerLimits.SessionInputsMax - 10, ManagerLimits.SessionInputsMax + 10);
+    }
+
+    [Theory]
+    [InlineData(4, 1_000)]
+    [InlineData(1_000, 40)]
+    public void AConnectionGoesOnWhenHalfOfItsShareIsFree(int inputsMax, int octetsMax)
+    {
+        Inflow inflow = new(inputsMax, octetsMax);
+        Assert.All([inflow.Take(10), inflow.Take(10), inflow.Take(10)], Assert.Null);
+        Task room = inflow.Take(10)!;
+
+        inflow.Release(10);
+        Assert.False(room.IsCompleted);
+        inflow.Release(10);
+        Assert.True(room.IsCompleted);
+    }
+}
