@@ -49,6 +49,12 @@ public sealed record CcrTransactionsOptions
         }
     } = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// Assisted mode: the drivers of a scope prepare side by side, and commit side by side, where nobody else has
+    /// enlisted. False: one after the other, in the order in which they enlisted, by the thread that ends the scope.
+    /// </summary>
+    public bool DriversSideBySide { get; init; } = true;
+
     /// <summary>The clock of every wait.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 }

@@ -44,6 +44,11 @@ internal sealed class AssistedCommit(CcrTransactions owner, AssistedWork work, S
             return;
         }
 
+        if (outcome.IsCommitted)
+        {
+            work.TrySideBySide();
+        }
+
         answer.Ended(outcome);
         _ = HandOverAsync(outcome);
     }

@@ -84,6 +84,21 @@ internal sealed class AssistedWork
     /// <summary>The drivers that take part; null when this runtime does not say.</summary>
     public DriverCount? DriversNow() => EnlistedDrivers.Count(_transaction);
 
+    /// <summary>Lets the drivers have their next phase side by side; false: the runtime calls them in turn.</summary>
+    /// <param name="then">Runs after that phase.</param>
+    public bool TrySideBySide(Action? then = null)
+    {
+        try
+        {
+            return _owner.Options.DriversSideBySide && Action.Enlisted.All.Count == 0
+                && EnlistedDrivers.TrySeats(_transaction, seats => DriverPhase.Take(seats, then));
+        }
+        catch (ObjectDisposedException)
+        {
+            return false; // another thread has just rolled it back
+        }
+    }
+
     /// <summary>Asks what is prepared under the scope's name.</summary>
     public AssistedVote Ask(bool isDecidedHere)
     {

@@ -33,7 +33,12 @@ internal sealed class PhaseOne(CcrTransactions owner, AssistedWork work, Transac
 
         _limit = owner.Options.Time.CreateTimer(
             static own => ((PhaseOne)own!).TooLong(), this, owner.Options.PrepareTimeout, Timeout.InfiniteTimeSpan);
-        preparingEnlistment.Prepared();
+
+        // The decision is asked for in the thread of the last vote, which has to be the one that ends the scope.
+        if (!work.TrySideBySide(then: preparingEnlistment.Prepared))
+        {
+            preparingEnlistment.Prepared();
+        }
     }
 
     /// <inheritdoc/>

@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Transactions;
@@ -27,7 +26,7 @@ internal static class EnlistedDrivers
     ];
 
     private static readonly ConcurrentDictionary<Type, string> Assemblies = new();
-    private static readonly Reader? Known = TryMake();
+    private static readonly RuntimeEnlistments? Known = RuntimeEnlistments.TryMake();
     private static readonly DriverCount? None = new DriverCount(0, []);
 
     /// <summary>True when this runtime lets us look.</summary>
@@ -81,6 +80,32 @@ internal static class EnlistedDrivers
         }
     }
 
+    /// <summary>
+    /// Gives the seats of a transaction's drivers to somebody, while its state cannot change. False, and nothing is
+    /// given, unless it is undecided and has two or more of Npgsql's behind ours, and nobody else.
+    /// </summary>
+    public static bool TrySeats(Transaction transaction, Action<IReadOnlyList<DriverSeat>> take)
+    {
+        if (Known is not { CanReplace: true } || Monitor.IsEntered(Known.LockOf(transaction)))
+        {
+            return false; // a driver in another thread could not answer
+        }
+
+        lock (Known.LockOf(transaction))
+        {
+            DriverSeat[] seats = [.. Known.Enlistments(transaction).Select(Known.SeatOf)];
+            if (seats is not [{ Driver: PhaseOne }, _, _, ..] || Known.HasPhaseZero(transaction)
+                || transaction.TransactionInformation.Status != TransactionStatus.Active
+                || !seats.Skip(1).All(seat => DriverOf(seat.Driver) == "Npgsql"))
+            {
+                return false;
+            }
+
+            take(seats[1..]);
+            return true;
+        }
+    }
+
     private static string DriverOf(object notification) => Assemblies.GetOrAdd(
         notification.GetType(), static type => type.Assembly.GetName().Name ?? "");
 
@@ -89,82 +114,5 @@ internal static class EnlistedDrivers
         object? session = driver.GetType().GetField("_connector", Fields)?.GetValue(driver);
         return session?.GetType().GetProperty("IsReady", Fields)?.GetValue(session) is true
             || session?.GetType().GetProperty("IsBroken", Fields)?.GetValue(session) is true;
-    }
-
-    /// <summary>Makes the reader, and tries it on a transaction of its own.</summary>
-    private static Reader? TryMake()
-    {
-        try
-        {
-            Reader reader = new();
-            using CommittableTransaction trial = new();
-            Probe first = new(), second = new();
-            trial.EnlistVolatile(first, EnlistmentOptions.None);
-            trial.EnlistVolatile(second, EnlistmentOptions.None);
-            bool isRight = reader.Enlisted(trial).SequenceEqual([first, second]);
-            trial.Rollback();
-            return isRight ? reader : null;
-        }
-        catch (Exception e) when (e is MissingFieldException or NullReferenceException or InvalidCastException
-            or FieldAccessException or ArgumentException or TransactionException)
-        {
-            return null; // built otherwise: nothing can be counted
-        }
-    }
-
-    private sealed class Reader
-    {
-        private readonly FieldInfo _internal = Field(typeof(Transaction), "_internalTransaction");
-        private readonly FieldInfo _volatiles;
-        private readonly FieldInfo _enlistments;
-        private readonly FieldInfo _count;
-        private readonly FieldInfo _notification;
-        private readonly FieldInfo? _state;
-        private readonly PropertyInfo? _vote;
-
-        public Reader()
-        {
-            _volatiles = Field(_internal.FieldType, "_phase1Volatiles");
-            _enlistments = Field(_volatiles.FieldType, "_volatileEnlistments");
-            _count = Field(_volatiles.FieldType, "_volatileEnlistmentCount");
-            Type one = _enlistments.FieldType.GetElementType()!;
-            _notification = Field(one, "_twoPhaseNotifications");
-            _state = one.GetField("_twoPhaseState", Fields);
-            _vote = one.GetProperty("PreparingEnlistment", Fields);
-        }
-
-        public IReadOnlyList<object> Enlisted(Transaction transaction) =>
-            [.. Enlistments(transaction).Select(NotificationOf).OfType<object>()];
-
-        public IReadOnlyList<object> Enlistments(Transaction transaction)
-        {
-            object set = _volatiles.GetValue(_internal.GetValue(transaction)!)!;
-            int count = (int)_count.GetValue(set)!;
-            return count == 0
-                ? []
-                : [.. ((IEnumerable)_enlistments.GetValue(set)!).Cast<object?>().Take(count).OfType<object>()];
-        }
-
-        public object? NotificationOf(object enlistment) => _notification.GetValue(enlistment);
-
-        /// <summary>It was asked for its vote, has not answered, and the transaction is rolled back.</summary>
-        public bool IsWaitedFor(object enlistment) =>
-            _state?.GetValue(enlistment)?.GetType().Name == "VolatileEnlistmentPreparingAborting";
-
-        public PreparingEnlistment? VoteOf(object enlistment) => (PreparingEnlistment?)_vote?.GetValue(enlistment);
-
-        private static FieldInfo Field(Type type, string name) =>
-            type.GetField(name, Fields) ?? throw new MissingFieldException(type.FullName, name);
-    }
-
-    private sealed class Probe : IEnlistmentNotification
-    {
-        public void Prepare(PreparingEnlistment preparingEnlistment) => preparingEnlistment.Done();
-
-        public void Commit(Enlistment enlistment) => enlistment.Done();
-
-        public void Rollback(Enlistment enlistment) => enlistment.Done();
-
-        public void InDoubt(Enlistment enlistment) => enlistment.Done();
     }
 }
