@@ -22,6 +22,9 @@ public sealed class NodeLayout
     /// <summary>The CCR Manager's Unix-domain socket.</summary>
     public string ManagerSocket => In("manager.sock");
 
+    /// <summary>Where Clients leave messages for the manager that need not wake it.</summary>
+    public string DepositSocket => In("deposit.sock");
+
     /// <summary>The Location Server's Unix-domain socket.</summary>
     public string LocationSocket => In("location.sock");
 

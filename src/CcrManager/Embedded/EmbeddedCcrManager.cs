@@ -151,7 +151,6 @@ public sealed class EmbeddedCcrManager : IHostedService, IAsyncDisposable
         ManagerStart start = new(options, _companions, _time, _logger, end)
         {
             Parts = Parts,
-            IsEmbedded = true,
             IsAdopted = isAdopted,
         };
         HostedManager hosted = await HostedManager.StartAsync(start, cancellation).ConfigureAwait(false);

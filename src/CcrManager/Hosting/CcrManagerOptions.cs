@@ -72,6 +72,9 @@ public sealed class CcrManagerOptions
     /// <summary>One-phase commitment of an action with a single Server, on this node (SEM-5).</summary>
     public bool OnePhaseLocally { get; set; } = true;
 
+    /// <summary>Clients and Servers in the manager's own process reach it through memory, past the socket.</summary>
+    public bool TakesOwnProcess { get; set; } = true;
+
     /// <summary>A session or link that has not said hello by then is closed.</summary>
     public int HelloTimeoutMs { get; set; } = 5_000;
 

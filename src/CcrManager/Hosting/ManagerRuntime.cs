@@ -31,6 +31,7 @@ internal sealed class ManagerRuntime : IAsyncDisposable
     private readonly TraceDesk _traces;
     private readonly SessionReceiver _sessionReceiver;
     private readonly SessionDesks _desks;
+    private readonly DepositDesk _deposits;
     private readonly SocketAccess _access;
     private readonly NodeCredentials? _credentials;
     private readonly HeldActions _held;
@@ -41,7 +42,6 @@ internal sealed class ManagerRuntime : IAsyncDisposable
     private FrameListener? _peers;
     private FrameListener? _sessions;
     private readonly bool _isPatient;
-    private bool _isEmbedded;
     private ITimer? _ticker;
     private bool _wasFull;
     private volatile bool _stopping;
@@ -96,8 +96,9 @@ internal sealed class ManagerRuntime : IAsyncDisposable
         OperatorDesk operators = new(_lanes, _links, _traces, status, _held, logger);
         _desks = new SessionDesks(new ActionNumbers(Self), registry, location, _links, operators);
         _access = SocketAccess.Of(options.Access);
+        _deposits = new DepositDesk(_lanes);
         _sessionReceiver = new SessionReceiver(
-            Self, sessions, _lanes, _desks, new SessionRights(_access, logger), options, time, logger);
+            Self, sessions, _lanes, _desks, new SessionRights(_access, logger), _deposits, options, time, logger);
     }
 
     /// <summary>Who this manager is.</summary>
@@ -133,9 +134,9 @@ internal sealed class ManagerRuntime : IAsyncDisposable
     /// <exception cref="LogFailedException">The log cannot be trusted; the message says what to do.</exception>
     public static async Task<ManagerRuntime> StartAsync(
         CcrManagerOptions options, ManagerParts parts, TimeProvider time, ILogger logger, Action<string, int> end,
-        bool clientsWait = false, bool isEmbedded = false)
+        bool clientsWait = false)
     {
-        ManagerRuntime runtime = new(options, parts, time, logger, end) { _isEmbedded = isEmbedded };
+        ManagerRuntime runtime = new(options, parts, time, logger, end);
         try
         {
             if (clientsWait)
@@ -213,6 +214,7 @@ internal sealed class ManagerRuntime : IAsyncDisposable
             await _peers.DisposeAsync().ConfigureAwait(false);
         }
 
+        _deposits.Dispose();
         _lanes.Dispose();
         if (_feed is not null)
         {
@@ -250,9 +252,10 @@ internal sealed class ManagerRuntime : IAsyncDisposable
         {
             ConnectionsMax = SessionLimits.ConnectionsMax,
             GroupId = _access.GroupId,
-            TakesOwnProcess = _isEmbedded,
+            TakesOwnProcess = _options.TakesOwnProcess,
         };
         _sessions = FrameListener.Start("unix:" + _layout.ManagerSocket, _sessionReceiver, sessions);
+        _deposits.Listen(_layout.DepositSocket, _access.GroupId);
         NodeLayout.WriteAddress(_layout.ManagerAddressFile, Address);
         TimeSpan tick = TimeSpan.FromMilliseconds(TickMs);
         _ticker = _time.CreateTimer(_ => Tick(), null, TimeSpan.Zero, tick);

@@ -17,7 +17,7 @@ namespace Ccr.CcrManager.Sessions;
 /// </summary>
 internal sealed class SessionReceiver(
     ManagerIdentity self, SessionTable sessions, LaneSet lanes, SessionDesks desks, SessionRights rights,
-    CcrManagerOptions options, TimeProvider time, ILogger logger) : IFrameSink
+    DepositDesk deposits, CcrManagerOptions options, TimeProvider time, ILogger logger) : IFrameSink
 {
     private readonly SessionGreeting _greeting = new(sessions, desks, rights, time, logger);
     private readonly StuckWatch _stuck = new(lanes, time, logger);
@@ -35,6 +35,7 @@ internal sealed class SessionReceiver(
     public void Admit(Refusal? why)
     {
         _greeting.NotAdmitted = why;
+        EmptyDeposits(); // these actions are under way already
         lanes.PostAll(new Admission(why));
     }
 
@@ -50,11 +51,12 @@ internal sealed class SessionReceiver(
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
     {
         Session session = (Session)connection.Tag!;
-        if (session.IsDown)
+        if (session.IsDown || (!session.IsInBatch && !TryEmptyDeposit(session)))
         {
             return;
         }
 
+        session.IsInBatch = true;
         SessionMessage? message = SessionMessage.Decode(frame, out BerStatus status);
         if (message is null)
         {
@@ -76,6 +78,7 @@ internal sealed class SessionReceiver(
     /// <inheritdoc/>
     public void OnBatchEnd(FramedConnection connection)
     {
+        ((Session)connection.Tag!).IsInBatch = false;
         lanes.Kick();
         connection.Flush();
     }
@@ -88,6 +91,7 @@ internal sealed class SessionReceiver(
     {
         Session session = (Session)connection.Tag!;
         ManagerLog.SessionEnded(logger, session.ToString(), reason);
+        deposits.End(session);
         End(session);
         lanes.Kick();
     }
@@ -98,6 +102,27 @@ internal sealed class SessionReceiver(
         sessions.CloseLate(options.HelloTimeoutMs, options.OpenTimeoutMs);
         desks.Location.EndLate();
         _stuck.Tick();
+        EmptyDeposits();
+        lanes.Kick();
+    }
+
+    private void EmptyDeposits()
+    {
+        foreach (Session session in deposits.Owners)
+        {
+            TryEmptyDeposit(session);
+        }
+    }
+
+    private bool TryEmptyDeposit(Session session)
+    {
+        bool isEmpty = deposits.TryEmpty(session);
+        if (!isEmpty)
+        {
+            Break(session, "Its deposit holds something else than whole frames with a Client's Enlist.");
+        }
+
+        return isEmpty;
     }
 
     /// <summary>Tells everybody that a session is gone, once.</summary>
@@ -225,7 +250,10 @@ internal sealed class SessionReceiver(
         long first = desks.Numbers.NextBlock(lease.Count);
         session.Leased(first, lease.Count);
         lanes.EnqueueAll(new ActionsLeased(session.Id, first, lease.Count, lease.Lowest));
-        session.Connection.Send(new Leased(lease.Reference, desks.Numbers.Epoch, first, lease.Count));
+        session.Connection.Send(new Leased(lease.Reference, desks.Numbers.Epoch, first, lease.Count)
+        {
+            HasDeposit = deposits.TryClaim(session, lease.Deposit),
+        });
     }
 
     private void HasOpened(Session session)

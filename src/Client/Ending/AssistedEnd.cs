@@ -47,7 +47,7 @@ internal sealed class AssistedEnd(AtomicAction action)
         if (action.AtManager.WhyLost is null)
         {
             action.AtManager.StartTelling();
-            action.AtManager.Enlisted.Enlist(_drivers, action.AtManager.TimeoutLeftMs);
+            action.AtManager.Enlisted.Enlist(_drivers, action.AtManager.TimeoutLeftMs, action.AtManager.IsUnknown);
         }
     }
 

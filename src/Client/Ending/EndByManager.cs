@@ -36,7 +36,7 @@ internal sealed class EndByManager(AtomicAction action, EnlistedPhases phases)
     public async Task<Refusal?> PrepareAsync(CancellationToken cancellation)
     {
         action.AtManager.StartTelling();
-        action.Enlisted.Enlist(action.AtManager.TimeoutLeftMs);
+        action.Enlisted.Enlist(action.AtManager.TimeoutLeftMs, action.AtManager.IsUnknown);
         Refusal? why = await phases.PrepareAsync(action.Enlisted.Databases, cancellation).ConfigureAwait(false)
             ?? action.AtManager.WhyLost; // TransClose is not sent then
         if (why is null)

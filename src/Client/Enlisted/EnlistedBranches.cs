@@ -58,8 +58,8 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     public void SetAside(IApplicationBranch branch) => _branches.Remove(branch);
 
     /// <summary>Tells the manager of the branches that it does not know yet; nothing is waited for.</summary>
-    public void Enlist(int timeoutMs) =>
-        report.Enlist(_branches.Where(b => !b.IsReadOnly).Select(b => Named(b, b.Note)), timeoutMs);
+    public void Enlist(int timeoutMs, bool isFirstWord = false) =>
+        report.Enlist(_branches.Where(b => !b.IsReadOnly).Select(b => Named(b, b.Note)), timeoutMs, isFirstWord);
 
     /// <summary>Prepares all, side by side; null when nothing stands against committing, else why.</summary>
     public async Task<Refusal?> PrepareAsync(CancellationToken cancellation)

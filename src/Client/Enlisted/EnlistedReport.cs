@@ -16,12 +16,21 @@ internal sealed class EnlistedReport(ManagerSession session, AtomicActionId acti
     public bool IsEmpty => _told.Count == 0;
 
     /// <summary>Tells it of the branches that it does not know yet, before the first PREPARE leaves.</summary>
-    public void Enlist(IEnumerable<ApplicationBranch> branches, int timeoutMs)
+    /// <param name="branches">The branches.</param>
+    /// <param name="timeoutMs">What is left of the action's time.</param>
+    /// <param name="isFirstWord">Nothing was said of the action before: the manager need not be woken.</param>
+    public void Enlist(IEnumerable<ApplicationBranch> branches, int timeoutMs, bool isFirstWord)
     {
         ApplicationBranch[] fresh = [.. branches.Where(b => !_told.Contains(b.Branch))];
-        if (fresh.Length > 0)
+        if (fresh.Length == 0)
         {
-            Send(fresh, timeoutMs);
+            return;
+        }
+
+        Enlist enlist = Telling(fresh, timeoutMs);
+        if (!isFirstWord || !session.TryTellQuietly(enlist))
+        {
+            session.Send(enlist);
             session.Flush();
         }
     }
@@ -91,10 +100,10 @@ internal sealed class EnlistedReport(ManagerSession session, AtomicActionId acti
         return damages; // otherwise a Client's Done rides along with the acknowledgement, or the next action
     }
 
-    private void Send(ApplicationBranch[] fresh, int timeoutMs)
+    private Enlist Telling(ApplicationBranch[] fresh, int timeoutMs)
     {
         _told.AddRange(fresh.Select(b => b.Branch));
-        session.Send(new Enlist(action, of, timeoutMs, fresh));
+        return new Enlist(action, of, timeoutMs, fresh);
     }
 
     private void Tell(ApplicationBranch branch, BranchEnd end, bool isDamage = false)
@@ -124,7 +133,7 @@ internal sealed class EnlistedReport(ManagerSession session, AtomicActionId acti
 
         (ApplicationBranch Branch, BranchEnd End)[] unsaid = [.. _unsaid];
         _unsaid.Clear();
-        Send([.. unsaid.Select(one => one.Branch)], 0);
+        session.Send(Telling([.. unsaid.Select(one => one.Branch)], 0));
         if (isCommitted)
         {
             session.Send(new Prepared(action, of, [.. unsaid.Select(one => one.Branch)]));

@@ -13,6 +13,7 @@ namespace Ccr.Client;
 internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
 {
     private readonly ISessionEvents _events;
+    private readonly QuietEnlists _quiet;
     private readonly ConcurrentDictionary<long, TaskCompletionSource<SessionMessage>> _pending = new();
     private readonly TaskCompletionSource<ManagerIdentity> _welcome =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -23,7 +24,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     private string? _lostReason;
     private long _references;
 
-    private ManagerSession(ISessionEvents events) => _events = events;
+    private ManagerSession(ISessionEvents events, QuietEnlists quiet) => (_events, _quiet) = (events, quiet);
 
     /// <summary>Who the manager is.</summary>
     public ManagerIdentity Identity => _identity!;
@@ -52,7 +53,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
         using CancellationTokenSource timeout = new(ClientLimits.ConnectTimeout, time);
         using CancellationTokenSource either =
             CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-        ManagerSession session = new(events);
+        ManagerSession session = new(events, new QuietEnlists(socketPath, time));
         try
         {
             session._connection = await FrameDialer.DialAsync("unix:" + socketPath, session, either.Token)
@@ -85,6 +86,22 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
 
     /// <summary>Sends what is in the out buffer.</summary>
     public void Flush() => _connection.Flush();
+
+    /// <inheritdoc cref="QuietEnlists.TryTell"/>
+    public bool TryTellQuietly(Enlist enlist) => _quiet.TryTell(_connection, enlist);
+
+    /// <summary>Asks for identifiers; the first time it offers a deposit for the actions that they will name.</summary>
+    public async Task<SessionMessage> LeaseAsync(LeaseActions request)
+    {
+        SessionMessage answer = await RequestAsync(
+            request with { Deposit = _quiet.Offer(_connection) }, CancellationToken.None).ConfigureAwait(false);
+        if (answer is Leased leased)
+        {
+            _quiet.Answered(leased);
+        }
+
+        return answer;
+    }
 
     /// <summary>Ends the session.</summary>
     public void Close(string reason) => _connection.Close(reason);
@@ -163,6 +180,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     {
         Volatile.Write(ref _lostReason, reason);
         _welcome.TrySetException(new IOException($"The manager ended the session before it began: {reason}"));
+        _quiet.Dispose();
         _events.OnLost(this, reason);
         foreach ((long reference, TaskCompletionSource<SessionMessage> pending) in _pending)
         {

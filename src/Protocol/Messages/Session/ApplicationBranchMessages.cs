@@ -10,6 +10,9 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Lowest">Counters below it, leased before, are not used by this session any more.</param>
 public sealed record LeaseActions(long Reference, int Count, long Lowest) : SessionMessage, IReferenceMessage
 {
+    /// <summary>The key of a deposit that the session offers for its Enlists; null: none.</summary>
+    public string? Deposit { get; init; }
+
     private protected override int Alternative => 42;
 
     private protected override void WriteFields(BerWriter writer)
@@ -17,15 +20,22 @@ public sealed record LeaseActions(long Reference, int Count, long Lowest) : Sess
         writer.WriteInteger(C0, Reference);
         writer.WriteInteger(C1, Count);
         writer.WriteInteger(C2, Lowest);
+        writer.WriteOptionalText(C3, Deposit);
     }
 
     internal static LeaseActions Read(ref BerReader reader) => new(
-        reader.ReadNatural(C0), reader.ReadInt32(C1, 1, Limits.LeasedActionsMax), reader.ReadNatural(C2));
+        reader.ReadNatural(C0), reader.ReadInt32(C1, 1, Limits.LeasedActionsMax), reader.ReadNatural(C2))
+    {
+        Deposit = reader.ReadOptionalText(C3),
+    };
 }
 
 /// <summary>Answers <see cref="LeaseActions"/>: suffixes are this epoch and the counters from first on.</summary>
 public sealed record Leased(long Reference, uint Epoch, long First, int Count) : SessionMessage, IReferenceMessage
 {
+    /// <summary>The manager empties the deposit that was offered.</summary>
+    public bool HasDeposit { get; init; }
+
     private protected override int Alternative => 43;
 
     private protected override void WriteFields(BerWriter writer)
@@ -34,11 +44,15 @@ public sealed record Leased(long Reference, uint Epoch, long First, int Count) :
         writer.WriteInteger(C1, Epoch);
         writer.WriteInteger(C2, First);
         writer.WriteInteger(C3, Count);
+        writer.WriteFlag(C4, HasDeposit);
     }
 
     internal static Leased Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), (uint)reader.ReadInteger(C1, 1, uint.MaxValue),
-        reader.ReadInteger(C2, 1, long.MaxValue), reader.ReadInt32(C3, 1, Limits.LeasedActionsMax));
+        reader.ReadInteger(C2, 1, long.MaxValue), reader.ReadInt32(C3, 1, Limits.LeasedActionsMax))
+    {
+        HasDeposit = reader.ReadFlag(C4),
+    };
 }
 
 /// <summary>

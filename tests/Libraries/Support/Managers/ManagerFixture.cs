@@ -64,6 +64,7 @@ public sealed class ManagerFixture : IAsyncDisposable
             Node = Node,
             Data = Folder,
             Lanes = 2,
+            TakesOwnProcess = false, // tests speak to it as other processes do
             AllowVolatileDirectory = true,
             RecoverBackoffMsMin = 50,
             RecoverBackoffMsMax = 500,
