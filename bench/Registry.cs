@@ -19,6 +19,8 @@ internal static class Registry
         new TwoNodeBenchmark(),
         new TlsBenchmark(),
         new LogDoubtBenchmark(),
+        new ModesBenchmark(),
+        new StepsBenchmark(),
         new DbBenchmark(),
         new DecidingBenchmark(),
         new ScopeBenchmark(),

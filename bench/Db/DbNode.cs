@@ -24,20 +24,21 @@ internal sealed class DbNode : IAsyncDisposable
     // A Client's last word about an action rides along with its acknowledgement.
     private static readonly TimeSpan UntilHeard = new CcrClientOptions().AcknowledgeDelay * 2;
 
-    private readonly CcrClient _client;
     private readonly IAsyncDisposable _host;
     private readonly NodeLayout _layout;
 
     private DbNode(string data, CcrClient client, IAsyncDisposable host, DbDatabases databases)
     {
         _layout = new NodeLayout(data);
-        _client = client;
+        Client = client;
         _host = host;
         Actions = new ManagedActions(client, databases.Alone, CloseAnswer.Done);
         Decided = new ManagedActions(client, databases.Alone, CloseAnswer.Decided);
         Deciding = new ManagedActions(client, databases.Deciding, CloseAnswer.Done);
         DecidingDecided = new ManagedActions(client, databases.Deciding, CloseAnswer.Decided);
     }
+
+    internal CcrClient Client { get; }
 
     /// <summary>The Client's transactions.</summary>
     internal ManagedActions Actions { get; }
@@ -79,7 +80,7 @@ internal sealed class DbNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _client.DisposeAsync();
+        await Client.DisposeAsync();
         await _host.DisposeAsync();
     }
 

@@ -6,7 +6,7 @@ namespace Ccr.Bench.Db;
 internal sealed class DbParties : IAsyncDisposable
 {
     internal const int ClientsMax = 64;
-    private static readonly string[] Settings = ["shared_buffers=128MB", "max_wal_size=2GB", "max_connections=500"];
+    private static readonly string[] Settings = ["shared_buffers=128MB", "max_wal_size=2GB", "max_connections=700"];
     private readonly IAsyncDisposable[] _servers;
 
     private DbParties(DbAddresses addresses, params IAsyncDisposable[] servers)

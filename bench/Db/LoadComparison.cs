@@ -5,8 +5,11 @@ namespace Ccr.Bench.Db;
 /// <summary>
 /// Kinds of transactions against the first of them: the mean of the sets' ratios, and how far they lie apart.
 /// </summary>
-internal sealed class LoadComparison(LoadKind[] kinds, IReadOnlyList<LoadResult[]> sets)
+internal sealed class LoadComparison(LoadKind[] kinds, IReadOnlyList<LoadResult[]> sets, int baseline = 0)
 {
+    /// <summary>The same runs, against another of the kinds.</summary>
+    internal LoadComparison Against(LoadKind kind) => new(kinds, sets, Array.IndexOf(kinds, kind));
+
     /// <summary>Transactions a second.</summary>
     /// <param name="name">What it is called.</param>
     /// <param name="kind">Which of the kinds.</param>
@@ -35,12 +38,17 @@ internal sealed class LoadComparison(LoadKind[] kinds, IReadOnlyList<LoadResult[
         Func<double, bool> holds)
     {
         int which = Array.IndexOf(kinds, kind);
-        double[] ratios = [.. sets.Select(set => value(set[which]) / value(set[0])).Order()];
+        double[] ratios = [.. sets.Select(set => value(set[which]) / value(set[baseline])).Order()];
         double mean = Math.Round(ratios.Average(), 2);
-        string first = kinds[0] == LoadKind.Raw ? "raw" : "plain Npgsql";
-        string against = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{first}: {Middle(0)}; {ratios.Length} processes: {ratios[0]:F2} to {ratios[^1]:F2}");
+        string first = kinds[baseline] switch
+        {
+            LoadKind.Raw => "raw",
+            LoadKind.RawDecided => "the least by hand",
+            _ => "plain Npgsql",
+        };
+        string spread = ratios.Length == 1 ? "" : string.Create(
+            CultureInfo.InvariantCulture, $"; {ratios.Length} processes: {ratios[0]:F2} to {ratios[^1]:F2}");
+        string against = $"{first}: {DbFigures.Text(Middle(baseline))}{spread}";
         return new Figure(name, Middle(which), unit, against, mean, reach, holds(mean));
 
         double Middle(int i) => Math.Round(LoadResult.Middle(sets.Select(set => value(set[i]))), digits);

@@ -9,6 +9,9 @@ namespace Ccr.Bench.Db;
 /// </summary>
 internal sealed class RawTwoPhase(IReadOnlyList<DbDataSource> sources)
 {
+    /// <summary>The transaction's number, and the life of the server in which that counts.</summary>
+    internal const string Question = "SELECT pg_current_xact_id_if_assigned(), pg_postmaster_start_time(); ";
+
     private long _names;
 
     /// <summary>
@@ -29,7 +32,7 @@ internal sealed class RawTwoPhase(IReadOnlyList<DbDataSource> sources)
         await using DbTransaction second = await stock.BeginTransactionAsync();
         await ExecuteAsync(orders, DbAddresses.UpdateOf(row));
         await ExecuteAsync(stock, DbAddresses.UpdateOf(row));
-        string question = Asks ? "SELECT pg_current_xact_id_if_assigned(); " : "";
+        string question = Asks ? Question : "";
         await BothAsync(orders, stock, $"{question}PREPARE TRANSACTION '{name}'");
         if (Decisions is not null)
         {
@@ -39,7 +42,7 @@ internal sealed class RawTwoPhase(IReadOnlyList<DbDataSource> sources)
         await BothAsync(orders, stock, $"COMMIT PREPARED '{name}'");
     }
 
-    private static async Task BothAsync(DbConnection orders, DbConnection stock, string text)
+    internal static async Task BothAsync(DbConnection orders, DbConnection stock, string text)
     {
         Task first = ExecuteAsync(orders, text);
         Task second = ExecuteAsync(stock, text);
