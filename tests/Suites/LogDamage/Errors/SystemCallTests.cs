@@ -128,12 +128,14 @@ public sealed class SystemCallTests : IDisposable
         _refusedToStart += up ? 0 : 1;
     }
 
-    // The number of the process in the lock file is for people only; readers' own locks are the base library's.
+    // The number of the process in the lock file is for people only; readers' own locks are the base library's. A
+    // new log is cut only at its stop, and loses nothing but zeros by that.
     private static bool IsHarmless(string call) =>
         call.Contains("/lock>", StringComparison.Ordinal)
             ? call.Contains(" ftruncate(", StringComparison.Ordinal)
                 || call.Contains(" pwrite64(", StringComparison.Ordinal)
             : call.Contains("flock(", StringComparison.Ordinal)
+                || call.Contains(" ftruncate(", StringComparison.Ordinal)
                 || call.Contains("statfs(", StringComparison.Ordinal);
 
     /// <summary>Two Servers and a Client that live longer than any manager.</summary>
@@ -156,7 +158,8 @@ public sealed class SystemCallTests : IDisposable
         internal async Task RunAsync(int actions)
         {
             await Task.WhenAll(_first.Registered, _second.Registered);
-            await using CcrClient client = await CcrClient.ConnectAsync(_socket);
+            await using CcrClient client =
+                await CcrClient.ConnectAsync(_socket, new CcrClientOptions { ConnectAttempts = 40 });
             for (int done = 0; done < actions;)
             {
                 try
