@@ -1,6 +1,11 @@
 using System.Transactions;
+using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
+using Microsoft.Extensions.Hosting;
+using MySqlConnector;
 using Npgsql;
 using Xunit.Abstractions;
 
@@ -144,6 +149,45 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
         Assert.Single(Seen.Lines("orders cannot decide"));
     }
 
+    [Fact]
+    public async Task The_table_and_the_rights_of_the_manual_are_enough_in_MariaDB()
+    {
+        Db orders = await DatabaseAsync("orders", true), stock = await DatabaseAsync("stock", true);
+        using StreamReader manual = new(GetType().Assembly.GetManifestResourceStream("DBA.md")!);
+        await orders.AskAsync((await manual.ReadToEndAsync()).Split("```mysql")[1].Split("```")[0].Trim());
+        string user = orders.Own;
+        await orders.AskAsync($"CREATE USER {user}; GRANT PROCESS ON *.* TO {user}; GRANT INSERT ON t TO {user}; "
+            + $"GRANT SELECT, INSERT, UPDATE, DELETE ON ccr_decisions TO {user}");
+        await using CcrRuntime ccr = await StartAsync([orders with { User = user }, stock]);
+
+        await WarmUpAsync(ccr, orders, stock);
+
+        Assert.Equal("1", await orders.AskAsync("SELECT count(*) FROM ccr_decisions"));
+    }
+
+    [Theory]
+    [InlineData(RefusalCode.Resource, "'mysql-deciding' is no kind of database: write postgresql or mysql.", "too old")]
+    [InlineData(RefusalCode.NotPermitted, "This user has not the right to serve.", "may not register it")]
+    public async Task No_database_decides_where_the_node_might_not_ask_it(RefusalCode code, string words, string said)
+    {
+        Db orders = await DatabaseAsync("orders", true), stock = await DatabaseAsync("stock", true);
+        DatabasesOptions known = new() { Drivers = { ["mysql"] = MySqlConnectorFactory.Instance } };
+        Array.ForEach(
+            [orders, stock], one => known.Databases[one.Name] = new() { Kind = "mysql", Connection = one.Text });
+        using IHost node = HostOf(
+            services => services.AddCcrManager()
+                .AddManagerCompanion(_ => new Refusing(new NodeDatabases(known), new Refusal(code, words))),
+            "Ccr:Node=tokyo", $"Ccr:Data={NodeFolder}");
+        await node.StartAsync();
+        await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr => ccr.UseNode(NodeFolder).UseLoggerFactory(Seen)
+            .AddMariaDb("orders", orders.Text).AddMySql("stock", stock.Text));
+
+        await AssertManagerDecidesAsync(ccr, orders, stock);
+
+        Assert.Contains(said, Assert.Single(Seen.Lines("orders cannot decide")));
+        Assert.False(await orders.HasDecisionTableAsync());
+    }
+
     private async Task AssertManagerDecidesAsync(CcrRuntime ccr, params Db[] databases)
     {
         for (int row = 1; row <= 6; row++)
@@ -153,5 +197,29 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
         }
 
         await AssertEndedAsync(6, isThere: true, databases);
+    }
+
+    /// <summary>A node's databases, which refuse a program's first registration as a released node may.</summary>
+    private sealed class Refusing(NodeDatabases databases, Refusal refusal) : IManagerCompanion, IDatabaseDesk
+    {
+        public bool IsSettled => databases.IsSettled;
+
+        public Task StartAsync(ManagerSurroundings surroundings, CancellationToken cancellation) =>
+            databases.StartAsync(surroundings, cancellation);
+
+        public void Take(SessionMessage message, Action<SessionMessage> answer)
+        {
+            if (message is RegisterDatabase { Kind: not "mysql" } register)
+            {
+                answer(new RequestRefused(register.Reference, refusal));
+                return;
+            }
+
+            databases.Take(message, answer);
+        }
+
+        public void ClientLeft() => databases.ClientLeft();
+
+        public ValueTask DisposeAsync() => databases.DisposeAsync();
     }
 }

@@ -86,7 +86,7 @@ public sealed class XaDatabase
     /// one forced write less, and one round trip (ADR 0012). It gets a table, ccr.decisions. Null: the manager
     /// decides. Databases made by <see cref="PostgreSql"/> and its siblings choose for each action instead.
     /// </summary>
-    /// <exception cref="ArgumentException">Only PostgreSQL can decide, and no database for itself.</exception>
+    /// <exception cref="ArgumentException">Only PostgreSQL can be named here, and no database for itself.</exception>
     public XaDatabase? DecidedBy
     {
         get;
