@@ -100,4 +100,7 @@ public abstract partial class XaDialect
     /// <param name="make">Makes a connection to it that is not open.</param>
     internal virtual IDecisionStore? DecisionsOf(Func<DbConnection> make) =>
         CanDecide ? new PostgreSqlDecisions(this) : null;
+
+    /// <summary>True where a crash may undo a confirmed one-phase commit of the connection's branch.</summary>
+    internal virtual bool MayLoseOnePhase(DbConnection connection) => false;
 }

@@ -114,10 +114,15 @@ internal sealed partial class RecoveryWorker
         }
 
         (bool? commits, string whyNot) = await Deciders.AskAsync(names.DecidedAt, cancel).ConfigureAwait(false);
+        bool isSaid = order.WaitsForDecider;
         order.WaitsForDecider = commits is null;
         if (commits is null)
         {
-            _refusals.Say($"{order.Branch} stays prepared: {whyNot}");
+            if (!isSaid)
+            {
+                _refusals.Say($"{order.Branch} stays prepared: {whyNot}");
+            }
+
             order.Defer(parts.NowMs);
         }
 

@@ -13,7 +13,7 @@ public sealed partial class XaBranch
 
     /// <inheritdoc/>
     public bool DecidesFor(IApplicationBranch other) => other is XaBranch { _promised.DecidedBy: not 0 } its
-        && its._promised.DecidedBy == _database.Decider.KnownId;
+        && its._promised.DecidedBy == _database.Decider.KnownId && !Dialect.MayLoseOnePhase(_inner);
 
     /// <inheritdoc/>
     public async ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation)

@@ -94,6 +94,11 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             DbTransaction? own = await database.Dialect
                 .BeginAsync(inner, branch._name, level, options.Mode, cancellation).ConfigureAwait(false);
             branch._use = branch._use with { Transaction = own };
+            if (database.Dialect.MayLoseOnePhase(inner))
+            {
+                database.Decider.Refused(); // it may have been another server when its table was looked at
+            }
+
             return branch;
         }
         catch

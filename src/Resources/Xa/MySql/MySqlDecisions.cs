@@ -36,6 +36,11 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
             return "Its connection string names no database for the table ccr_decisions.";
         }
 
+        if (await MySqlDialect.MayLoseOnePhaseAsync(connection).ConfigureAwait(false))
+        {
+            return "It is a MariaDB with a binary log, where a crash can undo a commit in one phase.";
+        }
+
         // Unlike in PostgreSQL, one transaction cannot overrule these.
         if (await Sql.ScalarAsync(connection, IsDurable, default).ConfigureAwait(false) is null)
         {

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -14,6 +15,13 @@ public sealed partial class MySqlDialect : XaDialect
 {
     private const string UnknownXid = "XAE04";
     private const string WorkOutside = "XAE09";
+    private const string HasBinaryLog = "SELECT 1 FROM DUAL WHERE @@log_bin";
+
+    /// <summary>
+    /// Connections to a MariaDB with a binary log. There a branch that XA COMMIT ... ONE PHASE has confirmed can be
+    /// merely prepared after a crash, and recovery would roll it back. A commit in two phases lasts.
+    /// </summary>
+    private static readonly ConditionalWeakTable<DbConnection, object?> WithBinaryLog = [];
 
     /// <summary>The dialect; it has no state.</summary>
     public static MySqlDialect Instance { get; } = new();
@@ -50,7 +58,16 @@ public sealed partial class MySqlDialect : XaDialect
         BranchMode mode = BranchMode.ReadWrite, CancellationToken cancel = default)
     {
         string start = mode == BranchMode.ReadOnly ? "START TRANSACTION READ ONLY" : $"XA START {branch}";
-        await Sql.ExecuteAsync(connection, LevelOf(isolation) + start, cancel).ConfigureAwait(false);
+        string begin = LevelOf(isolation) + start;
+        if (mode == BranchMode.ReadOnly || !IsMariaDb(connection))
+        {
+            await Sql.ExecuteAsync(connection, begin, cancel).ConfigureAwait(false);
+        }
+        else if (await Sql.ScalarAsync(connection, $"{begin};{HasBinaryLog}", cancel).ConfigureAwait(false) is not null)
+        {
+            WithBinaryLog.TryAdd(connection, null); // asked each time: a restart or a failover may change it
+        }
+
         return null;
     }
 
@@ -95,7 +112,9 @@ public sealed partial class MySqlDialect : XaDialect
         BranchNote note = new(DriverTraits.BackendOf(connection), 0);
         try
         {
-            string order = mode == BranchMode.ReadOnly ? "COMMIT" : $"XA END {branch};XA COMMIT {branch} ONE PHASE";
+            string order = mode == BranchMode.ReadOnly ? "COMMIT"
+                : MayLoseOnePhase(connection) ? $"XA END {branch};XA PREPARE {branch};XA COMMIT {branch}"
+                : $"XA END {branch};XA COMMIT {branch} ONE PHASE";
             await Sql.ExecuteAsync(connection, order, cancel, use.Blocks).ConfigureAwait(false);
             return new OnePhaseResult(OnePhaseOutcome.Committed, note, Refusal.None, null);
         }
@@ -136,6 +155,12 @@ public sealed partial class MySqlDialect : XaDialect
             ? await EndAsync(connection, "ROLLBACK", cancel).ConfigureAwait(false) // begun as read-only
             : end;
     }
+
+    internal override bool MayLoseOnePhase(DbConnection connection) => WithBinaryLog.TryGetValue(connection, out _);
+
+    /// <summary>The same for a connection without a branch.</summary>
+    internal static async Task<bool> MayLoseOnePhaseAsync(DbConnection connection) => IsMariaDb(connection)
+        && await Sql.ScalarAsync(connection, HasBinaryLog, CancellationToken.None).ConfigureAwait(false) is not null;
 
     internal override IDecisionStore DecisionsOf(Func<DbConnection> make)
     {
