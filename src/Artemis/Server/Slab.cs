@@ -141,7 +141,21 @@ internal sealed unsafe class Slab : IPageMemory, IDisposable
     {
         string[] parts = System.IO.Path.GetFileName(path).Split('-');
         return parts.Length == 5 && int.TryParse(parts[3], CultureInfo.InvariantCulture, out int pid)
-            && !Directory.Exists($"/proc/{pid}");
+            && !Directory.Exists($"/proc/{pid}") && !IsHeld(path);
+    }
+
+    /// <summary>A server in another pid namespace is not seen, but the lock on its open file is.</summary>
+    private static bool IsHeld(string path)
+    {
+        try
+        {
+            File.OpenHandle(path, share: FileShare.None).Dispose();
+            return false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return true;
+        }
     }
 
     private void Warm(long length)
