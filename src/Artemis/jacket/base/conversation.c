@@ -163,7 +163,7 @@ uint32_t conversation_connect(uint32_t mode)
 {
     if (!open_socket() || !send_hello(mode))
         return 0;
-    return receive_frame(false);
+    return receive_frame(mode == MODE_RESTORE); /* hundreds may ask for their plans at once */
 }
 
 /* Whether a frame waits: 1, 0, or -1 for a connection that is dead. */

@@ -12,7 +12,7 @@
 #include "tree.h"
 
 #define LOOK_NS 50000000
-#define MAKING_LOOKS_MOST 1200
+#define MAKING_LOOKS_MOST 1200 /* a minute in which none arrives */
 #define FOR_EACH(one) \
     for (const struct relative *one = PLAN_AT(SECTION_TREE, struct relative), \
                                *end = one + PLAN_COUNT(SECTION_TREE, struct relative); one < end; one++)
@@ -146,6 +146,8 @@ void tree_await(unsigned stage)
     while ((arrived = COMMON->arrived[stage]) < count)
         if (common_wait(&COMMON->arrived[stage], arrived, LOOK_NS))
             look_for_lost(stage, ++looks);
+        else
+            looks = 0;
 }
 
 void tree_pass(unsigned stage)
