@@ -10,15 +10,19 @@ namespace Ccr.Bench.Db;
 /// </summary>
 internal sealed class LoadTurns(DbAddresses databases, IReport report)
 {
-    private const int Rounds = 5;
     private static readonly TimeSpan Time = TimeSpan.FromSeconds(1.2);
 
     // Until the runtime has compiled what runs often; with few Clients nothing does for long.
     private static readonly TimeSpan WarmTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan FirstTime = TimeSpan.FromSeconds(1);
     private const int WarmRounds = 16;
-    private const int WarmRoundsOfAKind = 4; // they share the processors
     private const int WarmClients = 32;
+
+    /// <summary>How often each kind is measured at each number of Clients.</summary>
+    internal int Rounds { get; init; } = 5;
+
+    /// <summary>The kinds warm up together, and share the processors.</summary>
+    internal int WarmRoundsOfAKind { get; init; } = 4;
 
     /// <summary>What was measured, for each number of Clients.</summary>
     /// <param name="what">What progress is told of.</param>
@@ -74,7 +78,7 @@ internal sealed class LoadTurns(DbAddresses databases, IReport report)
         }
     }
 
-    private static async Task<LoadResult[]> MeasureAsync(
+    private async Task<LoadResult[]> MeasureAsync(
         List<ChildProcess> processes, int clients, CancellationToken cancellation)
     {
         List<LoadResult>[] results = [.. processes.Select(_ => new List<LoadResult>())];

@@ -27,7 +27,7 @@ internal sealed class ModesBenchmark : IBenchmark
         report.Progress($"{Name}: starting two clusters");
         await using DbParties parties = await DbParties.StartAsync();
         LoadKind[] kinds = [.. s_rows.SelectMany(row => new[] { row.Against, row.Kind }).Distinct()];
-        LoadTurns turns = new(parties.Addresses, report);
+        LoadTurns turns = new(parties.Addresses, report) { Rounds = 3, WarmRoundsOfAKind = 3 };
         foreach ((int clients, LoadComparison run) in
             await turns.RunAsync(Name, [1, 8, 32, 64], sets: 1, kinds, cancellation))
         {
