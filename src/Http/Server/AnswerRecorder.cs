@@ -10,12 +10,12 @@ internal sealed class AnswerRecorder(HttpContext http) : IAnswerRecorder
     /// <inheritdoc/>
     public IKeptAnswer? Kept { get; private set; }
 
-    /// <summary>
-    /// A request that was sent on to another address, or again with credentials, has the number of the first, and is
-    /// another request.
-    /// </summary>
-    public string Target =>
-        $"{http.Request.Method} {http.Request.GetEncodedUrl()} {http.Request.Headers.Authorization}";
+    /// <summary>A request that was sent on to another address has the number of the first, and is another.</summary>
+    public string Target => $"{http.Request.Method} {http.Request.GetEncodedUrl()}";
+
+    /// <summary>Other credentials alone make no other request: a gateway may renew its token for each try.</summary>
+    public bool MeetsChallenge(IKeptAnswer answer) =>
+        answer is KeptAnswer { Denied: { } denied } && denied != http.Request.Headers.Authorization.ToString();
 
     /// <inheritdoc/>
     public async Task RecordAsync(Func<Task> work)

@@ -83,7 +83,14 @@ public sealed partial class CcrService
         IAnswerRecorder? answer, CancellationToken either, CancellationToken callers)
     {
         BranchRequests requests = (BranchRequests)branch.Tag!;
-        if (requests.Enter(number, TargetOf(answer), out bool isFirst) is not { } run)
+        UInt128 target = TargetOf(answer);
+        BranchRequests.Run? run = requests.Enter(number, target, out bool isFirst);
+        while (run is not null && !isFirst && await MeetsChallengeAsync(run, answer, either).ConfigureAwait(false))
+        {
+            run = requests.Enter(number, ++target, out isFirst); // the try that follows the denied one
+        }
+
+        if (run is null)
         {
             return new Refusal(RefusalCode.Limit,
                 $"{Name} keeps {BranchRequests.KnownMax} requests of {branch.Action} whose answers nobody has taken: "
@@ -106,6 +113,13 @@ public sealed partial class CcrService
         {
             requests.Ended(run, refused, answer?.Kept);
         }
+    }
+
+    private static async Task<bool> MeetsChallengeAsync(
+        BranchRequests.Run earlier, IAnswerRecorder? answer, CancellationToken cancellation)
+    {
+        await earlier.Ended.WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return earlier.Answer is { } kept && answer?.MeetsChallenge(kept) == true;
     }
 
     private static UInt128 TargetOf(IAnswerRecorder? answer) => answer is null

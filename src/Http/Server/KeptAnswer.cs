@@ -12,16 +12,24 @@ internal sealed record KeptAnswer(
     /// <summary>What belongs to one connection, and is made anew.</summary>
     private static readonly string[] OfConnection = ["Connection", "Date", "Keep-Alive", "Server", "Transfer-Encoding"];
 
+    /// <summary>The credentials that it denies, empty for none; null: it is no denial.</summary>
+    public string? Denied { get; private init; }
+
     /// <inheritdoc/>
-    public int Octets =>
-        256 + Body.Length + Headers.Concat(Trailers).Sum(h => 2 * (h.Key.Length + $"{h.Value}".Length));
+    public int Octets => 256 + Body.Length + (2 * (Denied?.Length ?? 0))
+        + Headers.Concat(Trailers).Sum(h => 2 * (h.Key.Length + $"{h.Value}".Length));
 
     /// <summary>The answer that was just given.</summary>
     public static KeptAnswer Of(HttpResponse response, byte[] body) => new(
         response.StatusCode,
         [.. response.Headers.Where(h => !OfConnection.Contains(h.Key, StringComparer.OrdinalIgnoreCase))],
         [.. response.HttpContext.Features.Get<IHttpResponseTrailersFeature>()?.Trailers ?? new HeaderDictionary()],
-        body);
+        body)
+    {
+        Denied = response.StatusCode is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden
+            ? response.HttpContext.Request.Headers.Authorization.ToString()
+            : null,
+    };
 
     /// <summary>Gives it once more.</summary>
     public async Task GiveAsync(HttpResponse response, CancellationToken cancellation)

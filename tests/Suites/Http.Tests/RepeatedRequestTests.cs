@@ -86,6 +86,26 @@ public sealed class RepeatedRequestTests(World world) : IAsyncLifetime
         await world.ExpectAsync(_row, 0, 2);
     }
 
+    [Theory]
+    [InlineData("first second")]
+    [InlineData("expired first second")]
+    public async Task A_request_that_is_repeated_with_a_fresh_token_is_done_once(string tokens)
+    {
+        await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
+        using HttpClient http = new(new CcrActionHandler(_stock.Service.Name) { InnerHandler = new EachToken(tokens) })
+        {
+            BaseAddress = _stock.Address,
+        };
+
+        using (CcrAmbient.Enter(action))
+        {
+            (await http.PostAsync(new Uri($"/guarded/{_row}", UriKind.Relative), null)).EnsureSuccessStatusCode();
+        }
+
+        Assert.Null((await action.TransCloseAsync()).Refusal);
+        await world.ExpectAsync(_row, 0, 1);
+    }
+
     [Fact]
     public async Task Octets_that_arrive_twice_are_done_once()
     {
@@ -108,5 +128,23 @@ public sealed class RepeatedRequestTests(World world) : IAsyncLifetime
     {
         using IDisposable entered = CcrAmbient.Enter(action);
         return await _http.PostAsync(new Uri(path, UriKind.Relative), null);
+    }
+
+    /// <summary>A gateway that sends a request once with each token, and gives the last answer.</summary>
+    private sealed class EachToken(string tokens) : DelegatingHandler(new SocketsHttpHandler())
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpResponseMessage? answer = null;
+            foreach (string token in tokens.Split(' '))
+            {
+                answer?.Dispose();
+                request.Headers.Authorization = new("Bearer", token);
+                answer = await base.SendAsync(request, cancellationToken);
+            }
+
+            return answer!;
+        }
     }
 }

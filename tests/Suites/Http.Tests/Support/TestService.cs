@@ -53,6 +53,10 @@ internal sealed class TestService : IAsyncDisposable
         TestService service = new(app);
         app.UseCcrActions();
         app.MapPost("/add/{row:int}", async (int row, CancellationToken stop) => await AddAsync(database!, row, stop));
+        app.MapPost("/guarded/{row:int}", (int row, HttpContext http) =>
+            http.Request.Headers.Authorization == "Bearer expired"
+                ? Results.StatusCode(401).ExecuteAsync(http)
+                : AddAsync(database!, row, http.RequestAborted));
         app.MapPost("/own/{row:int}", (int row) => work!(row));
         app.MapGet("/read/{row:int}", async (int row) => await ReadAsync(database!, row));
         app.MapPost("/count/{row:int}", (int row, int length, HttpContext http) =>
