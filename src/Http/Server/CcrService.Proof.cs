@@ -1,7 +1,6 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Transport;
-using Microsoft.Extensions.Logging;
 
 namespace Ccr.Http;
 
@@ -41,7 +40,4 @@ public sealed partial class CcrService
         _warnings?.Say($"{Name} refused a request: {why.Text}");
         return why;
     }
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Line}")]
-    private static partial void LogWarningLine(ILogger logger, string line);
 }

@@ -133,4 +133,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Line}")]
     private static partial void LogLine(ILogger logger, string line);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Line}")]
+    private static partial void LogWarningLine(ILogger logger, string line);
 }

@@ -18,17 +18,28 @@ public sealed class CloneTests : IDisposable
             .. Checkout.IsSoak ? Directory.GetFiles(await Checkout.PackAsync(Checkout.Programs)) : [],
         ];
 
-        // The cheap form has generated code, shared sources and a former id.
+        // The cheap form has generated code, shared sources, a former id and the jacket.
         await _user.In().RunAsync($"""
             umask 077
             git clone -q 'file://{Checkout.Root}' 'my ccr'
             {Checkout.CarryChangesTo("my ccr")}
             TZ=Asia/Tokyo 'my ccr/ccr' pack 'my packages' {(Checkout.IsSoak ? "" : "src/Resources/Files")}
+            CCR_ARTIFACTS=~/'my ccr/artifacts/pack' dotnet msbuild 'my ccr/src/Artemis' -t:MakeJacket
+            cmp 'my ccr/artifacts/pack/obj/jacket/libjacket.so' '{Checkout.Artifacts}/pack/obj/jacket/libjacket.so'
             """);
         string[] there = Directory.GetFiles(Path.Combine(_user.Home, "my packages"));
         Assert.Equal(Checkout.IsSoak ? here.Length : 3, there.Length);
         Assert.Empty(there.Select(NameAndHash).Except(here.Select(NameAndHash)));
     }
+
+    /// <summary>The generator of ASP.NET Core takes several files in another order at each build.</summary>
+    [Fact]
+    public async Task A_library_on_AspNetCore_has_its_log_messages_in_one_file() => Assert.Empty(
+        await Checkout.Shell.RunAsync("""
+            for project in $(grep -rlE --include='*.csproj' 'AspNetCore.App|Ccr.Http.csproj' src); do
+              grep -rlF '[LoggerMessage' $(dirname $project) | tail -n +2
+            done
+            """));
 
     [Fact]
     public async Task A_submodule_builds_with_a_project_reference_until_a_released_member_changes()

@@ -71,7 +71,7 @@ public sealed class LibraryTests : IDisposable
             set -m
             tools/ccrctl artemis run --group count --every 200ms --dir a -- \
               /usr/bin/python3 '{{Checkout.Root}}/samples/count.py' >numbers 2>errors &
-            soon eval 'cat errors; tools/ccrctl artemis list --dir a | grep committed'
+            soon eval 'tools/ccrctl artemis list --dir a | grep committed' || { cat errors; exit 1; }
             kill -9 %1; wait
             reached=$(wc -l <numbers)
             tools/ccrctl artemis restart count --dir a &
