@@ -74,7 +74,7 @@ internal sealed unsafe class LogTail : IDisposable
         return false;
     }
 
-    /// <summary>After an append: writes all that was appended and makes it durable; false when the log is broken.</summary>
+    /// <summary>After an append: writes all entries and makes them durable; false when the log is broken.</summary>
     internal bool TryForce()
     {
         long page = _geometry.PageOf(_lastAddress);

@@ -21,7 +21,7 @@ internal static class BlockingCalls
         }
 
         Array.ForEach(calls, call => call.TryRun());
-        Array.ForEach(calls, call => call.Wait());
+        Array.ForEach(calls, call => call.Join());
         Interlocked.Decrement(ref s_callers);
         Array.ForEach(calls, call => call.Thrown?.Throw());
     }
@@ -52,6 +52,6 @@ internal static class BlockingCalls
             _over.SetResult(true);
         }
 
-        public void Wait() => Blocking.Run(new ValueTask<bool>(_over.Task));
+        public void Join() => Blocking.Run(new ValueTask<bool>(_over.Task));
     }
 }
