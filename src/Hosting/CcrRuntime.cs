@@ -41,7 +41,7 @@ public sealed class CcrRuntime : IAsyncDisposable, IDisposable
     internal CcrSetup Setup { get; }
 
     /// <summary>Blocks only code that comes before its host has started.</summary>
-    internal RunningParts Parts => PartsAsync(CancellationToken.None).GetAwaiter().GetResult();
+    internal RunningParts Parts => Blocking.Run(new ValueTask<RunningParts>(PartsAsync(CancellationToken.None)));
 
     /// <summary>
     /// Starts Ccr in a program without a host. When it returns, an embedded manager has finished what earlier runs
@@ -134,7 +134,16 @@ public sealed class CcrRuntime : IAsyncDisposable, IDisposable
     public ValueTask DisposeAsync() => new(StopAsync(CancellationToken.None));
 
     /// <inheritdoc cref="DisposeAsync"/>
-    public void Dispose() => StopAsync(CancellationToken.None).GetAwaiter().GetResult();
+    public void Dispose()
+    {
+        _ = Blocking.Run(StoppedAsync());
+
+        async ValueTask<bool> StoppedAsync()
+        {
+            await DisposeAsync().ConfigureAwait(false);
+            return true;
+        }
+    }
 
     /// <summary>The first caller starts it: the host, or code that runs before the host, such as a migration.</summary>
     internal Task<RunningParts> PartsAsync(CancellationToken cancellation)
