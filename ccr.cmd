@@ -22,5 +22,10 @@ set "CCR_INVOKED_AS=%~0"
 if /i "%COMMAND%"=="ctl" set "CCR_INVOKED_AS=%~0 ctl"
 rem All behind the command, as it was typed: shift would part the words at '=' and ','.
 set REST=%*
-setlocal EnableDelayedExpansion
-dotnet run -c Release --project "!ROOT!%PROJECT%" -v q -- !REST:*%1=!
+if /i "%COMMAND%"=="up" goto up
+set REST=%REST:~4%
+goto run
+:up
+set REST=%REST:~2%
+:run
+dotnet run -c Release --project "%ROOT%%PROJECT%" -v q -- %REST%

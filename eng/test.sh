@@ -8,7 +8,7 @@ artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 . eng/changed.sh
 results=$artifacts/test
 # Groups that time real processes: nothing else runs beside them but what gives way.
-alone=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests "
+alone=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests Windows "
 # Groups that only compute: they give way. They wait for nobody, so it does not matter how long they take. The first is
 # one long thread: it goes before the other ones, or all would wait for it at the end, beside an idle processor.
 giving_way=" Explorer.Tests Model Simulation.Tests Teeth.Tests "

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Ccr.Client;
@@ -59,6 +60,12 @@ internal static class NodeCommands
         catch (IOException failed)
         {
             throw new CommandFailedException(ExitCodes.Refused, failed.Message);
+        }
+        catch (CryptographicException unable)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused,
+                $"This system cannot make or use the node's keys (ECDSA P-256): {unable.Message.TrimEnd('.')}.");
         }
         catch (UnauthorizedAccessException denied)
         {

@@ -59,8 +59,9 @@ internal sealed record NodeSettings(string Node, string Data, IReadOnlyList<stri
         }
     }
 
+    /// <summary>A service has another working folder than this process, and other variables.</summary>
     private static string Whole(string data) =>
-        Path.IsPathFullyQualified(Environment.ExpandEnvironmentVariables(data)) && !data.Any(char.IsControl)
+        Path.IsPathFullyQualified(data) && !data.Any(char.IsControl)
             ? NodeFiles.WholePath(data)
             : throw new FormatException($"Data is '{data}', and a service needs a whole path.");
 }

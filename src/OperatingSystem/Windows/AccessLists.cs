@@ -59,7 +59,8 @@ internal static class AccessLists
         .FirstOrDefault(rule => !rule.IsInherited && !rule.FileSystemRights.HasFlag(FileSystemRights.WriteData))
         ?.IdentityReference;
 
-    private static TList For<TList>(string path, SecurityIdentifier? readers, InheritanceFlags below)
+    /// <summary>The list for what is to be made at a path.</summary>
+    internal static TList For<TList>(string path, SecurityIdentifier? readers, InheritanceFlags below)
         where TList : FileSystemSecurity, new()
     {
         TList list = new();

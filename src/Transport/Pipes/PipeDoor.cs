@@ -107,6 +107,10 @@ internal sealed class PipeDoor : IAsyncDisposable
         }
     }
 
+    /// <summary>The pipe's access list says the same, but some privileges pass over such lists.</summary>
+    private bool MayConnect(WindowsUser user) => user.Id == AccessRules.Root || user.Id == WindowsUser.Own.Id
+        || (_group is not null && user.Groups.Append(user.Id).Contains(Sids.NumberOf(_group)));
+
     private async Task GreetAsync(NamedPipeServerStream pipe)
     {
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
@@ -114,14 +118,14 @@ internal sealed class PipeDoor : IAsyncDisposable
         try
         {
             await pipe.ReadExactlyAsync(new byte[GreetingOctets], limit.Token).ConfigureAwait(false);
-            if (WindowsUser.OfClient(pipe.SafePipeHandle) is { } user)
+            if (WindowsUser.OfClient(pipe.SafePipeHandle) is { } user && MayConnect(user))
             {
                 _ = Win32.GetNamedPipeClientProcessId(pipe.SafePipeHandle, out int process);
                 _take(new PipeCarrier(pipe, $"unix:{_path} ({user.Account}, pid {process})", user.Id, user.Groups));
                 return;
             }
 
-            _words.Say($"unix:{_path}: a connection was turned away. It does not tell whose it is.");
+            _words.Say($"unix:{_path}: a connection was turned away. Its user is unknown, or may not connect.");
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException or InvalidOperationException)
         {

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Store;
 using Ccr.Resources.Files.Tests.Support;
+using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Resources.Files.Tests;
 
@@ -123,8 +124,8 @@ public sealed class CrashTests
             "crash", bench.Root, bench.State, point, nth.ToString(), onePhase.ToString());
         string said = await child.StandardOutput.ReadToEndAsync();
         await child.WaitForExitAsync();
-        Assert.Equal(128 + 9, child.ExitCode);
-        Assert.Equal(expectReady ? "ready\n" : "", said);
+        Assert.Equal(OperatingSystem.IsWindows() ? -1 : 128 + 9, child.ExitCode);
+        Assert.Equal(expectReady ? "ready" : "", said.TrimEnd());
         return await bench.OpenAsync();
     }
 
@@ -132,6 +133,14 @@ public sealed class CrashTests
     {
         foreach (string path in CrashScenario.Before.Keys.Where(path => path != "other.txt" && bench.Has(path)))
         {
+            if (OperatingSystem.IsWindows())
+            {
+                // It has one kind of lock, which belongs to the open file.
+                using SafeFileHandle again = Disk.Open(Path.Combine(bench.Root, path));
+                Assert.Equal(OsLockResult.Busy, OsLock.TryTake(again, isShared: true));
+                continue;
+            }
+
             using OtherProcess other = await OtherProcess.LockAsync("flock", "shared", Path.Combine(bench.Root, path));
             Assert.False(other.HasLock);
             break;

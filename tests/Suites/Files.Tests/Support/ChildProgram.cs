@@ -1,10 +1,9 @@
-using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Resources.Files.Tests.Support;
 
 /// <summary>This assembly run by itself: the process to be killed, or another program that locks.</summary>
-internal static partial class ChildProgram
+internal static class ChildProgram
 {
     private const int F_SETLK = 6;
 
@@ -51,7 +50,4 @@ internal static partial class ChildProgram
         Libc.FlockRange range = new() { Type = exclusive ? Libc.RangeExclusive : Libc.RangeShared };
         return Libc.fcntl(file, F_SETLK, ref range) == 0;
     }
-
-    [LibraryImport("libc")]
-    internal static partial int kill(int process, int signal);
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -11,8 +12,6 @@ namespace Ccr.Resources.Files.Tests.Support;
 /// </summary>
 internal static class CrashScenario
 {
-    private const int SigKill = 9;
-
     internal static AtomicActionId Action { get; } =
         new(AeTitle.Of(NodeName.Parse("tokyo")), Suffix.OfCounter(9, 9));
 
@@ -45,7 +44,7 @@ internal static class CrashScenario
     /// <summary>Every file below the root, by path.</summary>
     internal static Dictionary<string, string> Files(string root) =>
         Directory.GetFiles(root, "*", SearchOption.AllDirectories)
-            .ToDictionary(path => Path.GetRelativePath(root, path), File.ReadAllText);
+            .ToDictionary(path => Path.GetRelativePath(root, path).Replace('\\', '/'), File.ReadAllText);
 
     internal static async Task RunAndDieAsync(string root, string state, FaultPoint at, int nth, bool onePhase)
     {
@@ -58,7 +57,7 @@ internal static class CrashScenario
             {
                 if (point == at && ++passed == nth)
                 {
-                    _ = ChildProgram.kill(Environment.ProcessId, SigKill);
+                    Process.GetCurrentProcess().Kill();
                 }
             },
         });

@@ -58,8 +58,9 @@ internal sealed class Workbench : IDisposable
     }
 
     /// <summary>As a program that looks at no lock: the base library's own file calls respect flock.</summary>
-    internal SafeFileHandle Open(string path, int flags) =>
-        Libc.OpenWithoutLock(Path.Combine(Root, path), flags, 0x1A4);
+    internal SafeFileHandle Open(string path, int flags) => OperatingSystem.IsWindows()
+        ? Disk.Open(Path.Combine(Root, path))
+        : Libc.OpenWithoutLock(Path.Combine(Root, path), flags, 0x1A4);
 
     internal bool Has(string path) => File.Exists(Path.Combine(Root, path));
 
