@@ -271,9 +271,11 @@ internal sealed class DatabaseRegistry
     private static string NotOurs(string path)
     {
         string folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
+        string how = OperatingSystem.IsWindows()
+            ? "in its Properties, under Security"
+            : $"sudo chown --reference={ShellWord.Quoted(folder)} {ShellWord.Quoted(path)}";
         return $"The list of this node's databases, {path}, may not be read and written by the user "
-            + $"{Environment.UserName}: give it to the folder's owner (sudo chown "
-            + $"--reference={ShellWord.Quoted(folder)} {ShellWord.Quoted(path)}), and run the node as that user.";
+            + $"{Environment.UserName}: give it to the folder's owner ({how}), and run the node as that user.";
     }
 
     /// <param name="Incarnation">See <see cref="DatabaseRegistry.Incarnation"/>.</param>
