@@ -27,8 +27,12 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
     {
         try
         {
-            return await CameOf(branch.Action).WaitAsync(BackupLimits.Patience, options.Time, cancellation)
-                .ConfigureAwait(false);
+            Task<Taken> came = CameOf(branch.Action);
+            await Task.WhenAny(came, branch.RollbackOrdered)
+                .WaitAsync(BackupLimits.Patience, options.Time, cancellation).ConfigureAwait(false);
+            return came.IsCompleted
+                ? await came.ConfigureAwait(false)
+                : throw new CheckpointFailedException($"{branch.Action} was rolled back before its checkpoint came.");
         }
         catch (TimeoutException)
         {

@@ -11,6 +11,7 @@ public sealed class BranchContext
     private readonly IBranchOwner _owner;
     private readonly Dictionary<string, Task<IApplicationBranch>> _opening = new(0, StringComparer.Ordinal);
     private CancellationTokenSource? _stopped;
+    private TaskCompletionSource? _rollbackOrdered;
     private int _below;
 
     internal BranchContext(IBranchOwner owner, AtomicActionId action, BranchId branch, ManagerIdentity manager)
@@ -38,6 +39,15 @@ public sealed class BranchContext
     /// of enlisted branches are left alone until they have.
     /// </summary>
     public CancellationToken Stopped => Volatile.Read(ref _stopped)?.Token ?? NewStopped();
+
+    /// <summary>
+    /// Ends when the order to roll back has arrived. That order waits behind a running Prepare, so a Prepare that waits
+    /// for somebody else should give up then.
+    /// </summary>
+    public Task RollbackOrdered => RollbackOrder.Task;
+
+    internal TaskCompletionSource RollbackOrder => LazyInitializer.EnsureInitialized(
+        ref _rollbackOrdered, static () => new(TaskCreationOptions.RunContinuationsAsynchronously));
 
     /// <summary>Whatever the resource keeps with the branch. Gone after a restart.</summary>
     public object? Tag { get; set; }

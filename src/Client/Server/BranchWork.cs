@@ -70,6 +70,10 @@ internal sealed class BranchWork : IBranchOwner
         BranchSlot slot = _table.GetOrAdd(
             BranchKey.Of(order), () => new BranchContext(this, order.Action, order.Branch, session.Identity));
         Add(session, slot, () => CarryOutAsync(session, slot, order));
+        if (order is RollbackBranch)
+        {
+            slot.Context.RollbackOrder.TrySetResult();
+        }
     }
 
     /// <summary>The session broke: what was not prepared in it is lost to the manager, and is rolled back.</summary>

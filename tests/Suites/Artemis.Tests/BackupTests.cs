@@ -28,6 +28,19 @@ public sealed class BackupTests
     }
 
     [Fact]
+    public async Task A_refused_checkpoint_keeps_the_backup_from_no_later_one()
+    {
+        await using BackupBench bench = await BackupBench.StartAsync();
+        using FakeJacket jacket = await bench.ProgramAsync();
+        Task<CcrOutcome> refused = bench.Server.CheckpointAsync();
+        await jacket.ObeyAsync(Failure.Unsupported);
+
+        Assert.Equal("because of Unsupported", (await refused.WaitAsync(BackupLimits.Patience / 2)).Refusal!.Text);
+        CcrOutcome next = await bench.TakeAsync(jacket).WaitAsync(BackupLimits.Patience / 2);
+        Assert.True(next.IsCommitted, next.Refusal?.Text);
+    }
+
+    [Fact]
     public async Task Without_its_backup_no_checkpoint_is_committed_and_afterwards_the_chain_is_whole()
     {
         await using BackupBench bench = await BackupBench.StartAsync();
