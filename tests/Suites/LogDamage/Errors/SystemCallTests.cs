@@ -135,7 +135,8 @@ public sealed class SystemCallTests : IDisposable
             ? call.Contains(" ftruncate(", StringComparison.Ordinal)
                 || call.Contains(" pwrite64(", StringComparison.Ordinal)
             : call.Contains("flock(", StringComparison.Ordinal)
-                || call.Contains(" ftruncate(", StringComparison.Ordinal)
+                || (call.Contains(" ftruncate(", StringComparison.Ordinal)
+                    && call.Contains("/records.", StringComparison.Ordinal))
                 || call.Contains("statfs(", StringComparison.Ordinal);
 
     /// <summary>Two Servers and a Client that live longer than any manager.</summary>
