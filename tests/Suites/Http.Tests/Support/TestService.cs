@@ -53,10 +53,7 @@ internal sealed class TestService : IAsyncDisposable
         TestService service = new(app);
         app.UseCcrActions();
         app.MapPost("/add/{row:int}", async (int row, CancellationToken stop) => await AddAsync(database!, row, stop));
-        app.MapPost("/guarded/{row:int}", (int row, HttpContext http) =>
-            http.Request.Headers.Authorization == "Bearer expired"
-                ? Results.StatusCode(401).ExecuteAsync(http)
-                : AddAsync(database!, row, http.RequestAborted));
+        app.MapPost("/guarded/{row:int}", (int row, HttpContext http) => GuardedAsync(database!, row, http));
         app.MapPost("/own/{row:int}", (int row) => work!(row));
         app.MapGet("/read/{row:int}", async (int row) => await ReadAsync(database!, row));
         app.MapPost("/count/{row:int}", (int row, int length, HttpContext http) =>
@@ -135,6 +132,11 @@ internal sealed class TestService : IAsyncDisposable
             CultureInfo.InvariantCulture, $"UPDATE t SET v = v + 1 WHERE id = {row}");
         await add.ExecuteNonQueryAsync(cancellation);
     }
+
+    private static Task GuardedAsync(XaDatabase database, int row, HttpContext http) =>
+        http.Request.Headers.Authorization == "Bearer expired"
+            ? Results.StatusCode(401).ExecuteAsync(http)
+            : AddAsync(database, row, http.RequestAborted);
 
     private static async Task<IResult> CountAsync(XaDatabase database, int row, int length, HttpContext http)
     {
