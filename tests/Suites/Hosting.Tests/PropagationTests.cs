@@ -9,6 +9,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Npgsql;
 using Xunit.Abstractions;
 
 namespace Ccr.Hosting.Tests;
@@ -68,6 +69,65 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         Assert.Equal("ignored", await stranger.GetStringAsync($"{outsider.Urls.Single()}/api/who"));
     }
 
+    [Fact]
+    public async Task A_lent_connection_of_a_service_works_in_its_callers_action()
+    {
+        Db bills = await DatabaseAsync("bills");
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing", .. bills.Settings]);
+        using IHost shop = await CallAsync(billing, []);
+        using HttpClient http = ClientOf(shop, billing);
+
+        await OrderAsync(1, completes: false);
+        CcrException told = await Assert.ThrowsAnyAsync<CcrException>(() => OrderAsync(-1, completes: true));
+        await OrderAsync(2, completes: true);
+
+        Assert.Contains("was not completed", told.Message);
+        await AssertEndedAsync(2, isThere: true, bills);
+        await AssertEndedAsync(1, isThere: false, bills);
+        await AssertEndedAsync(-1, isThere: false, bills);
+
+        async Task OrderAsync(int row, bool completes)
+        {
+            await using AtomicAction action = await shop.Services.GetRequiredService<CcrRuntime>().BeginAsync();
+            using IDisposable entered = CcrAmbient.Enter(action);
+            using HttpResponseMessage answer = await http.PostAsync($"/api/lent/{row}", null);
+            await (completes ? action.CommitAsync() : action.RollbackAsync());
+        }
+    }
+
+    [Fact]
+    public async Task A_call_of_gRPC_without_the_interceptor_is_not_sent_within_an_action()
+    {
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing"]);
+        using IHost shop = await CallAsync(billing, []);
+        using HttpClient http = ClientOf(shop, billing);
+        Assert.Equal("nothing", await CallGrpcAsync("/api/who"));
+
+        await using AtomicAction action = await shop.Services.GetRequiredService<CcrRuntime>().BeginAsync();
+        using IDisposable entered = CcrAmbient.Enter(action);
+        InvalidOperationException told =
+            await Assert.ThrowsAsync<InvalidOperationException>(() => CallGrpcAsync("/api/who"));
+
+        Assert.Contains("AddCcrInterceptor(\"billing\")", told.Message);
+        Assert.Equal("nothing", await CallGrpcAsync("/api/who", isIntercepted: true));
+        Assert.Equal("nothing", await CallGrpcAsync("/apiary/who"));
+        using IDisposable outside = CcrAmbient.EnterNothing();
+        Assert.Equal("nothing", await CallGrpcAsync("/api/who"));
+
+        async Task<string> CallGrpcAsync(string path, bool isIntercepted = false)
+        {
+            using HttpRequestMessage call = new(HttpMethod.Get, path);
+            call.Content = new StringContent("", null, "application/grpc");
+            if (isIntercepted)
+            {
+                call.Headers.Add($"{RequestContext.Header}-bin", "AQ");
+            }
+
+            using HttpResponseMessage answer = await http.SendAsync(call);
+            return await answer.Content.ReadAsStringAsync();
+        }
+    }
+
     private static HttpClient ClientOf(IHost caller, WebApplication service)
     {
         HttpClient http = caller.Services.GetRequiredService<IHttpClientFactory>().CreateClient("any");
@@ -110,6 +170,17 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         {
             await InsertAsync(await ccr.OpenAsync("bills"), row);
             ArgumentOutOfRangeException.ThrowIfNegative(row);
+        });
+        app.MapPost("/api/lent/{row}", async (int row, CcrRuntime ccr) =>
+        {
+            using TransactionScope scope = Scope();
+            await using NpgsqlConnection lent = ccr.OpenNpgsql("bills");
+            lent.EnlistTransaction(Transaction.Current);
+            await InsertAsync(lent, row);
+            if (row > 0)
+            {
+                scope.Complete();
+            }
         });
         app.MapGet("/{any}/who", (HttpRequest request) => CcrAmbient.Branch is not null ? "joined"
             : request.Headers.ContainsKey(RequestContext.Header) ? "ignored" : "nothing");

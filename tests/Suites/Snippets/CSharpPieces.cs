@@ -7,7 +7,7 @@ namespace Ccr.Snippets;
 /// <summary>
 /// Compiles C# as a reader would who copies it: a piece is the body of an asynchronous method. Its fence names what it
 /// takes for given, as parameters: "```csharp given CcrClient client". Directives "using" hold for all that follows in
-/// the page; beyond these there are only the usual ones of the SDK.
+/// the page; beyond these there are only the usual ones of the SDK. Classes may follow the statements.
 /// </summary>
 internal static class CSharpPieces
 {
@@ -45,6 +45,7 @@ internal static class CSharpPieces
 
     private static IEnumerable<Diagnostic> Compile(Piece piece, IEnumerable<string> usings, string given)
     {
+        string[] statements = [.. piece.Lines.TakeWhile(l => !l.StartsWith("sealed class ", StringComparison.Ordinal))];
         string source = $$"""
             {{string.Join('\n', usings)}}
             internal static class Copied
@@ -53,9 +54,11 @@ internal static class CSharpPieces
                 public static async Task RunAsync({{given}})
                 {
             #line {{piece.Line}} "{{piece.Page}}"
-            {{string.Join('\n', piece.Lines.Select(line => IsUsing(line) ? "" : line))}}
+            {{string.Join('\n', statements.Select(line => IsUsing(line) ? "" : line))}}
                 }
             }
+            #line {{piece.Line + statements.Length}} "{{piece.Page}}"
+            {{string.Join('\n', piece.Lines.Skip(statements.Length))}}
             """;
         CSharpCompilationOptions options = new(
             OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable);

@@ -67,6 +67,7 @@ public sealed partial class XaBranch
     {
         _isEnding = true;
         Interlocked.MemoryBarrier();
+        Connection.OnEnding();
         return Connection.Statements.StopAsync(cancels);
     }
 
@@ -94,6 +95,7 @@ public sealed partial class XaBranch
 
     private async ValueTask DisposeInnerAsync()
     {
+        Connection.OnEnding();
         try
         {
             await _inner.DisposeAsync().ConfigureAwait(false);

@@ -23,6 +23,9 @@ public class XaConnection : DbConnection, IStatementOwner
         Statements = new XaStatements(branch.Database, branch, time);
     }
 
+    /// <summary>The branch takes no more work: who shares its session has to let go of it. May come twice.</summary>
+    internal event Action? Ending;
+
     /// <summary>
     /// The driver's own connection, for what only that offers. Who closes it, or begins or ends a transaction on it,
     /// loses the branch.
@@ -128,6 +131,8 @@ public class XaConnection : DbConnection, IStatementOwner
         string collectionName, string?[] restrictionValues, CancellationToken cancellationToken = default) =>
         Statements.RunAsync(
             Inner, (c, cancel) => c.GetSchemaAsync(collectionName, restrictionValues, cancel), cancellationToken);
+
+    internal void OnEnding() => Ending?.Invoke();
 
     internal string NewPart() =>
         string.Create(CultureInfo.InvariantCulture, $"ccr_part_{Interlocked.Increment(ref _parts)}");

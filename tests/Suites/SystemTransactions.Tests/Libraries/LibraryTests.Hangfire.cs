@@ -8,8 +8,8 @@ using Hangfire.Storage;
 namespace Ccr.SystemTransactions.Tests;
 
 /// <content>
-/// Hangfire. Its storage takes no DbConnection, only the sealed NpgsqlConnection: so it opens its own, which is
-/// assisted, beside the managed connections of the scope.
+/// Hangfire with connections of its own, which are assisted beside the managed ones of the scope. Hosting.Tests has it
+/// on the managed connection.
 /// </content>
 public sealed partial class LibraryTests
 {

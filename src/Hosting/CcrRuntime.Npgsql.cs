@@ -1,0 +1,61 @@
+using System.Transactions;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Xa;
+using Npgsql;
+
+namespace Ccr;
+
+/// <content>For libraries that insist on the driver's own class.</content>
+public sealed partial class CcrRuntime
+{
+    /// <summary>
+    /// An open NpgsqlConnection for a library that takes no other class, such as Hangfire's storage; the caller
+    /// disposes of it. Outside a transaction it is an ordinary one. In a TransactionScope it shares the session of the
+    /// managed connection, and counts as enlisted: it begins no transaction of its own, closing it does nothing, and
+    /// the scope's end closes it. Only one of the two may execute a command at a time.
+    /// </summary>
+    /// <remarks>
+    /// A service that works in its caller's action makes a TransactionScope around the library's work, too. That work
+    /// belongs to the caller's action, which is rolled back unless the scope is completed.
+    /// </remarks>
+    /// <exception cref="ArgumentException">No such database was added, or it is no PostgreSQL database.</exception>
+    /// <exception cref="InvalidOperationException">The code works for an action, but in no scope.</exception>
+    /// <exception cref="TransactionAbortedException">The transaction is over.</exception>
+    /// <exception cref="CcrManagerLostException">The manager is out of reach: nothing was done.</exception>
+    public NpgsqlConnection OpenNpgsql(string database)
+    {
+        XaDatabase known = Database(database);
+        if (known.Source is not NpgsqlDataSource source)
+        {
+            throw new ArgumentException(
+                $"{known.Name} is no PostgreSQL database: use OpenAsync or CreateConnection.", nameof(database));
+        }
+
+        if (Transaction.Current is { } scope)
+        {
+            XaConnection managed = CcrAmbient.Branch is { } branch ? Join(branch, known, scope) : Open(database);
+            return LentConnection.Of(managed, scope);
+        }
+
+        // Such libraries would make a scope of their own, and Npgsql would try to begin a second transaction.
+        return CcrAmbient.Branch is null && CcrAmbient.Action is null
+            ? source.OpenConnection()
+            : throw new InvalidOperationException(
+                $"An NpgsqlConnection to {known.Name} joins an action only in a TransactionScope: make one around this "
+                + "work, or use CcrAmbient.EnterNothing() for work outside the action.");
+    }
+
+    private static XaConnection Join(BranchContext branch, XaDatabase database, Transaction scope)
+    {
+        scope.TransactionCompleted += (_, ended) =>
+        {
+            if (ended.Transaction!.TransactionInformation.Status != TransactionStatus.Committed)
+            {
+                branch.Refuse(new Refusal(
+                    RefusalCode.Asked, $"A TransactionScope that worked in {database.Name} was not completed."));
+            }
+        };
+        return Blocking.Run(branch.OpenAsync(database));
+    }
+}
