@@ -28,14 +28,28 @@ internal sealed class OutgoingRequests(ServiceAddresses services) : IHttpMessage
         protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
             WayOf(request)?.Send(request, cancellationToken) ?? base.Send(request, cancellationToken);
 
-        private HttpMessageInvoker? WayOf(HttpRequestMessage request) =>
-            services.Find(request.RequestUri) is { } name
-            && !ServiceAddresses.IsGrpc(request.Content?.Headers.ContentType?.MediaType)
-                ? _ways.GetOrAdd(
+        private HttpMessageInvoker? WayOf(HttpRequestMessage request)
+        {
+            if (services.Find(request.RequestUri) is not { } name)
+            {
+                return null;
+            }
+
+            if (!ServiceAddresses.IsGrpc(request.Content?.Headers.ContentType?.MediaType))
+            {
+                return _ways.GetOrAdd(
                     name,
                     static (server, inner) => new HttpMessageInvoker(
                         new CcrActionHandler(server) { InnerHandler = inner }, disposeHandler: false),
-                    InnerHandler!)
-                : null;
+                    InnerHandler!);
+            }
+
+            return request.Headers.Contains(ServiceRequest.GrpcHeader) || !ServiceRequest.IsWithinAction
+                ? null
+                : throw new InvalidOperationException(
+                    $"This gRPC call to {name} would work outside the atomic action, and was not sent: add "
+                    + $"AddCcrInterceptor(\"{name}\") of the package Ccr.Grpc to its client, or use "
+                    + "CcrAmbient.EnterNothing().");
+        }
     }
 }
