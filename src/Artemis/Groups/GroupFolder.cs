@@ -63,6 +63,9 @@ public sealed class GroupFolder
 
     internal string ManagerSocket => Path.Combine(Manager, "manager.sock");
 
+    /// <summary>Where the porter of the group's own network listens.</summary>
+    internal string NetworkSocket => In("network.sock");
+
     internal string Segments => In("segments");
 
     internal string Plan => In("plan");

@@ -33,6 +33,11 @@ public sealed record GroupSettings
     /// <summary>The node that keeps the group's backup; null: none does.</summary>
     public string? Backup { get; init; }
 
+    /// <summary>Its only ways to the outside, if it has any: it has a network of its own then.</summary>
+    public IReadOnlyList<Door> Doors { get => field ?? []; init; }
+
+    internal bool HasOwnNetwork => Doors.Count > 0;
+
     /// <summary>What the group's Server is called on a node, be it its checkpoint server or its backup.</summary>
     internal static string ServerNameOf(string node, GroupFolder folder)
     {

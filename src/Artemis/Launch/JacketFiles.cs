@@ -64,8 +64,11 @@ public static class JacketFiles
     private static string[] Common(GroupFolder group, WornLibrary library) =>
     [
         "--socket", group.Socket, "--member", group.Name, "--library", library.File, "--library-at", library.SeenAs,
-        "--launch", group.LaunchRecord,
+        "--launch", group.LaunchRecord, .. NetworkOf(GroupSettings.Read(group)),
     ];
+
+    private static string[] NetworkOf(GroupSettings? settings) =>
+        settings is { HasOwnNetwork: true } ? ["--network", settings.Doors.Count > 0 ? "doors" : "own"] : [];
 
     private static Process Start(string[] arguments)
     {

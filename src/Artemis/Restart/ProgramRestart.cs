@@ -253,6 +253,11 @@ internal sealed class ProgramRestart(
         PendingRestore restore, RestartLaunch launch, CancellationToken cancellation)
     {
         long last = store.Read(state => state.LastNumber);
+        foreach (ICutParty party in options.Parties)
+        {
+            await party.RestartAsync(launch.Number, request.At is not null, cancellation).ConfigureAwait(false);
+        }
+
         gate.Expect(restore);
         Task<int> ended = request.Launch(launch);
         Task first = await Task.WhenAny(restore.Restored.Task, ended).WaitAsync(cancellation).ConfigureAwait(false);

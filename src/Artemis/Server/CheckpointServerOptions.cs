@@ -29,6 +29,9 @@ public sealed record CheckpointServerOptions
     /// <summary>The Server that keeps the group's backup; null: it has none.</summary>
     internal string? BackupName => Settings.Backup is { } node ? GroupSettings.ServerNameOf(node, Folder) : null;
 
+    /// <summary>Who belongs to each checkpoint beside the processes; with any, one alone stands in a cut too.</summary>
+    internal IReadOnlyList<ICutParty> Parties { get; init; } = [];
+
     /// <summary>Ends the program at once; a test's program is the test itself.</summary>
     internal Action<int> Kill { get; init; } = static pid => _ = Libc.kill(pid, Libc.SigKill);
 

@@ -35,8 +35,8 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             MemberConnection? first = await gate.MemberAsync(cancellation).ConfigureAwait(false);
             try
             {
-                return await TakeOnceAsync(gate, _hasSeveral ? null : first, patience, cancellation)
-                    .ConfigureAwait(false);
+                MemberConnection? alone = _hasSeveral || options.Parties.Count > 0 ? null : first;
+                return await TakeOnceAsync(gate, alone, patience, cancellation).ConfigureAwait(false);
             }
             catch (AskAgainException again) when (again.Why == Failure.NotAlone)
             {

@@ -48,6 +48,11 @@ internal sealed class Cut(
                 ? [.. all.Select(one => one.Member)]
                 : throw new AskAgainException(Failure.Passing, "The program's last process has ended.");
             standing.AtMs = options.Time.GetUtcNow().ToUnixTimeMilliseconds();
+            foreach (ICutParty party in options.Parties)
+            {
+                await party.StandAsync(standing.Number, cancellation).ConfigureAwait(false);
+            }
+
             byte[] said = [.. all.SelectMany(one => one.Said.Rest.ToArray())];
             MemberHead common = await CommonAsync(init, said, cancellation).ConfigureAwait(false);
             await LookAsync(init, common, cancellation).ConfigureAwait(false);

@@ -217,7 +217,8 @@ internal sealed class MemberGate : IAsyncDisposable
 
         // Once it has its plan it may run and be seen to run, before its word that it does is read here.
         member.NoteIn(_options.Folder);
-        if (!await restore.BuildAsync(member, _stopping.Token).ConfigureAwait(false))
+        if (!await restore.BuildAsync(member, _stopping.Token).ConfigureAwait(false)
+            || !await restore.TellBuiltAsync(_options.Parties, _stopping.Token).ConfigureAwait(false))
         {
             return;
         }

@@ -30,6 +30,25 @@ internal sealed class PendingRestore(GroupFolder folder, CheckpointImage image, 
         return member.Slot is { } slot && _bySlot.TryAdd(slot, member);
     }
 
+    /// <summary>False: one of them cannot go on, and the restart has failed.</summary>
+    internal async Task<bool> TellBuiltAsync(IEnumerable<ICutParty> parties, CancellationToken cancellation)
+    {
+        try
+        {
+            foreach (ICutParty party in parties)
+            {
+                await party.BuiltAsync(cancellation).ConfigureAwait(false);
+            }
+
+            return true;
+        }
+        catch (CheckpointFailedException failed)
+        {
+            Restored.TrySetException(failed);
+            return false;
+        }
+    }
+
     /// <summary>Gives a process its plan; true when it was the last to be built.</summary>
     internal async Task<bool> BuildAsync(MemberConnection member, CancellationToken cancellation)
     {

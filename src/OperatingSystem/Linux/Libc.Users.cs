@@ -23,9 +23,6 @@ internal static partial class Libc
     internal static partial int getgrgid_r(uint id, Span<byte> entry, Span<byte> room, nint size, out nint found);
 
     [LibraryImport("libc")]
-    internal static partial int socket(int family, int type, int protocol);
-
-    [LibraryImport("libc")]
     internal static partial nint send(int socket, ReadOnlySpan<byte> octets, nint length, int flags);
 
     [LibraryImport("libc")]

@@ -37,9 +37,13 @@ struct launch {
     uint32_t pid;
 };
 
+/* With doors the program starts only when the door has said so. */
+enum network { NETWORK_OF_MACHINE, NETWORK_OWN, NETWORK_DOORS };
+
 struct options {
     int restart;
     int is_group; /* the restart is one of several processes */
+    enum network network;
     const char *socket;
     const char *member;
     const char *library;
@@ -58,6 +62,7 @@ void fail(int status, const char *format, ...) __attribute__((noreturn, format(p
 void warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void *allocate(size_t octets);
 char *join(const char *first, const char *second, const char *third);
+char *beside_socket(const struct options *options, const char *name); /* in the group's folder */
 size_t count_of(char *const *strings);
 
 /* strays.c: closes what was handed on to it by mistake. */

@@ -1,10 +1,12 @@
 /*
  * The program's own namespaces. Pid: after a restart it has the process id and thread ids of before, which locks and
  * programs remember. Mount: a /proc that shows those ids. Time, at a restart only: its monotonic clock goes on where
- * it was. User: gives an ordinary user the right to make the others; ids are mapped to themselves.
+ * it was. Network, if asked for: see network.c. User: gives an ordinary user the right to make the others; ids are
+ * mapped to themselves.
  */
 #define _GNU_SOURCE
 #include "launcher.h"
+#include "network.h"
 #include "../wire.h"
 
 #include <errno.h>
@@ -125,17 +127,25 @@ static void shift_clocks(const struct options *options)
 /* What the jackets share lies in memory that only the group sees, and that goes with its last process. */
 static void mount_common(const struct options *options)
 {
-    char *path = join(options->socket, COMMON_FOLDER, ""), *slash = memrchr(path, '/', strlen(options->socket));
-    strcpy(slash ? slash + 1 : path, COMMON_FOLDER);
+    char *path = beside_socket(options, COMMON_FOLDER);
     if ((mkdir(path, 0700) != 0 && errno != EEXIST)
         || mount("jacket", path, "tmpfs", MS_NOSUID | MS_NODEV, "mode=700,size=100%") != 0)
         fail(EXIT_KERNEL, "no tmpfs can be mounted at %s (%s). " IN_CONTAINER, path, strerror(errno));
 }
 
+/* The first child in a pid namespace is its process 1: so that one is made after the porter. */
+static void enter_network(const struct options *options)
+{
+    set_up_network(options);
+    start_porter(options);
+    if (unshare(CLONE_NEWPID) != 0)
+        fail(EXIT_KERNEL, "the kernel makes no pid namespace: %s.", strerror(errno));
+}
+
 void enter_namespaces(const struct options *options)
 {
     int time = options->has_monotonic || options->has_boottime ? CLONE_NEWTIME : 0;
-    int wanted = CLONE_NEWPID | CLONE_NEWNS | time;
+    int wanted = (options->network ? CLONE_NEWNET : CLONE_NEWPID) | CLONE_NEWNS | time;
     uid_t uid = geteuid();
     gid_t gid = getegid();
     if (unshare(wanted) != 0) {
@@ -161,6 +171,8 @@ void enter_namespaces(const struct options *options)
         && mount(options->library, options->library_at, NULL, MS_BIND, NULL) != 0)
         fail(EXIT_KERNEL, "the jacket's library %s cannot be mounted at %s: %s.", options->library,
              options->library_at, strerror(errno));
+    if (options->network)
+        enter_network(options);
 }
 
 /*

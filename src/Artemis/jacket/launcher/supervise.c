@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "launcher.h"
+#include "network.h"
 #include "../wire.h"
 
 #include <errno.h>
@@ -48,6 +49,7 @@ static int status_of(pid_t init)
     while (waitpid(init, &status, 0) < 0)
         if (errno != EINTR)
             return EXIT_SYSTEM;
+    reap_porter();
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
@@ -89,6 +91,7 @@ int supervise(const struct launch *launch, const struct options *options)
         run_init(launch, options, channels[1], &users_mask);
     }
     close(channels[1]);
+    porter_follows(init);
     signal(SIGCHLD, SIG_DFL);
     return wait_for_end(init, channels[0], signals);
 }

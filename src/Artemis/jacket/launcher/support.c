@@ -47,6 +47,13 @@ char *join(const char *first, const char *second, const char *third)
     return whole;
 }
 
+char *beside_socket(const struct options *options, const char *name)
+{
+    char *path = join(options->socket, name, ""), *slash = memrchr(path, '/', strlen(options->socket));
+    strcpy(slash ? slash + 1 : path, name);
+    return path;
+}
+
 size_t count_of(char *const *strings)
 {
     size_t count = 0;

@@ -112,10 +112,26 @@ static void restore_connection(const struct descriptor *one)
     finish_end(ends[0], one);
 }
 
+/* The door listens where its end was. False: it does not know the connection, which is at its end then. */
+static bool call_door(const struct descriptor *one)
+{
+    union ip_address here = ip_address_in(one->address), door = ip_address_in(one->peer_address);
+    long fd = bound_to(&here, SOCK_STREAM);
+    if (RAW(SYS_connect, fd, &door, sizeof door) != 0) {
+        RAW(SYS_close, fd);
+        return false;
+    }
+    finish_end(fd, one);
+    return true;
+}
+
 void restore_connections(void)
 {
+    FOR_EACH(one) /* first, for they cannot take other ports */
+        if (one->type == DESCRIPTOR_CONNECTION && one->peer == PEER_DOOR && !call_door(one))
+            place_descriptor(make_lost_socket(one), one);
     FOR_EACH(one)
-        if (one->type == DESCRIPTOR_CONNECTION && one->fd > one->peer)
+        if (one->type == DESCRIPTOR_CONNECTION && one->peer != PEER_DOOR && one->fd > one->peer)
             restore_connection(one);
 }
 

@@ -1,14 +1,13 @@
-/* Host and port of an IP socket, in one form for both families: IPv4 as IPv6 maps it. */
+/* The ends of IP sockets, as the jacket saves and compares them. */
 #ifndef CCR_JACKET_ENDPOINTS_H
 #define CCR_JACKET_ENDPOINTS_H
 
 #include <netinet/in.h>
+#include "tcp_lookup.h"
 #include "text.h"
 
-struct endpoint {
-    struct in6_addr host;
-    uint16_t port; /* in the network's order */
-};
+/* As the peer of a connection: the group's door, which keeps what is on its way, and takes the connection up again. */
+#define PEER_DOOR (-2)
 
 static inline struct endpoint endpoint_from(int family, const void *host, uint16_t port)
 {

@@ -1,21 +1,21 @@
 /*
  * TCP connections within the program. Those that lead outside come back at their end, as after a crash of the other
  * side; here the other side could not have crashed alone. An ordinary user can look at what has arrived, but not at
- * what waits to be sent or accepted: while there is any such, there is no checkpoint.
+ * what waits to be sent or accepted: while there is any such, there is no checkpoint. Of a connection to the group's
+ * door nothing is kept but its addresses and options.
  */
 #define _GNU_SOURCE
-#include <netinet/in.h>
-#include <linux/inet_diag.h>
-#include <linux/netlink.h>
-#include <linux/sock_diag.h>
+#include "tcp_lookup.h"
 #include <linux/tcp.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include "arena.h"
+#include "common.h"
 #include "descriptor_kinds.h"
 #include "endpoints.h"
 #include "holdings.h"
 #include "syscalls.h"
+#include "wire.h"
 
 #define UNREAD_MOST (1 << 20) /* a new connection surely takes so much back */
 #define ANSWER_BYTES (1 << 20)
@@ -71,23 +71,47 @@ static struct descriptor *socket_at(struct endpoint own, struct endpoint peer)
     return 0;
 }
 
-static bool finds_unheld(long netlink)
+/* Negative where the group has no network of its own. */
+static long open_lookups(void)
+{
+    char path[GROUP_PATH_BYTES];
+    in_group_folder(path, COMMON_FOLDER OWN_NETWORK_FILE);
+    return RAW(SYS_access, path, 0) == 0 ? RAW(SYS_socket, AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG) : -1;
+}
+
+/* An end in the group's own network that somebody holds who is no member. */
+static bool is_doors(long lookups, struct endpoint own, struct endpoint peer)
+{
+    struct tcp_lookup lookup = tcp_lookup_of(own, peer);
+    struct {
+        struct nlmsghdr head;
+        struct inet_diag_msg found;
+    } answer;
+    if (lookups < 0 || socket_at(own, peer) || RAW(SYS_write, lookups, &lookup, sizeof lookup) < 0)
+        return false;
+    return tcp_found_in(&answer.head, RAW(SYS_read, lookups, &answer, sizeof answer)) && answer.found.idiag_inode;
+}
+
+static bool finds_unheld(long netlink, long lookups)
 {
     long got;
     while ((got = RAW(SYS_recvfrom, netlink, table(SCRATCH_CHANNEL)->data, ANSWER_BYTES, MSG_DONTWAIT, 0, 0)) > 0)
         for (struct nlmsghdr *head = TABLE_AT(SCRATCH_CHANNEL, struct nlmsghdr); NLMSG_OK(head, got);
              head = NLMSG_NEXT(head, got)) {
             const struct inet_diag_msg *one = NLMSG_DATA(head);
-            if (head->nlmsg_type == SOCK_DIAG_BY_FAMILY && !one->idiag_inode &&
-                is_within_machine(endpoint_from(one->idiag_family, one->id.idiag_src, 0),
-                                  endpoint_from(one->idiag_family, one->id.idiag_dst, 0)))
+            if (head->nlmsg_type != SOCK_DIAG_BY_FAMILY || one->idiag_inode)
+                continue;
+            struct endpoint own = endpoint_from(one->idiag_family, one->id.idiag_src, one->id.idiag_sport);
+            struct endpoint peer = endpoint_from(one->idiag_family, one->id.idiag_dst, one->id.idiag_dport);
+            if (is_within_machine(own, peer) && !is_doors(lookups, peer, own))
                 return true;
         }
     return false;
 }
 
-/* An end within this machine that no process has: closed, or not accepted yet. */
-static bool has_unheld_end(uint16_t port, uint16_t peer_port, enum state states)
+/* An end within this machine that no process has: closed, or not accepted yet. Those that the door has called do not
+ * count: it calls again. */
+static bool has_unheld_end(long lookups, uint16_t port, uint16_t peer_port, enum state states)
 {
     struct {
         struct nlmsghdr head;
@@ -99,7 +123,7 @@ static bool has_unheld_end(uint16_t port, uint16_t peer_port, enum state states)
     bool is_found = false;
     for (int turn = 0; turn < 2 && !is_found; turn++) {
         question.request.sdiag_family = turn ? AF_INET6 : AF_INET;
-        is_found = RAW(SYS_write, netlink, &question, sizeof question) > 0 && finds_unheld(netlink);
+        is_found = RAW(SYS_write, netlink, &question, sizeof question) > 0 && finds_unheld(netlink, lookups);
     }
     RAW(SYS_close, netlink);
     return is_found;
@@ -107,7 +131,7 @@ static bool has_unheld_end(uint16_t port, uint16_t peer_port, enum state states)
 
 bool port_lingers(uint16_t port)
 {
-    return has_unheld_end(port, 0, TIME_WAIT | FIN_WAIT2 | SENDS_ITS_END);
+    return has_unheld_end(-1, port, 0, TIME_WAIT | FIN_WAIT2 | SENDS_ITS_END);
 }
 
 static bool has_all_arrived(const struct tcp_info *here, const struct descriptor *peer)
@@ -115,6 +139,15 @@ static bool has_all_arrived(const struct tcp_info *here, const struct descriptor
     struct tcp_info there = info_of(peer);
     return is_in(here, HAS_GOT_END) ||
            (!there.tcpi_notsent_bytes && there.tcpi_bytes_sent - there.tcpi_bytes_retrans == here->tcpi_bytes_received);
+}
+
+static void door_connection_save(struct descriptor *socket)
+{
+    struct tcp_info info = info_of(socket);
+    socket->type = DESCRIPTOR_CONNECTION;
+    socket->peer = PEER_DOOR;
+    socket->shut = is_in(&info, HAS_SHUT) ? 2 : 0;
+    socket_options_save(socket);
 }
 
 static bool connection_save(struct descriptor *socket)
@@ -133,7 +166,7 @@ static bool connection_save(struct descriptor *socket)
     if (!peer && !is_in(&info, HAS_GOT_END)) {
         if (socket_at(other, (struct endpoint){0}))
             return not_now(socket, " leads to the program itself, which has not accepted it yet: ask again.");
-        return !unread || !has_unheld_end(other.port, own.port, SENDS_ITS_END) || not_now(socket, is_behind);
+        return !unread || !has_unheld_end(-1, other.port, own.port, SENDS_ITS_END) || not_now(socket, is_behind);
     }
     struct pollfd urgent = {.fd = (int)socket->fd, .events = POLLPRI};
     RAW(SYS_poll, &urgent, 1, 0);
@@ -152,11 +185,21 @@ static bool connection_save(struct descriptor *socket)
 }
 
 /* A member may have connected, sent and closed. A listener tells as "unacked" how many wait. */
-static bool listener_may_be_saved(const struct descriptor *socket)
+static bool listener_may_be_saved(const struct descriptor *socket, long lookups)
 {
     return !ARENA->in_group || !info_of(socket).tcpi_unacked ||
-           !has_unheld_end(endpoint_of(socket->address).port, 0, CLOSE_WAIT) ||
+           !has_unheld_end(lookups, endpoint_of(socket->address).port, 0, CLOSE_WAIT) ||
            not_now(socket, " of the program has not accepted a connection yet that may be its own: ask again.");
+}
+
+static bool tcp_socket_save(struct descriptor *socket, long lookups)
+{
+    if (socket->type == DESCRIPTOR_LISTENER)
+        return listener_may_be_saved(socket, lookups);
+    if (!is_doors(lookups, endpoint_of(socket->peer_address), endpoint_of(socket->address)))
+        return connection_save(socket);
+    door_connection_save(socket);
+    return true;
 }
 
 bool own_connections_save(void)
@@ -171,9 +214,10 @@ bool own_connections_save(void)
                 (uint64_t)endpoint_of(one->address).port << 16 | endpoint_of(one->peer_address).port, one};
     table(SCRATCH_SORT)->used = count * sizeof *all;
     sort_by_keys(all, count, sizeof *all, 1);
-    for (uint64_t i = 0; i < count; i++)
-        if (all[i].socket->type == DESCRIPTOR_LISTENER ? !listener_may_be_saved(all[i].socket)
-                                                       : !connection_save(all[i].socket))
-            return false;
-    return true;
+    long lookups = count ? open_lookups() : -1;
+    bool is_saved = true;
+    for (uint64_t i = 0; is_saved && i < count; i++)
+        is_saved = tcp_socket_save(all[i].socket, lookups);
+    RAW(SYS_close, lookups);
+    return is_saved;
 }

@@ -1,0 +1,20 @@
+namespace Ccr.Artemis;
+
+/// <summary>
+/// Something beside the group's processes that belongs to each of its checkpoints, and goes back with them. Who cannot
+/// do its part throws a <see cref="CheckpointFailedException"/>.
+/// </summary>
+internal interface ICutParty
+{
+    /// <summary>All members stand for a checkpoint, and nobody has looked at them yet.</summary>
+    Task StandAsync(long number, CancellationToken cancellation);
+
+    /// <summary>The processes of a checkpoint are about to be built anew.</summary>
+    /// <param name="number">The checkpoint.</param>
+    /// <param name="isChosen">The user has named it: later ones are undone on purpose.</param>
+    /// <param name="cancellation">Ends the restart.</param>
+    Task RestartAsync(long number, bool isChosen, CancellationToken cancellation);
+
+    /// <summary>All are built, and none runs yet.</summary>
+    Task BuiltAsync(CancellationToken cancellation);
+}
