@@ -10,6 +10,19 @@ namespace Ccr.Http;
 /// Lets a request that carries the header ccr-action work in the branch that it names. One that does not carry it goes
 /// on as it is. A handler that throws, or answers 500 or more, gives the branch up: the whole action is rolled back.
 /// </summary>
+/// <remarks>
+/// A refused request is answered with the reason as text, the refusal code's number in the header ccr-refused, and:
+/// <list type="table">
+/// <item><term>400</term><description>the header cannot be read</description></item>
+/// <item><term>403</term><description>the proof is wrong, or missing where it is asked for</description></item>
+/// <item><term>409</term><description>
+/// the branch was never begun here (a service that was started again has lost it), is prepared or over; or another
+/// request of it takes too long
+/// </description></item>
+/// <item><term>421</term><description>the request is for another service</description></item>
+/// <item><term>503</term><description>the service is starting or stopping</description></item>
+/// </list>
+/// </remarks>
 public sealed class CcrActionMiddleware(RequestDelegate next, CcrService service)
 {
     /// <summary>The header of an answer that says: the request was not worked at; its body says why.</summary>

@@ -10,7 +10,7 @@ namespace Ccr.Tidy;
 internal static partial class ManualRules
 {
     public const int PageKilobytesMax = 18;
-    public const int AllKilobytesMax = 125;
+    public const int AllKilobytesMax = 132;
 
     private const int Kilobyte = 1_000;
 
@@ -26,9 +26,9 @@ internal static partial class ManualRules
                 yield return $"{file.Path}: docs/ has pages alone; what a tool reads or writes stays beside that tool";
             }
 
-            if (KilobytesOf(file) > PageKilobytesMax && file.Path != Written)
+            if (KilobytesOf([file]) > PageKilobytesMax && file.Path != Written)
             {
-                yield return $"{file.Path}: {KilobytesOf(file)} KB; {PageKilobytesMax} is the limit of a page";
+                yield return $"{file.Path}: {KilobytesOf([file])} KB; {PageKilobytesMax} is the limit of a page";
             }
 
             foreach (int i in RecordsOfRuns(file))
@@ -38,14 +38,16 @@ internal static partial class ManualRules
         }
 
         // Decisions are no part of the manual: their number grows.
-        int all = files.Where(f => !f.IsIn("docs/adr") && f.Path != Written).Sum(KilobytesOf);
+        int all = KilobytesOf(files.Where(f => !f.IsIn("docs/adr") && f.Path != Written));
         if (all > AllKilobytesMax)
         {
             yield return $"docs/ has {all} KB; {AllKilobytesMax} is the limit: say what holds today, once, and shorter";
         }
     }
 
-    private static int KilobytesOf(SourceFile file) => Encoding.UTF8.GetByteCount(file.Text) / Kilobyte;
+    /// <summary>Their bytes together, rounded up: one byte beyond a limit is beyond it.</summary>
+    private static int KilobytesOf(IEnumerable<SourceFile> files) =>
+        (files.Sum(f => Encoding.UTF8.GetByteCount(f.Text)) + Kilobyte - 1) / Kilobyte;
 
     private static IEnumerable<int> RecordsOfRuns(SourceFile file) =>
         Enumerable.Range(0, file.Lines.Length).Where(i => DatedRow().IsMatch(file.Lines[i]));

@@ -34,6 +34,15 @@ public sealed class ManualTests
         Assert.Empty(ManualRules.Check(Pages("docs/adr")));
     }
 
+    [Fact]
+    public void Every_byte_counts()
+    {
+        SourceFile[] halves = [.. Enumerable.Range(0, 2 * ManualRules.AllKilobytesMax)
+            .Select(i => new SourceFile($"docs/{i}.md", new string('a', 500)))];
+        Assert.Empty(ManualRules.Check(halves));
+        Assert.Single(ManualRules.Check([.. halves, new SourceFile("docs/more.md", "a")]));
+    }
+
     /// <summary>src/Client, src/Resources/Xa; null for a file in src itself.</summary>
     private static string? FolderOfSrc(SourceFile file) => file.Path.Split('/') switch
     {

@@ -22,7 +22,11 @@ public enum CloseAnswer
     /// <summary>When every branch has confirmed.</summary>
     Done = 0,
 
-    /// <summary>When the decision is durable.</summary>
+    /// <summary>
+    /// When the decision is durable. The next statement may not see the changes yet, unless WhenEndedAsync has waited
+    /// for the branches. Damage is told to the log alone. A client waits 5 seconds for such branches when it is
+    /// disposed of, and leaves the rest to the manager.
+    /// </summary>
     Decided = 1,
 }
 

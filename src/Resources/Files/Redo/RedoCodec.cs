@@ -7,7 +7,7 @@ namespace Ccr.Resources.Files.Redo;
 
 /// <summary>
 /// The octets of images and outcomes: a prelude (magic, length and CRC-32C of the head), the head, and, for images,
-/// the new contents one after the other, each covered by its hash in the head. See docs/FILES.md.
+/// the new contents one after the other, each covered by its hash in the head. See ../README.md.
 /// </summary>
 internal static class RedoCodec
 {

@@ -100,7 +100,7 @@ public sealed class XaDatabase
     /// True: what Ccr says to PostgreSQL with every COMMIT stays prepared in the connections of the source, which makes
     /// short transactions a twentieth faster. Without effect behind a pooler (PgBouncer), which may give each
     /// transaction another session: somebody else's statement could stand there under the same name, and be executed in
-    /// the place of ours.
+    /// the place of ours. After DEALLOCATE ALL one commit is refused, with the reason.
     /// </summary>
     public bool KeepsStatements { get; init; }
 
