@@ -70,7 +70,7 @@ public static class JacketFiles
     private static string[] NetworkOf(GroupSettings? settings) =>
         settings is { HasOwnNetwork: true } ? ["--network", settings.Doors.Count > 0 ? "doors" : "own"] : [];
 
-    private static Process Start(string[] arguments)
+    internal static Process Start(string[] arguments)
     {
         // NuGet lets only the user who unpacks a package execute its files. The loader needs only to read them.
         bool forAll = !OperatingSystem.IsLinux() || File.GetUnixFileMode(Launcher).HasFlag(UnixFileMode.OtherExecute);

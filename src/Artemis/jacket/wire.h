@@ -50,6 +50,11 @@
 #define COMMON_FOLDER "common/"
 #define PLANS_FOLDER "plans/"
 
+/* What a command that has joined the group was given as 0, 1 and 2. */
+struct joined_streams {
+    uint64_t device[3], inode[3];
+};
+
 /* Process 1 calls the library, which may be an older Ccr's, with this: see the functions of group/group.c. */
 struct group_call {
     const char *socket;
@@ -57,6 +62,8 @@ struct group_call {
     const char *preload; /* the value of LD_PRELOAD, which begins with the library */
     int32_t first;       /* the process that was launched; 0: it has ended */
     int32_t status;      /* what it has ended with */
+    const struct joined_streams *joined;
+    uint64_t joined_count;
 };
 
 /* The one signal that the jacket takes for itself; no mask of the program ever holds it. */

@@ -15,8 +15,9 @@ internal static class ArtemisCommands
         ArtemisOptions options = new(context);
         Command command = new("artemis", "Unmodified programs that go on from their last checkpoint")
         {
-            ArtemisRunCommands.Run(options), Checkpoint(options), ArtemisRunCommands.Restart(options),
-            ArtemisBackupCommand.Create(options), List(options), Verify(options), Remove(options),
+            ArtemisRunCommands.Run(options), ArtemisJoinCommand.Create(options), Checkpoint(options),
+            ArtemisRunCommands.Restart(options), ArtemisBackupCommand.Create(options), List(options), Verify(options),
+            Remove(options),
         };
         foreach (Command one in command.Subcommands)
         {

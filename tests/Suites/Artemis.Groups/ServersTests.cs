@@ -13,7 +13,7 @@ namespace Ccr.Artemis.Groups;
 /// </summary>
 public sealed class ServersTests
 {
-    private static string User => Environment.UserName == "root"
+    internal static string User => Environment.UserName == "root"
         ? "setpriv --reuid 65534 --regid 65534 --clear-groups --bounding-set -all --inh-caps -all --no-new-privs"
         : "";
 

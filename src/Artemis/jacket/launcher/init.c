@@ -1,11 +1,11 @@
 /*
  * Process 1 of the program's namespace. It starts the program with its fixed process id, reaps what is left to it,
  * and ends as the program did when the last process is gone. For several processes it calls the jacket's library.
+ * It also starts the commands that join the group (joiners.c).
  * It does not end with the outer process: if that is killed, the program lives on, and its server still reaches it.
  */
 #define _GNU_SOURCE
-#include "launcher.h"
-#include "../wire.h"
+#include "join.h"
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -77,8 +77,7 @@ static bool died(int status)
     return number && number != SIGHUP && number != SIGINT && number != SIGTERM && number != SIGPIPE;
 }
 
-/* False: the library is an older Ccr's, which knows one process only. */
-static bool call_library(const struct options *options, const char *name, struct group_call *group)
+bool call_library(const struct options *options, const char *name, struct group_call *group)
 {
     static void *library;
     if (!library)
@@ -95,32 +94,35 @@ static bool reap(const struct options *options, struct group_call *group, int ch
     int status = 0;
     bool was_asked = false;
     pid_t pid;
-    while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
-        if (pid == group->first) {
-            group->first = 0;
-            group->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-            was_asked = WIFSIGNALED(status);
-            if (died(status)) {
-                kill(-1, SIGKILL);
-                call_library(options, "jacket_group_died", group);
-                return false;
-            }
+    while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+        int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+        joiners_reaped(pid, code);
+        if (pid != group->first)
+            continue;
+        group->first = 0;
+        group->status = code;
+        was_asked = WIFSIGNALED(status);
+        if (died(status)) {
+            kill(-1, SIGKILL);
+            call_library(options, "jacket_group_died", group);
+            return false;
         }
+    }
     struct notice notice = {.kind = NOTICE_ENDED, .signal = group->status};
     if (was_asked && pid == 0) /* the user does not wait for what it has left */
         send(channel, &notice, sizeof notice, MSG_NOSIGNAL);
     return pid == 0;
 }
 
-/* The answer is the channel, which has to make way for the program's descriptors. */
-static int restart_group(const struct options *options, struct group_call *group, int channel)
+/* Channel and listener have to make way for the program's descriptors. */
+static void restart_group(const struct options *options, struct group_call *group, int *channel, int *listener)
 {
-    int moved = fcntl(channel, F_DUPFD_CLOEXEC, JACKET_FD_FIRST);
+    *channel = fcntl(*channel, F_DUPFD_CLOEXEC, JACKET_FD_FIRST);
+    *listener = fcntl(*listener, F_DUPFD_CLOEXEC, JACKET_FD_FIRST);
     signal(SIGCHLD, SIG_DFL);
     keep_thread_ids();
     if (!call_library(options, "jacket_group_restart", group))
         fail(EXIT_MISSING, "the jacket's library cannot be loaded: %s.", dlerror());
-    return moved;
 }
 
 static const char *preload_of(const struct launch *launch)
@@ -144,15 +146,16 @@ static int watch_signals(int descriptor, const struct group_call *group)
     return signalfd(descriptor, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static void serve(const struct options *options, struct group_call *group)
+static void serve(const struct options *options, struct group_call *group, int listener)
 {
-    struct pollfd waits[2] = {{.fd = 0, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
+    struct pollfd waits[2 + 1 + JOINERS_MOST] = {{.fd = 0, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
     while (reap(options, group, 0)) {
         struct notice notice;
         struct signalfd_siginfo seen = {0};
         waits[1].fd = watch_signals(waits[1].fd, group);
-        if (poll(waits, 2, -1) < 0)
+        if (poll(waits, 2 + joiners_waits(listener, waits + 2), -1) < 0)
             continue;
+        joiners_serve(waits + 2, options, group);
         if (read(waits[1].fd, &seen, sizeof seen) == sizeof seen && seen.ssi_signo == JACKET_SIGNAL)
             call_library(options, "jacket_group_answer", group);
         if (seen.ssi_signo == SIGTERM && !seen.ssi_pid)
@@ -166,6 +169,21 @@ static void serve(const struct options *options, struct group_call *group)
     }
 }
 
+/*
+ * Pipes must end when the program ends them, and folders must be free to unmount. The channel is 0 from now on, and
+ * fills 1 and 2, so that no stream of a command that joins arrives there. The answer is the listener.
+ */
+static int keep_only(int channel, int listener)
+{
+    channel = fcntl(channel, F_DUPFD_CLOEXEC, STREAMS + 1);
+    listener = dup2(listener, STREAMS);
+    for (int fd = 0; fd < STREAMS; fd++)
+        dup2(channel, fd);
+    if (channel < 0 || close_range(listener < 0 ? STREAMS : STREAMS + 1, ~0u, 0) != 0 || chdir("/") != 0)
+        _exit(EXIT_SYSTEM);
+    return listener;
+}
+
 void run_init(const struct launch *launch, const struct options *options, int channel, const void *users_mask)
 {
     struct group_call group = {.socket = options->socket, .member = options->member, .preload = preload_of(launch)};
@@ -173,13 +191,11 @@ void run_init(const struct launch *launch, const struct options *options, int ch
         fail(EXIT_KERNEL, "the program has got no pid namespace of its own.");
     prctl(PR_SET_NAME, "jacket-init");
     mount_proc();
+    int listener = joiners_listen(options);
     if (options->is_group)
-        channel = restart_group(options, &group, channel);
+        restart_group(options, &group, &channel, &listener);
     else
         group.first = start_program(launch, users_mask);
-    /* Pipes must end when the program ends them, and folders must be free to unmount. */
-    if (dup2(channel, 0) != 0 || close_range(1, ~0u, 0) != 0 || chdir("/") != 0)
-        _exit(EXIT_SYSTEM);
-    serve(options, &group);
+    serve(options, &group, keep_only(channel, listener));
     _exit(group.status);
 }

@@ -8,7 +8,7 @@
  * program under the jacket. restart: starts the recorded program the same way, told to the jacket as a restart.
  */
 #define _GNU_SOURCE
-#include "launcher.h"
+#include "join.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -109,7 +109,8 @@ static void prepare_restart(const struct options *options, struct launch *launch
 
 int main(int count, char **arguments)
 {
-    (void)count;
+    if (count > 1 && !strcmp(arguments[1], "join"))
+        return join_group(arguments + 2);
     struct options options = {0};
     struct launch launch = {0};
     parse(arguments + 1, &options);

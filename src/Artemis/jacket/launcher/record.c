@@ -5,7 +5,7 @@
  * A string is its length in 4 octets and that many octets, none of them NUL: an empty argument is an argument.
  */
 #define _GNU_SOURCE
-#include "launcher.h"
+#include "join.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -67,7 +67,7 @@ static void put_strings(FILE *file, char *const *strings)
         put_string(file, *strings);
 }
 
-void write_record(const char *path, const struct launch *launch)
+void put_record(FILE *file, const struct launch *launch)
 {
     struct record_head head = {
         .arguments_count = (uint32_t)count_of(launch->argv),
@@ -75,11 +75,6 @@ void write_record(const char *path, const struct launch *launch)
         .pid = launch->pid,
     };
     memcpy(head.magic, magic, sizeof magic);
-    char *draft = join(path, ".new", "");
-    FILE *file = fopen(draft, "we");
-    if (!file)
-        fail(EXIT_RECORD, "the launch record %s cannot be written: %s.", draft, strerror(errno));
-    fchmod(fileno(file), 0600); /* the environment may hold secrets */
     fwrite(&head, sizeof head, 1, file);
     for (uint32_t i = 0; i < launch->limits_count; i++) {
         struct record_limit limit = {launch->limits[i].rlim_cur, launch->limits[i].rlim_max};
@@ -89,6 +84,16 @@ void write_record(const char *path, const struct launch *launch)
     put_string(file, launch->cwd);
     put_strings(file, launch->argv);
     put_strings(file, launch->environment);
+}
+
+void write_record(const char *path, const struct launch *launch)
+{
+    char *draft = join(path, ".new", "");
+    FILE *file = fopen(draft, "we");
+    if (!file)
+        fail(EXIT_RECORD, "the launch record %s cannot be written: %s.", draft, strerror(errno));
+    fchmod(fileno(file), 0600); /* the environment may hold secrets */
+    put_record(file, launch);
     int failed = ferror(file) || fflush(file) || fsync(fileno(file));
     if (fclose(file) || failed || rename(draft, path))
         fail(EXIT_RECORD, "the launch record %s cannot be written: %s.", path, strerror(errno));

@@ -4,9 +4,8 @@
  * Stopping and continuing (job control) is left to the kernel, which does it to the whole group.
  */
 #define _GNU_SOURCE
-#include "launcher.h"
+#include "join.h"
 #include "network.h"
-#include "../wire.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -53,7 +52,7 @@ static int status_of(pid_t init)
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-static int wait_for_end(pid_t init, int channel, int signals)
+int pass_signals_on(int channel, int signals)
 {
     struct pollfd waits[2] = {{.fd = channel, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
     for (;;) {
@@ -61,26 +60,32 @@ static int wait_for_end(pid_t init, int channel, int signals)
         if (poll(waits, 2, -1) < 0)
             continue;
         if (waits[0].revents) {
-            if (recv(channel, &notice, sizeof notice, 0) == sizeof notice)
-                return notice.signal;
-            return status_of(init); /* all have ended */
+            ssize_t got = recv(channel, &notice, sizeof notice, 0);
+            if (got >= 0 || errno != ECONNRESET) /* that only says that a signal came too late */
+                return got == sizeof notice ? notice.signal : -1;
         }
         if (waits[1].revents)
             tell_signal(channel, signals);
     }
 }
 
-int supervise(const struct launch *launch, const struct options *options)
+int watch_signals_to_pass(sigset_t *users_mask)
 {
-    int channels[2];
-    sigset_t passed_on, blocked, users_mask;
+    sigset_t passed_on, blocked;
     choose_signals(&passed_on);
     blocked = passed_on;
     sigaddset(&blocked, SIGCHLD);
     sigaddset(&blocked, JACKET_SIGNAL);
-    sigprocmask(SIG_BLOCK, &blocked, &users_mask);
-    sigdelset(&users_mask, JACKET_SIGNAL);
-    int signals = signalfd(-1, &passed_on, SFD_CLOEXEC);
+    sigprocmask(SIG_BLOCK, &blocked, users_mask);
+    sigdelset(users_mask, JACKET_SIGNAL);
+    return signalfd(-1, &passed_on, SFD_CLOEXEC);
+}
+
+int supervise(const struct launch *launch, const struct options *options)
+{
+    int channels[2];
+    sigset_t users_mask;
+    int signals = watch_signals_to_pass(&users_mask);
     if (signals < 0 || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, channels) != 0)
         fail(EXIT_SYSTEM, "no descriptors: %s.", strerror(errno));
     pid_t init = fork();
@@ -93,5 +98,6 @@ int supervise(const struct launch *launch, const struct options *options)
     close(channels[1]);
     porter_follows(init);
     signal(SIGCHLD, SIG_DFL);
-    return wait_for_end(init, channels[0], signals);
+    int status = pass_signals_on(channels[0], signals);
+    return status < 0 ? status_of(init) : status; /* all have ended, or the user does not wait for the rest */
 }

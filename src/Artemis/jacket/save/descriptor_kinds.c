@@ -8,6 +8,7 @@
 #include "arena.h"
 #include "common.h"
 #include "holdings.h"
+#include "joined_streams.h"
 #include "names.h"
 #include "notes.h"
 #include "syscalls.h"
@@ -37,7 +38,7 @@ static bool is_inherited(struct descriptor *descriptor)
             return true;
         }
     }
-    return false;
+    return is_joined_stream(descriptor);
 }
 
 /* Devices that keep nothing for who has them open: null, zero, full, random, urandom; terminals. */
