@@ -28,6 +28,7 @@ public sealed class Asn1Schema
         ("CCR-Backup", "Backup-message"),
         ("CCR-Log", "Log-record"),
         ("CCR-Profile", "Profile-data"),
+        ("CCR-Parts", "Parts-message"),
     ];
 
     private static readonly Lazy<Asn1Schema> Own = new(LoadOwn);

@@ -12,20 +12,20 @@ public static class Decoders
     public static IReadOnlyList<string> Names { get; } =
     [
         "CCR-APDUS", "CCR-Link", "CCR-Session", "CCR-Location", "CCR-Files", "Log-content", "CCR-Profile",
-        "CCR-Backup", "Log-record", "frames", "log-segment",
+        "CCR-Backup", "CCR-Parts", "Log-record", "frames", "log-segment",
     ];
 
     /// <summary>The record with its envelope, whose checksum is made right before it is decoded.</summary>
-    public const int LogRecordNumber = 8;
+    public const int LogRecordNumber = 9;
 
     /// <summary>The number of the stream that is cut into frames.</summary>
-    public const int FramesNumber = 9;
+    public const int FramesNumber = 10;
 
     /// <summary>The number of the segment that recovery scans.</summary>
-    public const int SegmentNumber = 10;
+    public const int SegmentNumber = 11;
 
     /// <summary>Messages, each in one frame: the decoders below this number.</summary>
-    public const int MessageCount = 8;
+    public const int MessageCount = 9;
 
     private static readonly AeTitleCache Titles = new();
 
@@ -97,6 +97,7 @@ public static class Decoders
         5 => LogContent.Decode(octets, out status),
         6 => ProfileData.Decode(octets, out status),
         7 => BackupMessage.Decode(octets, out status),
+        8 => PartsMessage.Decode(octets, out status),
         _ => throw new ArgumentOutOfRangeException(nameof(decoder)),
     };
 

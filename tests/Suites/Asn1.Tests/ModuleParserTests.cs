@@ -11,7 +11,7 @@ public sealed class ModuleParserTests
         Assert.Equal(
             [
                 "ACSE-AE-Title-Subset", "CCR", "CCR-Backup", "CCR-Files", "CCR-Link", "CCR-Location", "CCR-Log",
-                "CCR-Profile", "CCR-Session",
+                "CCR-Parts", "CCR-Profile", "CCR-Session",
             ],
             modules);
     }
@@ -22,6 +22,7 @@ public sealed class ModuleParserTests
     [InlineData("CCR-Location", "Location-message", 8)]
     [InlineData("CCR-Files", "Files-message", 3)]
     [InlineData("CCR-Backup", "Backup-message", 7)]
+    [InlineData("CCR-Parts", "Parts-message", 8)]
     [InlineData("CCR-Log", "Log-content", 10)]
     [InlineData("CCR", "CCR-APDUS", 15)]
     public void A_choice_has_all_its_alternatives(string module, string type, int count)

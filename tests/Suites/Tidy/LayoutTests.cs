@@ -23,7 +23,7 @@ public sealed partial class LayoutTests
     private static readonly string[] Modules =
     [
         "ACSE-AE-Title-Subset", "CCR", "CCR-Profile", "CCR-Link", "CCR-Session", "CCR-Location", "CCR-Files",
-        "CCR-Backup", "CCR-Log",
+        "CCR-Backup", "CCR-Parts", "CCR-Log",
     ];
 
     private static IEnumerable<SourceFile> Projects =>

@@ -26,6 +26,7 @@ public sealed class Family
         new("CCR-Location", "Location-message", typeof(LocationMessage), LocationMessage.Decode),
         new("CCR-Files", "Files-message", typeof(FilesMessage), FilesMessage.Decode),
         new("CCR-Backup", "Backup-message", typeof(BackupMessage), BackupMessage.Decode),
+        new("CCR-Parts", "Parts-message", typeof(PartsMessage), PartsMessage.Decode),
         new("CCR-Log", "Log-content", typeof(LogContent), LogContent.Decode),
         new("CCR-Profile", "Profile-data", typeof(ProfileData), ProfileData.Decode),
     ];

@@ -50,8 +50,9 @@ public sealed class MessageConformanceTests
             IBerMessage left = family.Decode(octets);
             IBerMessage right = family.Decode(octets);
 
-            // Contents of files and segments compare by place: two copies differ.
-            if (module is not ("CCR-Files" or "CCR-Backup") || left is FilesRefused or BackupRefused)
+            // Contents of files, segments and packets compare by place: two copies differ.
+            if ((module is not ("CCR-Files" or "CCR-Backup") || left is FilesRefused or BackupRefused)
+                && left is not (PartWelcome or PartPacket))
             {
                 Assert.Equal(left, right);
                 Assert.Equal(left.GetHashCode(), right.GetHashCode());

@@ -16,7 +16,7 @@ internal static class FirstCorpus
     [
         ("CCR", "CCR-APDUS"), ("CCR-Link", "Link-message"), ("CCR-Session", "Session-message"),
         ("CCR-Location", "Location-message"), ("CCR-Files", "Files-message"), ("CCR-Log", "Log-content"),
-        ("CCR-Profile", "Profile-data"), ("CCR-Backup", "Backup-message"),
+        ("CCR-Profile", "Profile-data"), ("CCR-Backup", "Backup-message"), ("CCR-Parts", "Parts-message"),
     ];
 
     /// <summary>Inputs with the decoder that each is for; the same for a seed.</summary>

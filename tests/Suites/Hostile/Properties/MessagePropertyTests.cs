@@ -17,7 +17,7 @@ public sealed class MessagePropertyTests
     [
         ("CCR", "CCR-APDUS"), ("CCR-Link", "Link-message"), ("CCR-Session", "Session-message"),
         ("CCR-Location", "Location-message"), ("CCR-Files", "Files-message"), ("CCR-Log", "Log-content"),
-        ("CCR-Profile", "Profile-data"), ("CCR-Backup", "Backup-message"),
+        ("CCR-Profile", "Profile-data"), ("CCR-Backup", "Backup-message"), ("CCR-Parts", "Parts-message"),
     ];
 
     private static readonly Arbitrary<int> Seeds = ArbMap.Default.ArbFor<int>();

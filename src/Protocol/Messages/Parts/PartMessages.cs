@@ -1,0 +1,121 @@
+using Ccr.Protocol.Ber;
+using Ccr.Protocol.Names;
+using static Ccr.Protocol.Messages.ComponentTags;
+
+namespace Ccr.Protocol.Messages;
+
+/// <summary>What a part of a group has come to.</summary>
+public enum PartCondition
+{
+    /// <summary>It asks to become a part.</summary>
+    Joining,
+
+    /// <summary>It waits for the order to go.</summary>
+    Built,
+
+    /// <summary>Its processes run.</summary>
+    Running,
+
+    /// <summary>They have ended by themselves: it leaves the group.</summary>
+    Ended,
+
+    /// <summary>They were killed: it waits for a restart.</summary>
+    Lost,
+}
+
+/// <summary>What a group's home tells a part to do.</summary>
+public enum PartVerb
+{
+    /// <summary>Its processes may run.</summary>
+    Go,
+
+    /// <summary>The group, or this part, has ended: what still runs may run on, alone.</summary>
+    Leave,
+
+    /// <summary>The group was killed: kill the part, and wait for a restart.</summary>
+    Halt,
+
+    /// <summary>It is no part of this life of the group: kill it.</summary>
+    Refuse,
+}
+
+/// <summary>
+/// What a part says first, and at each change. Each run and each restart of a group is another life; the host is the
+/// last number of its address in the group's network.
+/// </summary>
+public sealed record PartState(NodeName Node, long Life, PartCondition Condition, int Host, string Reason)
+    : PartsMessage
+{
+    /// <summary>The highest host.</summary>
+    public const int HostMax = 254;
+
+    private protected override int Alternative => 0;
+
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteNode(C0, Node);
+        writer.WriteInteger(C1, Life);
+        writer.WriteEnumerated(C2, (int)Condition);
+        writer.WriteInteger(C3, Host);
+        writer.WriteSentence(C4, Reason);
+    }
+
+    internal static PartState Read(ref BerReader reader) => new(
+        reader.ReadNode(C0), reader.ReadNatural(C1), (PartCondition)reader.ReadEnum(C2, (int)PartCondition.Lost),
+        reader.ReadInt32(C3, 0, HostMax), reader.ReadText(C4));
+}
+
+/// <summary>
+/// A part is to be built: anew, or from the checkpoint of an action. Octets compare by place, not one by one.
+/// </summary>
+public sealed record PartWelcome(long Life, int Host, ReadOnlyMemory<byte> Settings, AtomicActionId? Cut) : PartsMessage
+{
+    private protected override int Alternative => 1;
+
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteInteger(C0, Life);
+        writer.WriteInteger(C1, Host);
+        writer.WriteOctets(C2, Settings.Span);
+        writer.WriteOptionalAction(C3, Cut);
+    }
+
+    internal static PartWelcome Read(ref BerReader reader) => new(
+        reader.ReadNatural(C0), reader.ReadInt32(C1, 0, PartState.HostMax), reader.ReadMemory(C2),
+        reader.ReadOptionalAction(C3));
+}
+
+/// <summary>What a part is to do, and why.</summary>
+public sealed record PartOrder(PartVerb Verb, string Reason) : PartsMessage
+{
+    private protected override int Alternative => 2;
+
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteEnumerated(C0, (int)Verb);
+        writer.WriteSentence(C1, Reason);
+    }
+
+    internal static PartOrder Read(ref BerReader reader) => new(
+        (PartVerb)reader.ReadEnum(C0, (int)PartVerb.Refuse), reader.ReadText(C1));
+}
+
+/// <summary>An IPv4 packet of the group's network. Octets compare by place, not one by one.</summary>
+public sealed record PartPacket(ReadOnlyMemory<byte> Content) : PartsMessage
+{
+    private protected override int Alternative => 6;
+
+    private protected override void WriteFields(BerWriter writer) => writer.WriteOctets(C0, Content.Span);
+
+    internal static PartPacket Read(ref BerReader reader) => new(reader.ReadMemory(C0));
+}
+
+/// <summary>Octets of packets that have come over this connection so far.</summary>
+public sealed record PacketsTaken(long Octets) : PartsMessage
+{
+    private protected override int Alternative => 7;
+
+    private protected override void WriteFields(BerWriter writer) => writer.WriteInteger(C0, Octets);
+
+    internal static PacketsTaken Read(ref BerReader reader) => new(reader.ReadNatural(C0));
+}
