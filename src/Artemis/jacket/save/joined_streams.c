@@ -4,11 +4,13 @@
 #include <sys/stat.h>
 #include "arena.h"
 
+#define EXPORTED __attribute__((visibility("default")))
+
 /* Only in process 1, which describes the descriptors of all. The list is the launcher's, which keeps it true. */
 static const struct joined_streams *joined;
 static uint64_t joined_count;
 
-__attribute__((visibility("default"))) void jacket_group_joined(struct group_call *call)
+EXPORTED void jacket_group_joined(struct group_call *call)
 {
     joined = call->joined;
     joined_count = call->joined_count;
