@@ -13,13 +13,22 @@ namespace Ccr.Artemis;
 internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore store, Turn turn) : IFrameSink, IDisposable
 {
     private readonly Lock _lock = new();
-    private BackupOffer? _offer;
+    private BackupOffer? _offer; // null: the segments come ahead of any
+    private BackupAhead? _wanted;
     private FramedConnection? _from;
     private SegmentCopy? _copy;
     private long _asked; // octets of it
-    private byte[] _settings = [];
+    private readonly OfferKeeping _keeping = new(options);
     private readonly ProgramWatch _watch = new(options.Time);
     private (AtomicActionId Action, TaskCompletionSource<Taken> Came)? _awaited;
+
+    /// <summary>Connections through the program's doors, as far as they were told.</summary>
+    internal Callers Callers { get; } = new();
+
+    internal ProgramWatch Watch => _watch;
+
+    /// <summary>Told when the first checkpoint has come, and when the group's settings are other ones.</summary>
+    internal Action<GroupSettings>? Learnt { get; set; }
 
     /// <summary>The checkpoint of a branch, once all that it needs is durable here.</summary>
     /// <exception cref="CheckpointFailedException">It did not come.</exception>
@@ -41,10 +50,6 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
                 + $"{BackupLimits.Patience.TotalSeconds:F0} s.");
         }
     }
-
-    /// <inheritdoc cref="ProgramWatch.LostAsync"/>
-    internal Task<int?> LostAsync(TimeSpan silence, CancellationToken cancellation) =>
-        _watch.LostAsync(silence, cancellation);
 
     /// <inheritdoc/>
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
@@ -95,13 +100,18 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
 
         switch (message)
         {
-            case BackupRunning:
+            case BackupRunning running:
+                Callers.Take(running.Callers);
                 break;
             case BackupEnded ended:
                 _watch.Ended(ended.ExitCode);
+                KeepEnd(connection, ended);
                 break;
             case BackupOffer offer:
-                Consider(connection, offer);
+                Consider(connection, new BackupAhead(offer.Checkpoint, offer.Segments), offer);
+                break;
+            case BackupAhead ahead:
+                Consider(connection, ahead, null);
                 break;
             case BackupPart part when connection == _from && _copy is { } copy && part.Segment == copy.Name.Number
                 && part.Offset == copy.Length && part.Offset + part.Content.Length <= copy.Name.Length:
@@ -118,7 +128,7 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
         }
     }
 
-    private void Consider(FramedConnection connection, BackupOffer offer)
+    private void Consider(FramedConnection connection, BackupAhead wanted, BackupOffer? offer)
     {
         SegmentCopy? begun = _from == connection ? _copy : null;
         if (begun is null)
@@ -126,17 +136,17 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
             Drop();
         }
 
-        (_offer, _from) = (offer, connection);
-        if (turn.Holder is not { } holder || !holder.Equals(offer.Action))
+        (_offer, _wanted, _from) = (offer, wanted, connection);
+        if (offer is not null && !offer.Action.Equals(turn.Holder))
         {
             Refuse(connection, RefusalCode.NotPermitted,
                 $"The action {offer.Action} has no branch at {options.ServerName}.");
         }
-        else if (offer.Checkpoint <= store.Read(state => state.LastNumber))
+        else if (wanted.Checkpoint + (offer is null ? 1 : 0) <= store.Read(state => state.LastNumber))
         {
             Refuse(connection, RefusalCode.NotPermitted,
                 $"There are checkpoints up to {store.Read(state => state.LastNumber)} of an earlier run here, and this "
-                + $"is {offer.Checkpoint}: end this backup, and forget them on its node with 'ccrctl artemis remove "
+                + $"is {wanted.Checkpoint}: end this backup, and forget them on its node with 'ccrctl artemis remove "
                 + $"{options.Folder.InShell}'.");
         }
         else if (begun is null)
@@ -154,7 +164,7 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
             _copy = null;
         }
 
-        if (_copy is null && _offer!.Segments.FirstOrDefault(name => !IsHere(name)) is { } next)
+        if (_copy is null && _wanted!.Segments.FirstOrDefault(name => !IsHere(name)) is { } next)
         {
             _copy = store.Segments.Copy(next);
             _asked = 0;
@@ -166,11 +176,13 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
             return;
         }
 
-        KeepLaunchRecord(_offer!.Launch.Span);
-        KeepSettings(_offer.Settings.Span);
-        options.Folder.NoteAlone(_offer.Alone ? _offer.Checkpoint : 0);
-        CompletionOf(_offer)?.TrySetResult((Taken)JournalCodec.Read(_offer.Record.ToArray()));
-        Say(_from!, new BackupStored(_offer.Checkpoint));
+        if (_offer is { } offer)
+        {
+            _keeping.Keep(offer, Learnt);
+            CompletionOf(offer)?.TrySetResult((Taken)JournalCodec.Read(offer.Record.ToArray()));
+        }
+
+        Say(_from!, new BackupStored(_wanted!.Checkpoint));
     }
 
     /// <summary>Some parts are on their way at any time, so that neither end waits for the other.</summary>
@@ -223,30 +235,13 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
         return false;
     }
 
-    private void KeepLaunchRecord(ReadOnlySpan<byte> octets)
+    /// <summary>The program's last answers leave when this is said back: nobody goes back behind them then.</summary>
+    private void KeepEnd(FramedConnection connection, BackupEnded ended)
     {
-        string path = options.Folder.LaunchRecord;
-        if (octets.IsEmpty || (File.Exists(path) && octets.SequenceEqual(File.ReadAllBytes(path))))
+        if (_keeping.Settings is { Doors.Count: > 0 } && DoorKeeper.IsOwnEnd(ended.ExitCode))
         {
-            return;
-        }
-
-        LaunchRecord.Write(path, octets.ToArray());
-    }
-
-    /// <summary>A restart here keeps the group as it was kept there, with the manager of this node.</summary>
-    private void KeepSettings(ReadOnlySpan<byte> octets)
-    {
-        GroupSettings settings = GroupSettings.Of(octets) with
-        {
-            Keep = options.Settings.Keep,
-            Node = options.Settings.Node,
-            Backup = null,
-        };
-        if (!settings.ToOctets().AsSpan().SequenceEqual(_settings))
-        {
-            settings.Write(options.Folder.Root);
-            _settings = settings.ToOctets();
+            options.Folder.NoteEnded(true);
+            Say(connection, ended);
         }
     }
 
@@ -278,7 +273,11 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
         if (_offer is { } offer)
         {
             CompletionOf(offer)?.TrySetException(new CheckpointFailedException(why));
-            Say(connection, new BackupRefused(offer.Checkpoint, new Refusal(code, why)));
+        }
+
+        if (_wanted is { } wanted)
+        {
+            Say(connection, new BackupRefused(wanted.Checkpoint, new Refusal(code, why)));
         }
     }
 

@@ -14,6 +14,7 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
 {
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _connecting = new(1);
+    private readonly TaskCompletionSource _hasNotedEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private FramedConnection? _connection;
     private (long Number, TaskCompletionSource<Refusal?> Answer)? _offered;
     private bool _hasBrought;
@@ -23,12 +24,46 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
     /// </summary>
     internal Action<string>? TakenOver { get; init; }
 
+    /// <summary>Told whenever the backup has said something.</summary>
+    internal Action? Heard { get; init; }
+
     private string Server => options.BackupName!;
 
     /// <summary>Ends when all that the checkpoint needs is durable at the backup.</summary>
     /// <exception cref="CheckpointFailedException">It is not there; the message says why.</exception>
-    internal async Task BringAsync(
-        AtomicActionId action, bool isAlone, Taken taken, CancellationToken cancellation)
+    internal Task BringAsync(
+        AtomicActionId action, bool isAlone, Taken taken, BackupPairing? pairing, CancellationToken cancellation) =>
+        BringAsync(taken.Number, segments =>
+        {
+            string launch = options.Folder.LaunchRecord;
+            return new BackupOffer(
+                taken.Number, action, isAlone, JournalCodec.ToOctets(taken),
+                File.Exists(launch) ? File.ReadAllBytes(launch) : [], options.Settings.ToOctets(), segments)
+            {
+                Pairing = pairing,
+            };
+        }, cancellation);
+
+    /// <summary>The same outside any action: the next checkpoint has little to bring.</summary>
+    /// <exception cref="CheckpointFailedException">It is not there; the message says why.</exception>
+    internal Task BringAheadAsync(long number, CancellationToken cancellation) =>
+        BringAsync(number, segments => new BackupAhead(number, segments), cancellation);
+
+    /// <summary>Tells that the program has ended; true when the backup has said that it has noted that.</summary>
+    internal async Task<bool> TellEndedAsync(int exitCode, bool awaitsAnswer)
+    {
+        await TryTellAsync(_ => [new BackupEnded(exitCode & 0xFF)], CancellationToken.None).ConfigureAwait(false);
+        if (awaitsAnswer && Open is not null)
+        {
+            await _hasNotedEnd.Task.WaitAsync(BackupLimits.Patience, options.Time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return _hasNotedEnd.Task.IsCompleted;
+    }
+
+    private async Task BringAsync(
+        long number, Func<SegmentName[], BackupMessage> messageOf, CancellationToken cancellation)
     {
         using IDisposable still = store.HoldFolding(); // what is offered stays until it is over there
         using CancellationTokenSource patience = new(BackupLimits.Patience, options.Time);
@@ -36,14 +71,16 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, patience.Token);
         try
         {
+            Retention.Needs needed = Retention.Needed([number], store.Segments)
+                ?? throw new CheckpointFailedException("A segment that the checkpoint needs is damaged here.");
             FramedConnection connection = await ConnectAsync(limit.Token).ConfigureAwait(false);
             TaskCompletionSource<Refusal?> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
             lock (_lock)
             {
-                _offered = (taken.Number, answer);
+                _offered = (number, answer);
             }
 
-            connection.Send<BackupMessage>(OfferOf(action, isAlone, taken));
+            connection.Send(messageOf([.. needed.Ids.Order().Select(id => store.Segments.ById(id)!.ToName())]));
             connection.Flush();
             if (connection.IsClosed)
             {
@@ -71,17 +108,28 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
 
     /// <summary>Tells the backup every so often that the program runs, until it is cancelled.</summary>
     /// <param name="runs">Whether it does.</param>
+    /// <param name="callers">Told at once when they change; null: the backup need not know them.</param>
     /// <param name="cancellation">Ends it.</param>
-    internal async Task TellRunningAsync(Func<bool> runs, CancellationToken cancellation)
+    internal async Task TellRunningAsync(Func<bool> runs, Callers? callers, CancellationToken cancellation)
     {
-        using PeriodicTimer timer = new(BackupLimits.TellEvery, options.Time);
+        TimeSpan every = options.Settings is { Witness: null, Doors.Count: 0 }
+            ? BackupLimits.TellEvery
+            : BackupLimits.TellOften;
+        FramedConnection? knows = null;
         try
         {
-            while (await timer.WaitForNextTickAsync(cancellation).ConfigureAwait(false))
+            while (true)
             {
+                await (callers?.Changed.WaitAsync(every, options.Time, cancellation)
+                    ?? Task.Delay(every, options.Time, cancellation)).ConfigureAwait(false);
                 if (runs())
                 {
-                    await TryTellAsync(new BackupRunning(), cancellation).ConfigureAwait(false);
+                    await TryTellAsync(Running, cancellation).ConfigureAwait(false);
+                }
+
+                if (Open is null)
+                {
+                    await Task.Delay(BackupLimits.TellOften, options.Time, cancellation).ConfigureAwait(false);
                 }
             }
         }
@@ -89,10 +137,18 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
         {
             // The server ends.
         }
+
+        IEnumerable<BackupMessage> Running(FramedConnection connection)
+        {
+            IReadOnlyList<BackupCallers> changes = callers?.Changes(anew: knows != connection) ?? [];
+            knows = connection;
+            return changes.Select(some => new BackupRunning { Callers = some }).DefaultIfEmpty(new BackupRunning());
+        }
     }
 
     /// <summary>Tells the backup something, if it can be reached.</summary>
-    internal async Task TryTellAsync(BackupMessage message, CancellationToken cancellation)
+    private async Task TryTellAsync(
+        Func<FramedConnection, IEnumerable<BackupMessage>> messages, CancellationToken cancellation)
     {
         using CancellationTokenSource patience = new(BackupLimits.TellEvery, options.Time);
         using CancellationTokenSource limit =
@@ -100,7 +156,11 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
         try
         {
             FramedConnection connection = await ConnectAsync(limit.Token).ConfigureAwait(false);
-            connection.Send(message);
+            foreach (BackupMessage message in messages(connection))
+            {
+                connection.Send(message);
+            }
+
             connection.Flush();
         }
         catch (Exception e) when (e is IOException or CcrRefusedException
@@ -110,11 +170,18 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
         }
     }
 
+    /// <summary>The backup's machine may be lost, and the kernel would take minutes to say so.</summary>
+    internal void HangUp() => Open?.Close("The backup is given up.");
+
     /// <inheritdoc/>
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
     {
+        Heard?.Invoke();
         switch (BackupMessage.Decode(frame, out BerStatus status))
         {
+            case BackupEnded:
+                _hasNotedEnd.TrySetResult();
+                break;
             case BackupWant want:
                 Serve(connection, want);
                 break;
@@ -193,28 +260,12 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
             throw new IOException($"{place.Node} runs a program in a group of this name itself.");
         }
 
-        string address = place.Addresses.Count > 0
-            ? place.Addresses[0]
-            : throw new IOException($"{Server} has told no address.");
-        NodeCredentials? own = NodeCredentials.OfApplication(new NodeLayout(options.Settings.Node!).Tls);
-        FramedConnection connection = FramedConnection.Start(
-            await FrameDialer.ConnectToNodeAsync(address, place.Node, own, cancellation).ConfigureAwait(false), this);
+        FramedConnection connection =
+            await PlaceDialer.DialAsync(options, place, this, cancellation).ConfigureAwait(false);
         lock (_lock)
         {
             return _connection = connection;
         }
-    }
-
-    private BackupOffer OfferOf(AtomicActionId action, bool isAlone, Taken taken)
-    {
-        Retention.Needs needed = Retention.Needed([taken.Number], store.Segments)
-            ?? throw new CheckpointFailedException("A segment that the checkpoint needs is damaged here.");
-        string launch = options.Folder.LaunchRecord;
-        IEnumerable<SegmentName> segments = needed.Ids.Order().Select(id => store.Segments.ById(id)!.ToName());
-        return new BackupOffer(
-            taken.Number, action, isAlone, JournalCodec.ToOctets(taken),
-            File.Exists(launch) ? File.ReadAllBytes(launch) : [],
-            options.Settings.ToOctets(), [.. segments]);
     }
 
     private void Serve(FramedConnection connection, BackupWant want)

@@ -14,6 +14,9 @@ internal static class BackupLimits
     /// <summary>How often the backup is told that the program runs.</summary>
     internal static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(1);
 
+    /// <summary>The same where somebody waits for a take-over: the group has doors, or a witness.</summary>
+    internal static readonly TimeSpan TellOften = TimeSpan.FromMilliseconds(100);
+
     /// <summary>
     /// How long a checkpoint may take to come over: less than a manager waits for a vote. What came until then is kept,
     /// so that a large program is there after some tries.

@@ -19,6 +19,10 @@ public sealed class BackupServer : IAsyncDisposable
     private readonly BackupDesk _desk;
     private readonly FrameListener _listener;
     private readonly CcrServer _server;
+    private readonly Succession _succession;
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _preparing = Task.CompletedTask;
+    private DoorLink? _door;
     private Task _tidying = Task.CompletedTask;
     private int _disposed;
 
@@ -30,6 +34,7 @@ public sealed class BackupServer : IAsyncDisposable
         GroupStore store = group.Store;
         Turn turn = new(options.TurnPatience, options.Time);
         _desk = new BackupDesk(options, store, turn);
+        _succession = new Succession(options, store);
         _listener = FrameListener.Start("tcp:" + listen, _desk, listening);
         _server = GroupServer.Start(
             options, store, Kind, [_listener.Address],
@@ -49,7 +54,26 @@ public sealed class BackupServer : IAsyncDisposable
 
     /// <inheritdoc cref="ProgramWatch.LostAsync"/>
     public Task<int?> LostAsync(TimeSpan silence, CancellationToken cancellation = default) =>
-        _desk.LostAsync(silence, cancellation);
+        _desk.Watch.LostAsync(silence, cancellation);
+
+    /// <summary>Whether the group has a witness, as far as its primary has told.</summary>
+    public bool HasWitness => File.Exists(_options.Folder.PairingFile);
+
+    /// <summary>Asks the witness whether the program may go on here. If so, it has to: nobody else may.</summary>
+    /// <param name="silence">After which the program counts as lost.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    /// <returns>Null: it may. Else why not, in a sentence.</returns>
+    public Task<string?> ClaimAsync(TimeSpan silence, CancellationToken cancellation = default) =>
+        _succession.ClaimAsync(() => _desk.Watch.IsOver(silence, out int? code) && code is null, cancellation);
+
+    /// <summary>Makes ready what a take-over would wait for, once the primary has told what the group needs.</summary>
+    /// <param name="doorCommand">See <see cref="CheckpointServerOptions.DoorCommand"/>.</param>
+    /// <param name="learnt">Told the group's settings.</param>
+    public void StandBy(IReadOnlyList<string> doorCommand, Action<GroupSettings> learnt) => _desk.Learnt = settings =>
+    {
+        learnt(settings);
+        _preparing = PrepareAsync(_preparing, _options with { Settings = settings, DoorCommand = doorCommand });
+    };
 
     /// <summary>Starts to keep the backup of a group.</summary>
     /// <param name="options">The group, and the node that keeps the backup.</param>
@@ -92,9 +116,25 @@ public sealed class BackupServer : IAsyncDisposable
 
         await _server.DisposeAsync().ConfigureAwait(false);
         await _listener.DisposeAsync().ConfigureAwait(false);
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _preparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _succession.DisposeAsync().ConfigureAwait(false);
         await _tidying.ConfigureAwait(false);
+        _door?.Dispose();
+        _stopping.Dispose();
+        _desk.Callers.LeaveAsLost(_options.Folder);
         _desk.Dispose();
         _group.Dispose();
+    }
+
+    private async Task PrepareAsync(Task before, CheckpointServerOptions options)
+    {
+        await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await _succession.MeetAsync(_stopping.Token).ConfigureAwait(false);
+        if (options.Settings.Doors.Count > 0)
+        {
+            _door ??= await DoorLink.ReachAsync(options, static _ => { }, _stopping.Token).ConfigureAwait(false);
+        }
     }
 
     private void HasEnded()

@@ -38,7 +38,7 @@ internal sealed class ProgramWatch(TimeProvider time)
         int? exitCode;
         while (!IsOver(silence, out exitCode))
         {
-            await Task.Delay(Look, time, cancellation).ConfigureAwait(false);
+            await Task.Delay(Left(silence), time, cancellation).ConfigureAwait(false);
         }
 
         if (exitCode is not null)
@@ -59,6 +59,15 @@ internal sealed class ProgramWatch(TimeProvider time)
         {
             exitCode = _exitCode;
             return exitCode is not null || (_heardAt is { } at && time.GetElapsedTime(at) >= silence);
+        }
+    }
+
+    private TimeSpan Left(TimeSpan silence)
+    {
+        lock (_lock)
+        {
+            TimeSpan left = _heardAt is { } at ? silence - time.GetElapsedTime(at) : Look;
+            return TimeSpan.FromMilliseconds(Math.Clamp(left.TotalMilliseconds, 1, Look.TotalMilliseconds));
         }
     }
 }

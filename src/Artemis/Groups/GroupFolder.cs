@@ -5,7 +5,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Artemis;
 
 /// <summary>Where a group keeps its things: DIR/groups/NAME. Making one touches nothing.</summary>
-public sealed class GroupFolder
+public sealed partial class GroupFolder
 {
     private const int SocketOctetsMax = 107;
 
@@ -62,9 +62,6 @@ public sealed class GroupFolder
     public string LaunchRecord => In("launch");
 
     internal string ManagerSocket => Path.Combine(Manager, "manager.sock");
-
-    /// <summary>Where the porter of the group's own network listens.</summary>
-    internal string NetworkSocket => In("network.sock");
 
     internal string Segments => In("segments");
 
@@ -147,6 +144,7 @@ public sealed class GroupFolder
             store.Note(new Dropped(store.Read(state => state.Checkpoints.Select(c => c.Number).ToArray())));
             store.Compact();
             Before.Clear();
+            NoteEnded(false);
         }
     }
 

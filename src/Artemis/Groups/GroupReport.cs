@@ -18,6 +18,15 @@ public sealed record CheckpointReport(
 public sealed record GroupReport(
     string Name, int? Program, int? Server, long Octets, IReadOnlyList<CheckpointReport> Checkpoints)
 {
+    /// <summary>Its doors, as they were asked for.</summary>
+    public IReadOnlyList<Door> Doors { get; init; } = [];
+
+    /// <summary>What they cost; null: none runs.</summary>
+    public DoorReport? DoorFigures { get; init; }
+
+    /// <summary>What this node is to the group; null: it has no witness.</summary>
+    public PairingRole? Role { get; init; }
+
     /// <summary>Reads a group, whether it is served or not.</summary>
     /// <exception cref="InvalidDataException">Its journal is damaged.</exception>
     public static GroupReport Read(GroupFolder folder)
@@ -36,7 +45,12 @@ public sealed record GroupReport(
         return new GroupReport(
             folder.Name, folder.Member, folder.Server, octets,
             [.. state.Checkpoints.Select(c => new CheckpointReport(
-                c.Number, c.Status, c.Action?.ToString(), c.Figures, c.Number == next))]);
+                c.Number, c.Status, c.Action?.ToString(), c.Figures, c.Number == next))])
+        {
+            Doors = DoorsOf(folder),
+            DoorFigures = DoorReport.Read(folder),
+            Role = Pairing.Read(folder)?.Role,
+        };
     }
 
     /// <summary>What files have together: one that whoever serves the group has folded meanwhile has nothing.</summary>
@@ -51,6 +65,18 @@ public sealed record GroupReport(
             return 0;
         }
     });
+
+    private static IReadOnlyList<Door> DoorsOf(GroupFolder folder)
+    {
+        try
+        {
+            return GroupSettings.Read(folder)?.Doors ?? [];
+        }
+        catch (InvalidDataException)
+        {
+            return []; // who needs the settings says what is wrong with them
+        }
+    }
 }
 
 /// <summary>What a check of all hashes of a group found.</summary>

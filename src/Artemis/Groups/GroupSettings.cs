@@ -36,6 +36,30 @@ public sealed record GroupSettings
     /// <summary>Its only ways to the outside, if it has any: it has a network of its own then.</summary>
     public IReadOnlyList<Door> Doors { get => field ?? []; init; }
 
+    /// <summary>An IP address that the machine has where the program runs, for its doors; null: none.</summary>
+    public string? Address { get; init; }
+
+    /// <summary>The node that decides who goes on when primary and backup lose each other; null: none does.</summary>
+    public string? Witness { get; init; }
+
+    /// <summary>With a witness: how long the backup may keep a checkpoint waiting; 0: two seconds.</summary>
+    public int AloneAfterMs { get; init; }
+
+    /// <summary>Why a group cannot be kept so, in a sentence; null: it can.</summary>
+    internal string? Contradiction => this switch
+    {
+        { Backup: not null, Node: null } =>
+            "A backup on another node is reached through this one: name this node's data folder with --data.",
+        { Witness: not null, Backup: null } => "A witness decides between this node and a backup: name that, too.",
+        { Witness: not null } when Witness == Backup => "The witness is a third node: it cannot keep the backup.",
+        { AloneAfterMs: > 0, Witness: null } => "Only a witness can allow a program to go on alone: name one.",
+        { Address: not null } when !Doors.Any(door => door.LeadsIn) =>
+            "An address that goes with the group is for a door that leads in: name one.",
+        _ when Doors.CountBy(door => (door.LeadsIn ? door.Host : "", door.LeadsIn ? door.Port : door.InnerPort))
+            .Any(same => same.Value > 1) => "Two doors cannot listen at the same address and port.",
+        _ => null,
+    };
+
     internal bool HasOwnNetwork => Doors.Count > 0;
 
     /// <summary>What the group's Server is called on a node, be it its checkpoint server or its backup.</summary>

@@ -15,6 +15,11 @@ internal sealed class PlainSocket(SafeFileHandle handle) : IDisposable
     internal const int Already = -114; // EALREADY
     internal const int IsConnected = -106; // EISCONN
     internal const int WasReset = -104; // ECONNRESET
+    internal const int Refused = -111; // ECONNREFUSED
+    internal const int NoRoute = -101; // ENETUNREACH
+    internal const int NoHost = -113; // EHOSTUNREACH
+    internal const int TimedOut = -110; // ETIMEDOUT
+    internal const int NoAddress = -99; // EADDRNOTAVAIL
 
     private const int Stream = 1;
     private const int Packets = 5; // SOCK_SEQPACKET

@@ -29,7 +29,7 @@ internal readonly record struct EndState(EndKind Kind, long Read, long Written);
 
 /// <summary>
 /// The way to the process that stands in a group's own network (jacket/launcher/network.h). For one caller at a time.
-/// Every call throws an <see cref="IOException"/> when the group has ended.
+/// Every call throws a <see cref="NetworkGoneException"/> when the group has ended.
 /// </summary>
 internal sealed class Porter : IDisposable
 {
@@ -78,7 +78,7 @@ internal sealed class Porter : IDisposable
         return new PlainSocket(ReceiveDescriptor());
     }
 
-    /// <summary>The program's ends of connections, each named by its own address and by that of the other end.</summary>
+    /// <summary>The program's ends of connections, each named by its own address and the other end's.</summary>
     internal IEnumerable<EndState> Look(IEnumerable<(IPEndPoint Own, IPEndPoint Door)> ends) =>
         ends.Chunk(EndsMost).SelectMany(LookAtSome);
 
@@ -96,8 +96,6 @@ internal sealed class Porter : IDisposable
         end.Address.MapToIPv6().TryWriteBytes(to, out int octets);
         BinaryPrimitives.WriteUInt16BigEndian(to[octets..], (ushort)end.Port);
     }
-
-    private static IOException Gone() => new("The group's network is gone: its program has ended.");
 
     private EndState[] LookAtSome((IPEndPoint Own, IPEndPoint Door)[] ends)
     {
@@ -119,7 +117,7 @@ internal sealed class Porter : IDisposable
         byte[] request = [.. MemoryMarshal.AsBytes<int>([(int)verb, value]), .. more];
         if (_socket.Send(request, SocketFlags.None, out _) != request.Length)
         {
-            throw Gone();
+            throw new NetworkGoneException();
         }
     }
 
@@ -127,7 +125,7 @@ internal sealed class Porter : IDisposable
     {
         if (_socket.Receive(answer, SocketFlags.None, out _) != answer.Length)
         {
-            throw Gone();
+            throw new NetworkGoneException();
         }
     }
 
@@ -142,7 +140,7 @@ internal sealed class Porter : IDisposable
         if (!_socket.Poll(PatienceMs * 1_000, SelectMode.SelectRead)
             || Libc.recvmsg(_socket.SafeHandle, ref message, CloseOnExec) != sizeof(int))
         {
-            throw Gone();
+            throw new NetworkGoneException();
         }
 
         return message.ControlOctets > 0

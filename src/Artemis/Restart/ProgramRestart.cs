@@ -18,6 +18,9 @@ public sealed record RestartRequest
     /// </summary>
     public Func<AtomicActionId, CancellationToken, Task>? RollBack { get; init; }
 
+    /// <summary>The other node is fenced, or has lost at the witness: nobody waits for it to tell a decision.</summary>
+    public bool IsTakeOver { get; init; }
+
     /// <summary>Told what is waited for, and what is done.</summary>
     public Action<string> Tell { get; init; } = static _ => { };
 
@@ -47,6 +50,7 @@ internal sealed class ProgramRestart(
 {
     private const int ToldMost = 5;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan QuickLook = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan OwnerPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WordsPatience = TimeSpan.FromSeconds(1);
@@ -123,7 +127,7 @@ internal sealed class ProgramRestart(
         bool isRolledBack = false;
         while (store.Read(state => state.Doubtful.FirstOrDefault()) is { } doubtful)
         {
-            bool mayBeGone = options.Time.GetUtcNow() - began >= OwnerPatience; // else it tells what it decided
+            bool mayBeGone = request.IsTakeOver || options.Time.GetUtcNow() - began >= OwnerPatience;
             if (mayBeGone && !isRolledBack && request.RollBack is { } rollBack
                 && doubtful.Number == options.Folder.Alone
                 && doubtful.Action!.Owner.Node != NodeName.Parse(options.Node))
@@ -144,7 +148,7 @@ internal sealed class ProgramRestart(
                     + $"{doubtful.Manager!.Node}, to which it was promised.{IfOwnerIsGone(doubtful.Action!)}");
             }
 
-            await Task.Delay(Look, options.Time, cancellation).ConfigureAwait(false);
+            await Task.Delay(isRolledBack ? QuickLook : Look, options.Time, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -165,8 +169,11 @@ internal sealed class ProgramRestart(
                 $"Checkpoint {at} was never committed, and cannot be restarted from.{Others(at)}");
         }
 
-        return store.Read(state => state.Candidates.LastOrDefault()?.Number) ?? throw new CheckpointFailedException(
-            $"The group '{options.Folder.Name}' has no committed checkpoint.");
+        long last = store.Read(state => state.Candidates.LastOrDefault()?.Number)
+            ?? throw new CheckpointFailedException($"The group '{options.Folder.Name}' has no committed checkpoint.");
+        return !options.Folder.HasEnded ? last : throw new CheckpointFailedException(
+            $"The program of '{options.Folder.Name}' has ended by itself, and its last answers have left: a restart "
+            + $"would undo them. Begin again with 'run --anew', or go back all the same with --at {last}.");
     }
 
     private string Others(long number)
@@ -276,6 +283,7 @@ internal sealed class ProgramRestart(
 
         await restore.Restored.Task.ConfigureAwait(false);
         store.Note(new RestartedFrom(launch.Number, last));
+        options.Folder.NoteEnded(false);
         if (Directory.Exists(options.Folder.Unlinked))
         {
             Directory.Delete(options.Folder.Unlinked, recursive: true);

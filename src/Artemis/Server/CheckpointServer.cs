@@ -12,43 +12,47 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <summary>How a line of the log begins that says why a periodic checkpoint was not taken.</summary>
     public const string NoCheckpoint = "No periodic checkpoint";
 
-    private const int VainShare = 50; // a program stands for nothing at most for one part in so many
-
     private readonly CheckpointServerOptions _options;
     private readonly IDisposable _claim;
     private readonly GroupStore _store;
     private readonly CheckpointTaker _taker;
     private readonly MemberGate _gate;
     private readonly GroupBranches _branches;
-    private readonly BackupFeed? _backup;
+    private readonly Partner? _backup;
+    private readonly DoorKeeper? _doors;
+    private readonly OwnCheckpoints _own;
+    private readonly Bell _wanted = new();
     private readonly CcrServer _server;
     private readonly SemaphoreSlim _taking = new(1);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _periodic;
-    private readonly Task _telling;
+    private Task _closingDoors = Task.CompletedTask;
     private Task _compacting = Task.CompletedTask;
     private int _begun; // counts the checkpoints that were asked for
     private int _disposed;
 
     private CheckpointServer(CheckpointServerOptions options, IDisposable claim, GroupStore store)
     {
-        _options = options;
+        _doors = options.Settings.Doors.Count > 0 ? new DoorKeeper(options, _wanted) : null;
+        _options = options = _doors is null ? options : options with { Parties = [.. options.Parties, _doors] };
         _claim = claim;
         _store = store;
         _taker = new CheckpointTaker(store, options);
         _gate = new MemberGate(options, store);
-        _backup = options.BackupName is null ? null : new BackupFeed(options, store)
+        _backup = options.BackupName is null ? null : new Partner(options, store, EndProgram);
+        Turn turn = new(options.TurnPatience, options.Time);
+        _branches = new GroupBranches(store, turn, TakeAsync, HasEnded) { Backup = _backup };
+        _own = new OwnCheckpoints(options, _gate, _taker, turn)
         {
-            TakenOver = EndProgram,
-        };
-        _branches = new GroupBranches(store, new Turn(options.TurnPatience, options.Time), TakeAsync, HasEnded)
-        {
-            Backup = options.BackupName,
+            Wanted = _wanted,
+            Actions = _branches.Periodic,
+            Backup = _backup,
+            Doors = _doors,
         };
         _server = GroupServer.Start(options, store, "artemis", [], _branches);
         _gate.CallSurvivor();
-        _periodic = options.Settings.EveryMs > 0 ? Task.Run(TakePeriodicallyAsync) : Task.CompletedTask;
-        _telling = _backup?.TellRunningAsync(() => _gate.Runs, _stopping.Token) ?? Task.CompletedTask;
+        _periodic = Task.Run(() => _own.RunAsync(_stopping.Token));
+        _backup?.StartTelling(() => _gate.Runs, options.Settings.Address is null ? null : _doors?.Callers);
     }
 
     /// <summary>The Server's name.</summary>
@@ -87,19 +91,38 @@ public sealed class CheckpointServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the program again from a checkpoint.</summary>
-    /// <param name="request">Which, and how.</param>
-    /// <param name="cancellation">Ends the wait for checkpoints in doubt.</param>
-    /// <exception cref="CheckpointFailedException">It cannot; the message is a sentence.</exception>
-    public Task<RestartReport> RestartAsync(RestartRequest request, CancellationToken cancellation = default)
+    /// <summary>Whether the user has to see a line of the log at once: the program is not as safe as asked.</summary>
+    public static bool IsUrgent(string line) => new[] { NoCheckpoint, Partner.GoesOnAlone, Partner.NoWitness }
+        .Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal));
+
+    /// <summary>Before a program is started from its beginning: asks the witness, and opens the doors.</summary>
+    /// <param name="tell">Told what is waited for.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    /// <exception cref="CheckpointFailedException">It may not run here; the message is a sentence.</exception>
+    public async Task PrepareRunAsync(Action<string> tell, CancellationToken cancellation = default)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        return new ProgramRestart(_options, _store, _gate, request).RunAsync(cancellation);
+        await (_backup?.SettleAsync(_wanted, tell, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        await (_doors?.RunAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
-    /// <summary>The program has ended by itself: its backup, if there is one, need not go on with it.</summary>
-    public Task TellEndedAsync(int exitCode) =>
-        _backup?.TryTellAsync(new BackupEnded(exitCode & 0xFF), CancellationToken.None) ?? Task.CompletedTask;
+    /// <summary>Starts the program again from a checkpoint.</summary>
+    /// <param name="request">Which, and how.</param>
+    /// <param name="cancellation">Ends the wait for checkpoints in doubt, or for the witness.</param>
+    /// <exception cref="CheckpointFailedException">It cannot; the message is a sentence.</exception>
+    public async Task<RestartReport> RestartAsync(RestartRequest request, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        await (_backup?.SettleAsync(_wanted, request.Tell, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        _ = _doors?.OpenAsync(cancellation); // callers are taken meanwhile; if that fails, the restart says so
+        return await new ProgramRestart(_options, _store, _gate, request).RunAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>The program has ended: its backup need not go on with it, and its doors are told how.</summary>
+    public async Task TellEndedAsync(int exitCode)
+    {
+        bool isKnown = _backup is null || await _backup.TellEndedAsync(exitCode).ConfigureAwait(false);
+        await (_doors?.EndAsync(exitCode, isKnown) ?? Task.CompletedTask).ConfigureAwait(false);
+    }
 
     /// <summary>Takes one checkpoint as an atomic action of its own.</summary>
     /// <exception cref="CcrManagerLostException">The manager is out of reach.</exception>
@@ -110,7 +133,12 @@ public sealed class CheckpointServer : IAsyncDisposable
             .ConfigureAwait(false);
         await using (client.ConfigureAwait(false))
         {
-            return await TakeInActionAsync(client, periodic: false, cancellation).ConfigureAwait(false);
+            AtomicAction action = await client.OpenAsync(null, cancellation).ConfigureAwait(false);
+            await using (action.ConfigureAwait(false))
+            {
+                await action.TransOpenSubAsync(Name, cancellation).ConfigureAwait(false);
+                return await action.TransCloseAsync(CloseAnswer.Done, cancellation).ConfigureAwait(false);
+            }
         }
     }
 
@@ -124,7 +152,8 @@ public sealed class CheckpointServer : IAsyncDisposable
 
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _periodic.ConfigureAwait(false);
-        await _telling.ConfigureAwait(false);
+        await _closingDoors.ConfigureAwait(false);
+        _doors?.Dispose();
         await _server.DisposeAsync().ConfigureAwait(false);
         await _gate.DisposeAsync().ConfigureAwait(false);
         if (_backup is not null)
@@ -143,6 +172,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <summary>Two of the same program would both write and send, and only one of them commits.</summary>
     private void EndProgram(string node)
     {
+        _closingDoors = _doors?.CloseAsync() ?? Task.CompletedTask;
         if (_gate.Runs && _options.Folder.Member is { } pid)
         {
             _options.Log($"{node} has taken the program over: process {pid}, the same one, is ended here.");
@@ -156,19 +186,23 @@ public sealed class CheckpointServer : IAsyncDisposable
         try
         {
             Interlocked.Increment(ref _begun);
+            _backup?.Takes(true);
             Taken taken = await _taker.TakeAsync(_gate, cancellation).ConfigureAwait(false);
-            if (_backup is not null)
+            _backup?.Takes(false);
+            _own.Note(branch.Action, taken);
+            if (branch.Tag is Partner.Part part)
             {
                 // Noted first: the backup may promise it before we do, and no number is given twice.
                 _store.Note(taken);
                 bool isAlone = _branches.Periodic.ContainsKey(branch.Action);
-                await _backup.BringAsync(branch.Action, isAlone, taken, cancellation).ConfigureAwait(false);
+                await _backup!.BringAsync(part, branch.Action, isAlone, taken, cancellation).ConfigureAwait(false);
             }
 
             return taken;
         }
         finally
         {
+            _backup?.Takes(false);
             _taking.Release();
         }
     }
@@ -203,97 +237,6 @@ public sealed class CheckpointServer : IAsyncDisposable
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
             _options.Log($"Folding checkpoints failed; nothing is lost: {e.Message}");
-        }
-    }
-
-    private async Task TakePeriodicallyAsync()
-    {
-        using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(_options.Settings.EveryMs), _options.Time);
-        CcrClient? client = null;
-        DateTimeOffset next = DateTimeOffset.MinValue;
-        try
-        {
-            while (await timer.WaitForNextTickAsync(_stopping.Token).ConfigureAwait(false))
-            {
-                if (_gate.Runs && _options.Time.GetUtcNow() >= next)
-                {
-                    client ??= await ConnectAsync().ConfigureAwait(false);
-                    await TakeOnePeriodicAsync(client).ConfigureAwait(false);
-                    next = _options.Time.GetUtcNow() + (_taker.StoodInVain * VainShare);
-                }
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // Stopping.
-        }
-        finally
-        {
-            if (client is not null)
-            {
-                await client.DisposeAsync().ConfigureAwait(false);
-            }
-        }
-    }
-
-    private async Task<CcrClient?> ConnectAsync()
-    {
-        try
-        {
-            return await CcrClient.ConnectAsync(_options.ManagerSocket, null, _stopping.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is CcrManagerLostException or CcrRefusedException)
-        {
-            _options.Log($"{NoCheckpoint}: {e.Message}");
-            return null;
-        }
-    }
-
-    private async Task TakeOnePeriodicAsync(CcrClient? client)
-    {
-        if (client is null)
-        {
-            return;
-        }
-
-        try
-        {
-            CcrOutcome outcome = await TakeInActionAsync(client, periodic: true, _stopping.Token).ConfigureAwait(false);
-            if (outcome.Refusal is { } refusal && _gate.Runs)
-            {
-                TellWhyNot(refusal.Text);
-            }
-        }
-        catch (Exception e) when (e is CcrManagerLostException or CcrRefusedException or CcrOutcomeUnknownException)
-        {
-            TellWhyNot(e.Message);
-        }
-    }
-
-    private void TellWhyNot(string why) =>
-        _options.Log(why.Contains(Turn.Rule, StringComparison.Ordinal) // another one is taken instead
-            ? $"A periodic checkpoint is left out: {why}"
-            : $"{NoCheckpoint}: {why}");
-
-    private async Task<CcrOutcome> TakeInActionAsync(CcrClient client, bool periodic, CancellationToken cancellation)
-    {
-        AtomicAction action = await client.OpenAsync(null, cancellation).ConfigureAwait(false);
-        await using (action.ConfigureAwait(false))
-        {
-            if (periodic)
-            {
-                _branches.Periodic[action.Id] = true;
-            }
-
-            try
-            {
-                await action.TransOpenSubAsync(Name, cancellation).ConfigureAwait(false);
-                return await action.TransCloseAsync(CloseAnswer.Done, cancellation).ConfigureAwait(false);
-            }
-            finally
-            {
-                _branches.Periodic.TryRemove(action.Id, out _);
-            }
         }
     }
 }

@@ -21,6 +21,12 @@ public sealed record CheckpointServerOptions
     /// <summary>Takes lines for people.</summary>
     public Action<string> Log { get; init; } = static _ => { };
 
+    /// <summary>
+    /// A program and its arguments that calls <see cref="DoorService.Serve"/> for the group; empty: somebody else has
+    /// started that, if the group has doors.
+    /// </summary>
+    public IReadOnlyList<string> DoorCommand { get; init; } = [];
+
     /// <summary>The clock.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -17,8 +17,8 @@ internal sealed class GroupBranches(
     /// <summary>Actions that this server has opened by itself.</summary>
     internal ConcurrentDictionary<AtomicActionId, bool> Periodic { get; } = new();
 
-    /// <summary>The Server that keeps the group's backup and takes part in every action; null: none does.</summary>
-    internal string? Backup { get; init; }
+    /// <summary>Makes the group's backup a branch of each action; null: it has none.</summary>
+    internal Partner? Backup { get; init; }
 
     /// <inheritdoc/>
     public async ValueTask<Refusal?> BeginAsync(BranchContext branch, CancellationToken cancellation)
@@ -33,7 +33,7 @@ internal sealed class GroupBranches(
         {
             if (Backup is not null)
             {
-                await branch.TransOpenSubAsync(Backup, cancellation).ConfigureAwait(false);
+                await Backup.BeginAsync(branch, cancellation).ConfigureAwait(false);
             }
 
             return null;

@@ -30,19 +30,38 @@ public sealed class GroupHost : IAsyncDisposable
     /// <param name="cancellation">Ends the start.</param>
     /// <exception cref="IOException">It cannot start; the message is a sentence.</exception>
     /// <exception cref="CcrManagerLostException">The node's manager is out of reach.</exception>
+    public static Task<GroupHost> StartAsync(
+        GroupFolder folder, GroupSettings settings, Action<string> log, CancellationToken cancellation = default) =>
+        StartAsync(folder, settings, log, [], cancellation);
+
+    /// <summary>Starts both, for a group that may have doors.</summary>
+    /// <param name="folder">The group's.</param>
+    /// <param name="settings">How it is kept, and for which manager.</param>
+    /// <param name="log">Takes lines for people.</param>
+    /// <param name="doorCommand">See <see cref="CheckpointServerOptions.DoorCommand"/>.</param>
+    /// <param name="cancellation">Ends the start.</param>
+    /// <exception cref="IOException">It cannot start; the message is a sentence.</exception>
+    /// <exception cref="CcrManagerLostException">The node's manager is out of reach.</exception>
     public static async Task<GroupHost> StartAsync(
-        GroupFolder folder, GroupSettings settings, Action<string> log, CancellationToken cancellation = default)
+        GroupFolder folder, GroupSettings settings, Action<string> log, IReadOnlyList<string> doorCommand,
+        CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(folder);
         ArgumentNullException.ThrowIfNull(settings);
-        if (settings is { Backup: not null, Node: null })
+        if (settings.Contradiction is { } contradiction)
         {
-            throw new IOException(
-                "A backup on another node is reached through this one: name this node's data folder with --data.");
+            throw new IOException(contradiction);
         }
 
         using (folder.Claim())
         {
+            if (settings.Witness is null && Pairing.Read(folder) is { Role: not PairingRole.Alone } pairing)
+            {
+                throw new IOException(
+                    $"The group is paired with {pairing.Partner}, where its program may run: name its backup and its "
+                    + "witness. If you know that it runs nowhere else, restart it with --alone, or remove the group.");
+            }
+
             settings.Write(folder.Root);
         }
 
@@ -64,6 +83,7 @@ public sealed class GroupHost : IAsyncDisposable
                 ManagerSocket = layout.ManagerSocket,
                 LocationSocket = manager is null ? layout.LocationSocket : null,
                 Log = log,
+                DoorCommand = doorCommand,
             };
             return new GroupHost(manager, CheckpointServer.Start(options, await opening.ConfigureAwait(false)));
         }
@@ -96,11 +116,6 @@ public sealed class GroupHost : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(settings);
         NodeLayout layout = new(settings.Node ?? throw new ArgumentException("A backup is kept by a node."));
         string node = await NodeOfAsync(layout, cancellation).ConfigureAwait(false);
-        using (folder.Claim())
-        {
-            settings.Write(folder.Root);
-        }
-
         CheckpointServerOptions options = new()
         {
             Folder = folder,
@@ -110,6 +125,15 @@ public sealed class GroupHost : IAsyncDisposable
             LocationSocket = layout.LocationSocket,
             Log = log,
         };
+        await Succession.MakeRoomAsync(options, cancellation).ConfigureAwait(false);
+        using (folder.Claim())
+        {
+            // What the primary has told stays, for it may be lost before it tells it again.
+            GroupSettings told = GroupSettings.Read(folder) ?? settings;
+            string? partner = told.Witness is null ? null : told.Backup;
+            (told with { Keep = settings.Keep, Node = settings.Node, Backup = partner }).Write(folder.Root);
+        }
+
         return BackupServer.Start(options, listen, host);
     }
 
@@ -149,7 +173,7 @@ public sealed class GroupHost : IAsyncDisposable
         return manager;
     }
 
-    private static async Task<string> NodeOfAsync(NodeLayout layout, CancellationToken cancellation)
+    internal static async Task<string> NodeOfAsync(NodeLayout layout, CancellationToken cancellation)
     {
         CcrClient client = await CcrClient.ConnectAsync(layout.ManagerSocket, null, cancellation).ConfigureAwait(false);
         await using (client.ConfigureAwait(false))

@@ -81,19 +81,38 @@ internal sealed class Turn(TimeSpan patience, TimeProvider time)
     {
         lock (_lock)
         {
-            if (!_branches.Remove((branch.Action, branch.Branch)) || _branches.Count > 0)
+            if (_branches.Remove((branch.Action, branch.Branch)) && _branches.Count == 0)
             {
-                return;
+                Free();
             }
+        }
+    }
 
-            _holder = null;
-            _free.SetResult();
-            _free = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+    /// <summary>
+    /// An action of the server's own waits for a backup that is given up. Nothing else belongs to it, and a restart
+    /// takes the highest committed checkpoint: so others need not wait for its end.
+    /// </summary>
+    internal void Abandon(AtomicActionId action)
+    {
+        lock (_lock)
+        {
+            if (_holder is not null && _holder.Action.Equals(action))
+            {
+                _branches.Clear();
+                Free();
+            }
         }
     }
 
     private static Refusal Busy(AtomicActionId holder) => new(
         RefusalCode.Resource, $"Another action, {holder}, works at this group: try again when it has ended {Rule}.");
+
+    private void Free()
+    {
+        _holder = null;
+        _free.SetResult();
+        _free = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
 
     private void AskToYield(BranchContext holder, AtomicActionId next)
     {

@@ -13,21 +13,13 @@ internal static class ArtemisBackupCommand
 {
     private const int KeepDefault = 3;
     private static readonly TimeSpan FenceAgain = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ClaimAgain = TimeSpan.FromMilliseconds(250);
 
     public static Command Create(ArtemisOptions options)
     {
         Argument<string> name = ArtemisOptions.GroupArgument();
-        Option<string> listen = new("--listen")
-        {
-            Description = "where the other node brings checkpoints to; beyond the loopback only with certificates",
-            HelpName = "ADDRESS:PORT",
-            DefaultValueFactory = _ => "127.0.0.1:0",
-        };
-        Option<string?> host = new("--host")
-        {
-            Description = "the name or address the other node reaches this machine by, if not that of --listen",
-            HelpName = "HOST",
-        };
+        Option<string> listen = ArtemisOptions.ListenOption("where the other node brings checkpoints to");
+        Option<string?> host = ArtemisOptions.HostOption();
         Option<int> keep = new("--keep")
         {
             Description = "how many committed checkpoints to keep for a restart, at least 1",
@@ -36,7 +28,8 @@ internal static class ArtemisBackupCommand
         };
         Option<string?> takeOver = new("--take-over")
         {
-            Description = "go on with the program here after this time without a word from it; needs --fence",
+            Description = "go on with the program here after this time without a word from it; needs --fence, "
+                + "or a group with a witness",
             HelpName = "TIME",
         };
         Option<string?> fence = new("--fence")
@@ -50,10 +43,9 @@ internal static class ArtemisBackupCommand
         };
         command.Validators.Add(result =>
         {
-            if (result.GetValue(takeOver) is null != result.GetValue(fence) is null)
+            if (result.GetValue(takeOver) is null && result.GetValue(fence) is not null)
             {
-                result.AddError(
-                    "--take-over and --fence go together: silence is no proof that the other machine does not run on.");
+                result.AddError("--take-over and --fence go together: say after how much silence to fence.");
             }
         });
         command.SetAction((parse, cancellation) =>
@@ -78,7 +70,7 @@ internal static class ArtemisBackupCommand
     {
         int? end = await KeepAsync(options, parse, backup, cancellation);
         return end ?? await ArtemisRunCommands.GoOnAsync(
-            options, parse, backup.Folder, ArtemisRunCommands.SettingsOf(backup.Folder), null, cancellation);
+            options, parse, backup.Folder, ArtemisRunCommands.SettingsOf(backup.Folder), (null, true), cancellation);
     }
 
     /// <summary>Until it is told to stop; null: the program is lost, and is to go on here.</summary>
@@ -90,10 +82,15 @@ internal static class ArtemisBackupCommand
             await using BackupServer server = await GroupHost.KeepBackupAsync(
                 backup.Folder, backup.Settings, backup.Listen, backup.Host, options.Terminal.Error.WriteLine,
                 cancellation);
+            if (backup.Silence != Timeout.InfiniteTimeSpan)
+            {
+                server.StandBy(ArtemisDoorCommand.WordsFor(backup.Folder), told => Warn(options, backup, told));
+            }
+
             await server.Registered.WaitAsync(cancellation);
             options.Terminal.Output.WriteLine(
                 $"{server.Name} keeps the checkpoints of '{backup.Folder.Name}', brought to {server.Address}.");
-            if (backup.Fence is null)
+            if (backup.Silence == Timeout.InfiniteTimeSpan)
             {
                 options.Terminal.Output.WriteLine(
                     "When the other node is gone: end this (Ctrl-C), then\n"
@@ -117,12 +114,12 @@ internal static class ArtemisBackupCommand
     private static async Task<int?> WatchAsync(
         ArtemisOptions options, BackupServer server, Backup backup, CancellationToken cancellation)
     {
-        if (backup.Fence is null)
+        if (backup.Silence == Timeout.InfiniteTimeSpan)
         {
             await Task.Delay(Timeout.InfiniteTimeSpan, cancellation);
         }
 
-        while (true)
+        for (string? told = null; ;)
         {
             if (await server.LostAsync(backup.Silence, cancellation) is { } exitCode)
             {
@@ -131,16 +128,38 @@ internal static class ArtemisBackupCommand
                 continue; // it may be started again there
             }
 
-            options.Terminal.Error.WriteLine(
-                $"ccrctl: '{backup.Folder.Name}' was not heard of for {backup.Silence.TotalSeconds:0.#} s: fencing.");
-            if (await FenceAsync(backup.Fence!, cancellation))
+            string lost = $"ccrctl: '{backup.Folder.Name}' was not heard of for {backup.Silence.TotalSeconds:0.#} s";
+            string? whyNot = server.HasWitness || backup.Fence is null
+                ? await server.ClaimAsync(backup.Silence, cancellation)
+                : null;
+            if (whyNot is null)
             {
-                return null;
+                options.Terminal.Error.WriteLine(lost + (backup.Fence is null ? ": it goes on here." : ": fencing."));
+                if (backup.Fence is null || await FenceAsync(backup.Fence, cancellation) || server.HasWitness)
+                {
+                    return null;
+                }
+
+                options.Terminal.Error.WriteLine(
+                    "ccrctl: the fence command failed, so that the program may run on there: it is tried again.");
+            }
+            else if (whyNot != told)
+            {
+                options.Terminal.Error.WriteLine($"{lost}, and does not go on here: {whyNot}");
             }
 
+            told = whyNot;
+            await Task.Delay(whyNot is null ? FenceAgain : ClaimAgain, cancellation);
+        }
+    }
+
+    private static void Warn(ArtemisOptions options, Backup backup, GroupSettings told)
+    {
+        if (told.Witness is null && backup.Fence is null)
+        {
             options.Terminal.Error.WriteLine(
-                "ccrctl: the fence command failed, so that the program may run on there: it is tried again.");
-            await Task.Delay(FenceAgain, cancellation);
+                $"ccrctl: '{backup.Folder.Name}' cannot be taken over: silence is no proof that the other machine does "
+                + "not run on. Give the group a witness (run --witness), or this command a --fence.");
         }
     }
 

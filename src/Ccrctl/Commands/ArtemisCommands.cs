@@ -18,12 +18,14 @@ internal static class ArtemisCommands
             ArtemisRunCommands.Run(options), ArtemisJoinCommand.Create(options), Checkpoint(options),
             ArtemisRunCommands.Restart(options), ArtemisBackupCommand.Create(options), List(options), Verify(options),
             Remove(options),
+            ArtemisDoorCommand.Create(options),
         };
         foreach (Command one in command.Subcommands)
         {
             one.Options.Add(options.Directory);
         }
 
+        command.Subcommands.Add(ArtemisWitnessCommand.Create(options));
         return command;
     }
 
@@ -111,6 +113,10 @@ internal static class ArtemisCommands
                         "restart",
                     ],
                     groups.SelectMany(Rows), $"There are no groups in {options.DirectoryOf(parse)}.");
+                foreach (string line in groups.SelectMany(ArtemisDoorCommand.Lines))
+                {
+                    options.Terminal.Output.WriteLine(line);
+                }
             }
 
             string[] forbidden = [.. folders.Select(folder => folder.Forbidden).OfType<string>()];
@@ -284,6 +290,8 @@ internal static class ArtemisCommands
         ["server"] = group.Server,
         ["octets"] = group.Octets,
         ["checkpoints"] = JsonForms.Array(group.Checkpoints, Json),
+        ["role"] = group.Role?.ToString().ToLowerInvariant(),
+        ["door"] = ArtemisDoorCommand.Json(group),
     };
 
     private static JsonObject Json(VerifyReport report) => new()

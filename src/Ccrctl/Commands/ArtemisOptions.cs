@@ -26,6 +26,19 @@ internal sealed class ArtemisOptions(CommandContext context)
 
     public static Argument<string> GroupArgument() => new("NAME") { Description = "the group, as list prints it" };
 
+    public static Option<string> ListenOption(string where) => new("--listen")
+    {
+        Description = where + "; beyond the loopback only with certificates",
+        HelpName = "ADDRESS:PORT",
+        DefaultValueFactory = _ => "127.0.0.1:0",
+    };
+
+    public static Option<string?> HostOption() => new("--host")
+    {
+        Description = "the name or address the other node reaches this machine by, if not that of --listen",
+        HelpName = "HOST",
+    };
+
     public string DirectoryOf(ParseResult parse) => parse.GetValue(Directory) ?? ArtemisFolder.Default;
 
     /// <summary>The folder of a group, which may be new.</summary>

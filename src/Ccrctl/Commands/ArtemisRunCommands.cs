@@ -38,7 +38,7 @@ internal static class ArtemisRunCommands
             Description = "how much of the disk the group's checkpoints may take, such as 4GiB",
             HelpName = "SIZE",
         };
-        Option<string?> backup = BackupOption();
+        ArtemisOutsideOptions outside = new();
         Option<string[]> files = new("--files")
         {
             Description = "the files in this folder belong to each checkpoint, whoever changes them; may be repeated",
@@ -52,8 +52,9 @@ internal static class ArtemisRunCommands
         };
         Command command = new("run", "Runs a program under the jacket; its exit code is passed on")
         {
-            group, every, keep, space, backup, files, anew, program,
+            group, every, keep, space, files, anew, program,
         };
+        outside.AddTo(command);
         command.SetAction((parse, cancellation) =>
         {
             GroupFolder folder = options.FolderOf(parse, parse.GetRequiredValue(group));
@@ -63,14 +64,15 @@ internal static class ArtemisRunCommands
                 Keep = Math.Max(1, parse.GetValue(keep)),
                 SpaceLimitOctets = ArtemisOptions.OctetsOf(parse.GetValue(space)),
                 Node = options.NodeOf(parse),
-                Backup = parse.GetValue(backup),
                 Files = [.. (parse.GetValue(files) ?? []).Select(Path.GetFullPath)],
             };
+            settings = outside.Over(settings, parse, folder);
             RefuseOccupied(folder, parse.GetValue(anew));
             string[] words = parse.GetRequiredValue(program);
             return ServeAsync(options, folder, settings, async (host, started) =>
             {
                 await host.Server.Registered.WaitAsync(cancellation);
+                await host.Server.PrepareRunAsync(options.Terminal.Error.WriteLine, cancellation);
                 Process process = JacketFiles.Run(folder, words);
                 started(process);
                 return await EndOfAsync(process);
@@ -88,11 +90,16 @@ internal static class ArtemisRunCommands
             Description = "time between two checkpoints from now on",
             HelpName = "TIME",
         };
-        Option<string?> backup = BackupOption();
+        Option<bool> alone = new("--alone")
+        {
+            Description = "without backup and witness from now on: you know that the program runs nowhere else",
+        };
+        ArtemisOutsideOptions outside = new();
         Command command = new("restart", "Lets a dead program go on from its last committed checkpoint")
         {
-            name, at, every, backup,
+            name, at, every, alone,
         };
+        outside.AddTo(command);
         command.SetAction((parse, cancellation) =>
         {
             GroupFolder folder = options.ExistingOf(parse, parse.GetRequiredValue(name));
@@ -102,31 +109,38 @@ internal static class ArtemisRunCommands
                 settings = settings with { EveryMs = ArtemisOptions.MillisecondsOf(often) };
             }
 
-            settings = settings with { Backup = parse.GetValue(backup) ?? settings.Backup };
-            return GoOnAsync(options, parse, folder, settings, parse.GetValue(at), cancellation);
+            settings = outside.AtRestart(parse.GetValue(alone) ? Alone(folder, settings) : settings, parse, folder);
+            return GoOnAsync(options, parse, folder, settings, (parse.GetValue(at), false), cancellation);
         });
         return command;
     }
 
     /// <summary>Starts the program again, and serves it until it ends.</summary>
     public static Task<int> GoOnAsync(
-        ArtemisOptions options, ParseResult parse, GroupFolder folder, GroupSettings settings, long? at,
-        CancellationToken cancellation) =>
+        ArtemisOptions options, ParseResult parse, GroupFolder folder, GroupSettings settings,
+        (long? At, bool IsTakeOver) how, CancellationToken cancellation) =>
         ServeAsync(options, folder, settings, async (host, started) =>
         {
-            RestartReport report = await RestartAsync(options, parse, host, folder, at, started, cancellation);
+            RestartReport report = await RestartAsync(options, parse, host, folder, how, started, cancellation);
             Tell(options, parse, report);
             return await report.Ended;
         }, cancellation);
 
-    private static Option<string?> BackupOption() => new("--backup")
+    private static GroupSettings Alone(GroupFolder folder, GroupSettings settings)
     {
-        Description = "this node keeps each checkpoint too ('artemis backup' there): the program can go on there",
-        HelpName = "NODE",
-    };
+        try
+        {
+            folder.ForgetPairing();
+            return settings with { Backup = null, Witness = null, AloneAfterMs = 0 };
+        }
+        catch (IOException served)
+        {
+            throw new CommandFailedException(ExitCodes.Refused, served.Message, served);
+        }
+    }
 
     private static async Task<RestartReport> RestartAsync(
-        ArtemisOptions options, ParseResult parse, GroupHost host, GroupFolder folder, long? at,
+        ArtemisOptions options, ParseResult parse, GroupHost host, GroupFolder folder, (long? At, bool IsTakeOver) how,
         Action<Process> started, CancellationToken cancellation)
     {
         TaskCompletionSource isChecked = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -138,7 +152,8 @@ internal static class ArtemisRunCommands
                 Task<RestartReport> all = host.Server.RestartAsync(
                     new RestartRequest
                     {
-                        At = at,
+                        At = how.At,
+                        IsTakeOver = how.IsTakeOver,
                         RollBack = SettingsOf(folder).Node is { } node ? RollBackAt(new NodeLayout(node)) : null,
                         Tell = options.Terminal.Error.WriteLine,
                         Progress = told is null ? null : (done, _) => told(done),
@@ -193,7 +208,8 @@ internal static class ArtemisRunCommands
         try
         {
             await using GroupHost host = await GroupHost.StartAsync(
-                folder, settings, new ArtemisServerLines(folder, options.Terminal).Take, cancellation);
+                folder, settings, new ArtemisServerLines(folder, options.Terminal).Take,
+                ArtemisDoorCommand.WordsFor(folder), cancellation);
             int exitCode = await run(host, process => program = process);
             await host.Server.TellEndedAsync(exitCode);
             return exitCode;

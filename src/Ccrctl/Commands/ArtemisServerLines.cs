@@ -3,8 +3,8 @@ using Ccr.Artemis;
 namespace Ccr.Ccrctl.Commands;
 
 /// <summary>
-/// The terminal belongs to the program: what the server has to say goes into a file of the group. Only why there is no
-/// checkpoint is said at once, each reason once, for nobody would look there.
+/// The terminal belongs to the program: what the server has to say goes into a file of the group. Only why the program
+/// is not safe is said at once, each reason once, for nobody would look there.
 /// </summary>
 internal sealed class ArtemisServerLines(GroupFolder folder, Terminal terminal)
 {
@@ -19,8 +19,7 @@ internal sealed class ArtemisServerLines(GroupFolder folder, Terminal terminal)
         {
             File.AppendAllText(
                 Path.Combine(folder.Root, "server.log"), $"{DateTimeOffset.UtcNow:yyyy-MM-dd HH:mm:ss.fff} {line}\n");
-            if (line.StartsWith(CheckpointServer.NoCheckpoint, StringComparison.Ordinal)
-                && _reasons.Count < ReasonsMost && _reasons.Add(line))
+            if (CheckpointServer.IsUrgent(line) && _reasons.Count < ReasonsMost && _reasons.Add(line))
             {
                 terminal.Error.WriteLine($"ccrctl: {line}");
             }

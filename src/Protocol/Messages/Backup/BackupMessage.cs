@@ -50,8 +50,11 @@ public abstract record BackupMessage : IBerMessage
         2 => BackupPart.Read(ref inner),
         3 => BackupStored.Read(ref inner),
         4 => BackupRefused.Read(ref inner),
-        5 => new BackupRunning(),
+        5 => BackupRunning.Read(ref inner),
         6 => BackupEnded.Read(ref inner),
+        7 => BackupAhead.Read(ref inner),
+        8 => BackupClaim.Read(ref inner),
+        9 => BackupVerdict.Read(ref inner),
         _ => Unknown(ref inner),
     };
 

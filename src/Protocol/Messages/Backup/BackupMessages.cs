@@ -18,6 +18,9 @@ public sealed record BackupOffer(
     /// <inheritdoc cref="BackupOffer"/>
     public IReadOnlyList<SegmentName> Segments { get; init => field = ValueList.Of(value); } = ValueList.Of(Segments);
 
+    /// <summary>Null: the group has no witness.</summary>
+    public BackupPairing? Pairing { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -29,11 +32,15 @@ public sealed record BackupOffer(
         writer.WriteOctets(C4, Launch.Span);
         writer.WriteOctets(C5, Settings.Span);
         writer.WriteList(C6, Segments);
+        Pairing?.Write(writer, C7);
     }
 
     internal static BackupOffer Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), reader.ReadAction(C1), reader.ReadBoolean(C2), reader.ReadMemory(C3),
-        reader.ReadMemory(C4), reader.ReadMemory(C5), reader.ReadList(C6, SegmentName.Read));
+        reader.ReadMemory(C4), reader.ReadMemory(C5), reader.ReadList(C6, SegmentName.Read))
+    {
+        Pairing = reader.NextIs(C7) ? BackupPairing.Read(ref reader, C7) : null,
+    };
 }
 
 /// <summary>One segment of a group, told from another of the same number by its length and its root hash.</summary>
@@ -124,11 +131,15 @@ public sealed record BackupRefused(long Checkpoint, Refusal Refusal) : BackupMes
 /// <summary>The program runs; said every second.</summary>
 public sealed record BackupRunning() : BackupMessage
 {
+    /// <summary>What has changed at the group's doors; null: nothing, or nobody has to know.</summary>
+    public BackupCallers? Callers { get; init; }
+
     private protected override int Alternative => 5;
 
-    private protected override void WriteFields(BerWriter writer)
-    {
-    }
+    private protected override void WriteFields(BerWriter writer) => Callers?.Write(writer, C0);
+
+    internal static BackupRunning Read(ref BerReader reader) =>
+        new() { Callers = reader.NextIs(C0) ? BackupCallers.Read(ref reader, C0) : null };
 }
 
 /// <summary>The program has ended by itself, and is not to go on anywhere.</summary>

@@ -1,0 +1,71 @@
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Artemis;
+
+/// <summary>Keeps what a restart on the backup needs beside a checkpoint's segments.</summary>
+internal sealed class OfferKeeping(CheckpointServerOptions options)
+{
+    private byte[] _written = [];
+
+    /// <summary>How the group is kept; null: no checkpoint has come yet.</summary>
+    internal GroupSettings? Settings { get; private set; }
+
+    /// <summary>Before the checkpoint is promised.</summary>
+    internal void Keep(BackupOffer offer, Action<GroupSettings>? learnt)
+    {
+        KeepLaunchRecord(offer.Launch.Span);
+        bool isNew = KeepSettings(offer);
+        if (offer.Pairing is { } pairing && Pairing.Read(options.Folder)?.Id != pairing.Id)
+        {
+            new Pairing(pairing.Id, PairingRole.Backup, pairing.Primary.Value, Settings!.Witness!, offer.Checkpoint)
+                .Write(options.Folder);
+        }
+        else if (offer.Pairing is null && isNew)
+        {
+            Pairing.Forget(options.Folder);
+        }
+
+        options.Folder.NoteAlone(offer.Alone ? offer.Checkpoint : 0);
+        options.Folder.NoteEnded(false);
+        if (isNew)
+        {
+            learnt?.Invoke(Settings!);
+        }
+    }
+
+    private void KeepLaunchRecord(ReadOnlySpan<byte> octets)
+    {
+        string path = options.Folder.LaunchRecord;
+        if (octets.IsEmpty || (File.Exists(path) && octets.SequenceEqual(File.ReadAllBytes(path))))
+        {
+            return;
+        }
+
+        LaunchRecord.Write(path, octets.ToArray());
+    }
+
+    /// <summary>
+    /// A restart here keeps the group as it was kept there, with the manager of this node. With a witness it can do
+    /// without a backup until the other node is back to be that.
+    /// </summary>
+    private bool KeepSettings(BackupOffer offer)
+    {
+        GroupSettings told = GroupSettings.Of(offer.Settings.Span);
+        Settings = told.Witness is null != offer.Pairing is null
+            ? throw new InvalidDataException("The other node has told a witness without a pairing, or the reverse.")
+            : told with
+            {
+                Keep = options.Settings.Keep,
+                Node = options.Settings.Node,
+                Backup = offer.Pairing?.Primary.Value,
+            };
+        if (Settings.ToOctets().AsSpan().SequenceEqual(_written))
+        {
+            return false;
+        }
+
+        Settings.Write(options.Folder.Root);
+        _written = Settings.ToOctets();
+        return true;
+    }
+}

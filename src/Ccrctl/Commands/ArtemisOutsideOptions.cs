@@ -1,0 +1,88 @@
+using System.CommandLine;
+using Ccr.Artemis;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Ccrctl.Commands;
+
+/// <summary>What run and restart are told of the world outside a group: backup, witness, doors, address.</summary>
+internal sealed class ArtemisOutsideOptions
+{
+    private readonly Option<string?> _backup = new("--backup")
+    {
+        Description = "this node keeps each checkpoint too ('artemis backup' there): the program can go on there",
+        HelpName = "NODE",
+    };
+
+    private readonly Option<string?> _witness = new("--witness")
+    {
+        Description = "this third node decides who goes on when the two lose each other ('artemis witness' there)",
+        HelpName = "NODE",
+    };
+
+    private readonly Option<string?> _aloneAfter = new("--alone-after")
+    {
+        Description = "ask the witness to go on alone when the backup keeps a checkpoint waiting so long; else 2s",
+        HelpName = "TIME",
+    };
+
+    private readonly Option<string[]> _doors = new("--door")
+    {
+        Description = "0.0.0.0:443=GROUP:8443 leads in, GROUP:5432=HOST:5432 out; answers leave when a checkpoint "
+            + "covers them, and nothing leaves past a door; may be repeated",
+        HelpName = "LISTEN=TARGET",
+    };
+
+    private readonly Option<string?> _address = new("--address")
+    {
+        Description = "an IP address for the doors that goes with the program from machine to machine",
+        HelpName = "ADDRESS",
+    };
+
+    public void AddTo(Command command)
+    {
+        foreach (Option option in new Option[] { _backup, _witness, _aloneAfter, _doors, _address })
+        {
+            command.Options.Add(option);
+        }
+    }
+
+    /// <summary>The settings with what the command line says instead.</summary>
+    public GroupSettings Over(GroupSettings settings, ParseResult parse, GroupFolder folder)
+    {
+        try
+        {
+            return settings with
+            {
+                Backup = NodeOf(parse, _backup) ?? settings.Backup,
+                Witness = NodeOf(parse, _witness) ?? settings.Witness,
+                AloneAfterMs = parse.GetValue(_aloneAfter) is { } time
+                    ? ArtemisOptions.MillisecondsOf(time)
+                    : settings.AloneAfterMs,
+                Doors = parse.GetValue(_doors) is { Length: > 0 } doors
+                    ? [.. doors.SelectMany(one => one.Split(',', StringSplitOptions.RemoveEmptyEntries))
+                        .Select(one => Door.Parse(one, folder.Name))]
+                    : settings.Doors,
+                Address = parse.GetValue(_address) is { } address
+                    ? ServiceAddress.Parse(address).ToString()
+                    : settings.Address,
+            };
+        }
+        catch (FormatException wrong)
+        {
+            throw new CommandFailedException(ExitCodes.Usage, wrong.Message, wrong);
+        }
+    }
+
+    /// <inheritdoc cref="Over"/>
+    public GroupSettings AtRestart(GroupSettings settings, ParseResult parse, GroupFolder folder) =>
+        Over(settings, parse, folder) is var now && (now.Doors.Count == 0 || settings.Doors.Count > 0)
+            ? now
+            : throw new CommandFailedException(
+                ExitCodes.Usage,
+                $"The checkpoints of '{folder.Name}' were taken without a door: give the first one to 'artemis run'.");
+
+    private static string? NodeOf(ParseResult parse, Option<string?> option) =>
+        parse.GetValue(option) is not { } typed ? null
+        : NodeName.TryParse(typed.Trim().ToLowerInvariant(), out NodeName node) ? node.Value
+        : throw new FormatException($"{option.Name} takes the name of a node, and '{typed}' is none.");
+}

@@ -1,0 +1,47 @@
+using System.CommandLine;
+using Ccr.Artemis;
+using Ccr.Client;
+
+namespace Ccr.Ccrctl.Commands;
+
+/// <summary>ccrctl artemis witness: the third node that a primary and its backup ask.</summary>
+internal static class ArtemisWitnessCommand
+{
+    public static Command Create(ArtemisOptions options)
+    {
+        Option<string> listen = ArtemisOptions.ListenOption("where the other nodes ask");
+        Option<string?> host = ArtemisOptions.HostOption();
+        Command command = new("witness", "Decides whether a primary or its backup goes on, for any group (--data)")
+        {
+            listen, host,
+        };
+        command.SetAction(async (parse, cancellation) =>
+        {
+            string node = options.NodeOf(parse) ?? throw new CommandFailedException(
+                ExitCodes.Usage, "A node is the witness: name its data folder with --data.");
+            try
+            {
+                await using WitnessServer server = await WitnessServer.StartAsync(
+                    node, parse.GetRequiredValue(listen), parse.GetValue(host), options.Terminal.Error.WriteLine,
+                    cancellation);
+                await server.Registered.WaitAsync(cancellation);
+                options.Terminal.Output.WriteLine($"{server.Name} is asked at {server.Address}.");
+                await Task.Delay(Timeout.InfiniteTimeSpan, cancellation);
+            }
+            catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+            {
+                // It is told to stop.
+            }
+            catch (Exception failed) when (failed is IOException or CcrManagerLostException or CcrRefusedException
+                or UnauthorizedAccessException or FormatException)
+            {
+                throw new CommandFailedException(
+                    failed is CcrManagerLostException ? ExitCodes.Unreachable : ExitCodes.Refused, failed.Message,
+                    failed);
+            }
+
+            return ExitCodes.Done;
+        });
+        return command;
+    }
+}

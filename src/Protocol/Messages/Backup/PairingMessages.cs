@@ -1,0 +1,89 @@
+using System.Buffers.Binary;
+using Ccr.Protocol.Ber;
+using Ccr.Protocol.Names;
+using static Ccr.Protocol.Messages.ComponentTags;
+
+namespace Ccr.Protocol.Messages;
+
+/// <summary>
+/// The time in which a primary commits nothing without its backup. It ends when one of both has won it at the witness.
+/// </summary>
+public sealed record BackupPairing(UInt128 Id, NodeName Primary) : IBerValue
+{
+    private const int IdOctets = 16;
+
+    /// <inheritdoc/>
+    public void Write(BerWriter writer, int tag)
+    {
+        int mark = writer.Begin(tag);
+        WriteId(writer, Id);
+        writer.WriteNode(C1, Primary);
+        writer.End(mark);
+    }
+
+    internal static BackupPairing Read(ref BerReader reader, int tag)
+    {
+        BerReader inner = reader.Enter(tag);
+        BackupPairing value = new(ReadId(ref inner), inner.ReadNode(C1));
+        inner.End();
+        return value;
+    }
+
+    internal static void WriteId(BerWriter writer, UInt128 id)
+    {
+        Span<byte> octets = stackalloc byte[IdOctets];
+        BinaryPrimitives.WriteUInt128BigEndian(octets, id);
+        writer.WriteOctets(C0, octets);
+    }
+
+    internal static UInt128 ReadId(ref BerReader reader) =>
+        BinaryPrimitives.TryReadUInt128BigEndian(reader.ReadOctets(C0, IdOctets, IdOctets), out UInt128 id) ? id : 0;
+}
+
+/// <summary>Segments that a primary brings outside any action, before it pairs again.</summary>
+public sealed record BackupAhead(long Checkpoint, IReadOnlyList<SegmentName> Segments) : BackupMessage
+{
+    /// <inheritdoc cref="BackupAhead"/>
+    public IReadOnlyList<SegmentName> Segments { get; init => field = ValueList.Of(value); } = ValueList.Of(Segments);
+
+    private protected override int Alternative => 7;
+
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteInteger(C0, Checkpoint);
+        writer.WriteList(C1, Segments);
+    }
+
+    internal static BackupAhead Read(ref BerReader reader) =>
+        new(reader.ReadNatural(C0), reader.ReadList(C1, SegmentName.Read));
+}
+
+/// <summary>A node claims a pairing at the witness. Without a node this only asks who has won it.</summary>
+public sealed record BackupClaim(UInt128 Pairing, NodeName? Node) : BackupMessage
+{
+    private protected override int Alternative => 8;
+
+    private protected override void WriteFields(BerWriter writer)
+    {
+        BackupPairing.WriteId(writer, Pairing);
+        writer.WriteOptionalNode(C1, Node);
+    }
+
+    internal static BackupClaim Read(ref BerReader reader) =>
+        new(BackupPairing.ReadId(ref reader), reader.ReadOptionalNode(C1));
+}
+
+/// <summary>The node that has claimed a pairing first; null: none has.</summary>
+public sealed record BackupVerdict(UInt128 Pairing, NodeName? Winner) : BackupMessage
+{
+    private protected override int Alternative => 9;
+
+    private protected override void WriteFields(BerWriter writer)
+    {
+        BackupPairing.WriteId(writer, Pairing);
+        writer.WriteOptionalNode(C1, Winner);
+    }
+
+    internal static BackupVerdict Read(ref BerReader reader) =>
+        new(BackupPairing.ReadId(ref reader), reader.ReadOptionalNode(C1));
+}
