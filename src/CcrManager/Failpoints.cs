@@ -15,12 +15,15 @@ namespace Ccr.CcrManager;
 /// </list>
 /// Kinds are written as in the ASN.1 modules: <c>log-ready</c>, <c>log-commit</c>, <c>forget</c>;
 /// <c>C-READY-RI</c>, <c>C-COMMIT-RI</c>; <c>done-commit</c>, <c>trans-open-ack</c>, <c>commit</c>.
-/// The process ends as by <c>kill -9</c>: nothing is flushed, closed or said.
+/// The process ends as by <c>kill -9</c>: nothing is flushed, closed or said. With <c>CCR_FAILPOINT_STOPS=1</c> it
+/// stands still there until SIGCONT instead (Linux), so that a test can kill something else at that step.
 /// </summary>
 internal sealed class Failpoints
 {
     /// <summary>The name of the environment variable.</summary>
     public const string Variable = "CCR_FAILPOINT";
+
+    private const int SigStop = 19;
 
     private readonly Dictionary<string, int> _remaining = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
@@ -35,8 +38,11 @@ internal sealed class Failpoints
     public bool Active => _remaining.Count > 0;
 
     /// <summary>Reads the environment.</summary>
-    public static Failpoints FromEnvironment() =>
-        Parse(Environment.GetEnvironmentVariable(Variable), static () => Process.GetCurrentProcess().Kill());
+    public static Failpoints FromEnvironment() => Parse(
+        Environment.GetEnvironmentVariable(Variable),
+        OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable(Variable + "_STOPS") == "1"
+            ? static () => _ = Libc.kill(Environment.ProcessId, SigStop)
+            : static () => Process.GetCurrentProcess().Kill());
 
     /// <summary>Reads a list of points.</summary>
     /// <exception cref="FormatException">It is none; the message says what one looks like.</exception>

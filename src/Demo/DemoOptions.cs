@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Ccr.Demo;
 
 /// <summary>How the demo was asked for.</summary>
@@ -5,19 +7,31 @@ namespace Ccr.Demo;
 /// <param name="Keep">Leave the nodes' folders there.</param>
 internal sealed record DemoOptions(bool Json, bool Keep)
 {
+    /// <summary>The shop that loses its machines, not the transfers.</summary>
+    public bool IsArtemis { get; init; }
+
+    /// <summary>How many machines it loses.</summary>
+    public int Losses { get; init; } = 4;
+
     /// <summary>Null when the command line is wrong, or only help was asked for.</summary>
     public static DemoOptions? Read(string[] args, TextWriter error)
     {
         DemoOptions options = new(args.Contains("--json"), args.Contains("--keep"));
-        string[] unknown = [.. args.Where(a => a is not ("--json" or "--keep"))];
-        if (unknown.Length == 0)
+        switch (args.Where(a => a is not ("--json" or "--keep")).Select(a => a.ToLowerInvariant()).ToArray())
         {
-            return options;
+            case []:
+                return options;
+            case ["artemis"]:
+                return options with { IsArtemis = true };
+            case ["artemis", "--losses", var count]
+                when int.TryParse(count, CultureInfo.InvariantCulture, out int losses) && losses > 0:
+                return options with { IsArtemis = true, Losses = losses };
         }
 
-        error.WriteLine("./ccr demo [--json] [--keep]");
-        error.WriteLine("  --json  ends with one JSON object; progress goes to the error stream");
-        error.WriteLine("  --keep  leaves the nodes' folders, with their logs and what their services printed");
+        error.WriteLine("./ccr demo [artemis [--losses N]] [--json] [--keep]");
+        error.WriteLine("  artemis  a shop of nginx, Python and PostgreSQL loses N machines (4), and no order");
+        error.WriteLine("  --json   ends with one JSON object; progress goes to the error stream");
+        error.WriteLine("  --keep   leaves the nodes' folders, with their logs and what their services printed");
         return null;
     }
 }

@@ -16,10 +16,17 @@ internal static class DemoRun
 
     public static async Task<int> RunAsync(DemoOptions options, CancellationToken cancellation)
     {
-        using Scratch scratch = Scratch.Create();
+        if (options.IsArtemis)
+        {
+            ShopDemo.CheckMachine();
+        }
+
+        using Scratch scratch = Scratch.Create(options.IsArtemis ? ShopDemo.LongestName : null);
         try
         {
-            return await RunInAsync(scratch, options, cancellation).ConfigureAwait(false);
+            return await (options.IsArtemis
+                ? ShopDemo.RunAsync(scratch, options, cancellation)
+                : RunInAsync(scratch, options, cancellation)).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {

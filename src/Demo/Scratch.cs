@@ -20,7 +20,8 @@ internal sealed class Scratch : IDisposable
     /// <summary>True: leave the folder there, somebody will want to look.</summary>
     public bool Keep { get; set; } = true;
 
-    public static Scratch Create()
+    /// <param name="longest">The longest path of a socket within it; null: a node's.</param>
+    public static Scratch Create(string? longest = null)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"ccr-demo-{Environment.ProcessId}");
         string bin = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
@@ -29,8 +30,8 @@ internal sealed class Scratch : IDisposable
         foreach (string parent in new[] { artifacts, "/var/tmp", home, Path.GetTempPath() })
         {
             string folder = Path.Combine(parent, name);
-            if (Directory.Exists(parent) && folder.Length + LongestName.Length <= PathOctetsMax && OnDisk(parent)
-                && TryCreate(folder))
+            if (Directory.Exists(parent) && folder.Length + (longest ?? LongestName).Length <= PathOctetsMax
+                && OnDisk(parent) && TryCreate(folder))
             {
                 return new Scratch(folder);
             }

@@ -90,10 +90,14 @@ internal sealed class ServiceProcess : IDisposable
         }
     }
 
-    private static string[] CommandOf(string service) =>
-        Environment.GetEnvironmentVariable(NativeVariable) is { Length: > 0 } folder
-            ? [Path.Combine(folder, "ccr-" + service)]
-            : [DotNet(), ProgramOf(service)];
+    /// <summary>The words that start one of the services, or "ccrctl", which lies beside this program.</summary>
+    public static string[] CommandOf(string service) =>
+        (Environment.GetEnvironmentVariable(NativeVariable), service) switch
+        {
+            ({ Length: > 0 } folder, _) => [Path.Combine(folder, service == "ccrctl" ? service : "ccr-" + service)],
+            (_, "ccrctl") => [DotNet(), Path.Combine(AppContext.BaseDirectory, "ccrctl.dll")],
+            _ => [DotNet(), ProgramOf(service)],
+        };
 
     /// <summary>The dotnet that runs us, or the one on the path where a test host runs us.</summary>
     private static string DotNet() =>

@@ -1,0 +1,185 @@
+using System.Diagnostics;
+using Ccr.Artemis;
+using Ccr.Client;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Demo;
+
+/// <summary>
+/// Three machines under TLS: a service runs behind a door on one, another keeps its backup and takes over, and the
+/// third is their witness.
+/// </summary>
+internal sealed class Cluster : IDisposable
+{
+    /// <summary>Where customers find the service, whichever machine runs it.</summary>
+    internal const string Address = World.Network + ".100";
+
+    internal const int Port = 8443;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    private readonly Dictionary<WorldMachine, Task<int>> _serving = [];
+
+    private Cluster(World world, TimeSpan silence)
+    {
+        (World, Silence) = (world, silence);
+        (Primary, Backup, Witness) = (new(world, "tokyo", 11), new(world, "osaka", 12), new(world, "kyoto", 13));
+    }
+
+    internal World World { get; }
+
+    /// <summary>After which the backup takes over, and the primary goes on alone.</summary>
+    internal TimeSpan Silence { get; }
+
+    internal WorldMachine Primary { get; private set; }
+
+    internal WorldMachine Backup { get; private set; }
+
+    internal WorldMachine Witness { get; }
+
+    internal string Said => string.Concat(All.Select(machine => machine.Said));
+
+    private WorldMachine[] All => [Primary, Backup, Witness];
+
+    private string SilenceWord => $"{(int)Silence.TotalMilliseconds}ms";
+
+    /// <summary>The machines are on, and their nodes trust each other; nothing runs yet.</summary>
+    /// <param name="folder">An empty one, on a disk.</param>
+    /// <param name="silence">See <see cref="Silence"/>.</param>
+    internal static async Task<Cluster> MakeAsync(string folder, TimeSpan silence)
+    {
+        Cluster cluster = new(await World.StartAsync(folder).ConfigureAwait(false), silence);
+        try
+        {
+            await cluster.MakeNodesAsync().ConfigureAwait(false);
+            await Task.WhenAll(cluster.All.Select(machine => machine.PowerOnAsync())).ConfigureAwait(false);
+            return cluster;
+        }
+        catch
+        {
+            cluster.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>What a machine is to the group now; null: nothing yet.</summary>
+    internal static PairingRole? RoleOf(WorldMachine machine) => ReportOf(machine)?.Role;
+
+    /// <summary>Starts all nodes, the witness, the backup, and then the service, which listens at port 8080.</summary>
+    /// <param name="words">For "artemis run": further options, "--", and the command.</param>
+    internal async Task StartAsync(params string[] words)
+    {
+        await Task.WhenAll(All.Select(StartNodeAsync)).ConfigureAwait(false);
+        _ = Witness.CcrctlAsync("artemis", "witness", "--listen", $"{Witness.Address}:7403");
+        await KeepBackupAsync().ConfigureAwait(false);
+        _serving[Primary] = Primary.ArtemisAsync("run",
+        [
+            "--backup", Backup.Name, "--witness", Witness.Name, "--alone-after", SilenceWord, "--address", Address,
+            "--door", $"{Address}:{Port}={WorldMachine.GroupName}:8080", .. words,
+        ]);
+    }
+
+    /// <summary>Starts a machine's manager and Location Server, and waits until they listen.</summary>
+    internal async Task StartNodeAsync(WorldMachine machine)
+    {
+        File.Delete(NodeOf(machine).LocationAddressFile);
+        _ = machine.StartLocationAsync(All.Except([machine]));
+        await StartManagerAsync(machine).ConfigureAwait(false);
+        await UntilAsync(() => File.Exists(NodeOf(machine).LocationAddressFile), $"{machine.Name} is up")
+            .ConfigureAwait(false);
+    }
+
+    internal Task StartManagerAsync(WorldMachine machine)
+    {
+        File.Delete(NodeOf(machine).ManagerAddressFile);
+        _ = machine.StartManagerAsync(All.Except([machine]));
+        return UntilAsync(() => File.Exists(NodeOf(machine).ManagerAddressFile), $"{machine.Name} has a manager");
+    }
+
+    /// <summary>Lets <see cref="Backup"/> keep the backup, whatever it was before.</summary>
+    internal Task KeepBackupAsync()
+    {
+        string noted = Path.Combine(Backup.Group.Root, "server-name");
+        DateTime before = File.GetLastWriteTimeUtc(noted);
+        Task<int> serving = _serving[Backup] =
+            Backup.ArtemisAsync("backup", "--listen", $"{Backup.Address}:7403", "--take-over", SilenceWord);
+        return UntilAsync(
+            () => File.GetLastWriteTimeUtc(noted) > before
+                || (serving.IsCompleted ? throw new DemoFailedException($"The backup has ended.\n{Said}") : false),
+            $"{Backup.Name} keeps the backup");
+    }
+
+    /// <summary>Lets the program go on where it was killed.</summary>
+    internal void Restart() => _serving[Primary] = Primary.ArtemisAsync("restart");
+
+    /// <summary>Ends with the command that serves the group, or keeps its backup, on a machine.</summary>
+    internal Task<int> ServingOf(WorldMachine machine) => _serving[machine];
+
+    /// <summary>The backup has taken over.</summary>
+    internal void ChangePlaces() => (Primary, Backup) = (Backup, Primary);
+
+    /// <summary>Waits until the backup could take over: both are paired, and it has a checkpoint of that time.</summary>
+    internal Task PairedAsync()
+    {
+        long? seen = null;
+        return UntilAsync(() =>
+        {
+            long newest = ReportOf(Backup)?.Checkpoints.LastOrDefault(one => one.IsNext)?.Number ?? 0;
+            bool arePaired = RoleOf(Primary) == PairingRole.Primary && RoleOf(Backup) == PairingRole.Backup;
+            seen = arePaired ? seen ?? newest : null;
+            return newest > seen;
+        }, $"{Primary.Name} is paired with {Backup.Name}");
+    }
+
+    /// <exception cref="DemoFailedException">It does not come to that.</exception>
+    internal async Task UntilAsync(Func<bool> holds, string what)
+    {
+        using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(20));
+        for (long began = Stopwatch.GetTimestamp(); !holds(); await timer.WaitForNextTickAsync().ConfigureAwait(false))
+        {
+            if (Stopwatch.GetElapsedTime(began) > Patience)
+            {
+                throw new DemoFailedException($"Waited in vain until {what}.\n{Said}");
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        Array.ForEach(All, machine => machine.Dispose());
+        World.Dispose();
+    }
+
+    private static NodeLayout NodeOf(WorldMachine machine) => new(Path.Combine(machine.Disk, "node"));
+
+    private static GroupReport? ReportOf(WorldMachine machine)
+    {
+        try
+        {
+            return GroupReport.Read(machine.Group);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            return null; // it is being made or removed
+        }
+    }
+
+    /// <summary>What "ccrctl node init" and "node trust" do; the files belong to whom the disk belongs.</summary>
+    private async Task MakeNodesAsync()
+    {
+        await World.RunAsync(Shell.Line(["mkdir", "-p", .. All.Select(machine => NodeOf(machine).Root)]))
+            .ConfigureAwait(false);
+        foreach (WorldMachine machine in All)
+        {
+            NodeOf(machine).Tls.Create(NodeName.Parse(machine.Name), group: null, DateTimeOffset.UtcNow);
+        }
+
+        foreach (WorldMachine machine in All)
+        {
+            foreach (WorldMachine other in All.Except([machine]))
+            {
+                NodeOf(machine).Tls.Trust(NodeOf(other).Tls.NodeCertificate).Dispose();
+            }
+        }
+    }
+}
