@@ -1,0 +1,61 @@
+using Ccr.Demo;
+
+namespace Ccr.Artemis.Groups.Doors;
+
+/// <summary>A small shop on three machines, with its customers.</summary>
+internal sealed class Shopping : IDisposable
+{
+    private const int CustomerCount = 2;
+
+    private readonly DirectoryInfo _folder;
+
+    private Shopping(DirectoryInfo folder, Cluster cluster) => (_folder, Cluster) = (folder, cluster);
+
+    internal Cluster Cluster { get; }
+
+    internal Customers Customers { get; private set; } = null!;
+
+    /// <summary>Waits until it answers, and its backup could take over.</summary>
+    internal static async Task<Shopping> OpenAsync()
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-w");
+        NamedFiles.SetRights(folder.FullName, 0x1ED);
+        Shopping shopping = new(folder, await Cluster.MakeAsync(folder.FullName, TimeSpan.FromSeconds(2)));
+        try
+        {
+            await shopping.Cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080");
+            shopping.Customers = new Customers(
+                shopping.Cluster.World.Entry, Cluster.Address, Cluster.Port, CustomerCount);
+            await shopping.GoesOnAsync();
+            await shopping.Cluster.PairedAsync();
+            return shopping;
+        }
+        catch
+        {
+            shopping.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>More is answered than can have been on its way.</summary>
+    internal Task GoesOnAsync()
+    {
+        int answered = Customers.Answered;
+        return Cluster.UntilAsync(() => Customers.Answered > answered + (3 * CustomerCount), "the shop goes on");
+    }
+
+    /// <summary>No answer was undone, no order taken twice, and nobody was left waiting.</summary>
+    internal async Task SettleAsync()
+    {
+        List<string> findings = await Customers.SettleAsync(CancellationToken.None).WaitAsync(Doored.Patience);
+        Assert.True(findings.Count == 0, string.Join('\n', findings) + "\n" + Cluster.Said);
+        Assert.DoesNotContain("TimeoutError", Customers.Unknown);
+    }
+
+    public void Dispose()
+    {
+        Customers?.Dispose();
+        Cluster.Dispose();
+        _folder.Delete(recursive: true);
+    }
+}
