@@ -33,6 +33,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         for (int tries = 1, vain = 0, programs = 1; ; tries++)
         {
             MemberConnection? first = await gate.MemberAsync(cancellation).ConfigureAwait(false);
+            _hasSeveral = _hasSeveral || (first is not null && Gathering.IsStoppedAmongOthers(first.Pid));
             try
             {
                 MemberConnection? alone = _hasSeveral || options.Parties.Count > 0 ? null : first;

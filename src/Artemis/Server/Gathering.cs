@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Globalization;
+using System.Runtime.InteropServices;
 
 namespace Ccr.Artemis;
 
@@ -19,6 +21,7 @@ internal sealed class Gathering(Connections connections, int init, long number, 
 
     private readonly ConcurrentDictionary<MemberConnection, bool> _asked = new();
     private readonly ConcurrentDictionary<int, (MemberConnection Member, Frame Said)> _standing = new();
+    private readonly Dictionary<int, uint> _stopped = []; // with the ids that they have in their namespace
 
     /// <summary>Why a process would not stand if asked now, in a sentence; null: it would, or is gone.</summary>
     internal static string? WhyNot(int pid, int init)
@@ -30,11 +33,17 @@ internal sealed class Gathering(Connections connections, int init, long number, 
             { } status when !status.Catches(WireWords.JacketSignal) =>
                 "It wears no jacket, as a program that is static, setuid, or executed past the C library: a "
                 + "checkpoint is possible when it has ended.",
+            { } status when IsStoppedBySignal(status) => null,
             { Threads: > 1 } or { IsStopped: true } => Sandbox.Unreachable(pid),
             _ => null,
         };
         return why is null ? null : ProcessTree.About(pid, why);
     }
+
+    /// <summary>One that is stopped cannot say itself that it takes a cut.</summary>
+    internal static bool IsStoppedAmongOthers(int pid) =>
+        ProcessStatus.OfLiving(pid) is { } status && IsStoppedBySignal(status)
+        && ProcessTree.Below(status.Parent).Count > 1;
 
     /// <summary>What a FAILED means for the cut.</summary>
     /// <param name="failed">The frame.</param>
@@ -53,6 +62,14 @@ internal sealed class Gathering(Connections connections, int init, long number, 
         MemberConnection member = await ConnectedAsync(init, cancellation).ConfigureAwait(false)
             ?? throw new CheckpointFailedException("The program has ended.");
         member.Slot = MemberHead.InitSlot;
+        foreach (int pid in ProcessTree.Below(init))
+        {
+            if (ProcessStatus.OfLiving(pid) is { } status && IsStoppedBySignal(status))
+            {
+                _stopped[pid] = uint.Parse(status["NSpid"].Split('\t')[^1], CultureInfo.InvariantCulture);
+            }
+        }
+
         return member;
     }
 
@@ -60,11 +77,16 @@ internal sealed class Gathering(Connections connections, int init, long number, 
     internal async Task<List<(MemberConnection Member, Frame Said)>> StandAsync(CancellationToken cancellation)
     {
         using CancellationTokenSource giveUp = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        HashSet<int> seen = [];
+        HashSet<int> seen = [.. _stopped.Keys];
         while (true)
         {
             List<int> all = ProcessTree.Below(init);
             int[] fresh = [.. all.Where(seen.Add)];
+            if (fresh.Length == 0 && _stopped.Count > 0)
+            {
+                fresh = await WakeAsync(cancellation).ConfigureAwait(false);
+            }
+
             if (fresh.Length == 0)
             {
                 return [.. all.Where(_standing.ContainsKey).Select(pid => _standing[pid])];
@@ -76,6 +98,27 @@ internal sealed class Gathering(Connections connections, int init, long number, 
 
     /// <summary>Lets all go on, those too that have not stood yet.</summary>
     internal Task ResumeAsync() => Task.WhenAll(_asked.Keys.Select(member => member.ResumeAsync(number)));
+
+    private static bool IsStoppedBySignal(ProcessStatus status) => status["State"].StartsWith('T');
+
+    /// <summary>
+    /// Those that are stopped come last, when no parent can see it: process 1 lets them go into the jacket's handler.
+    /// </summary>
+    private async Task<int[]> WakeAsync(CancellationToken cancellation)
+    {
+        int[] pids = [.. _stopped.Keys];
+        byte[] ids = MemoryMarshal.AsBytes<uint>([.. _stopped.Values]).ToArray();
+        _stopped.Clear();
+        MemberConnection waker = connections[init] ?? throw new CheckpointFailedException("The program has ended.");
+        PrepareHead asked = new() { Number = (ulong)number, Flags = PrepareFlags.Wake };
+        await waker.SendAsync(Frame.Of(FrameType.Prepare, asked, rest: [0, .. ids])).ConfigureAwait(false);
+        waker.Signal();
+        Frame said = await waker.NextAsync(number, cancellation).ConfigureAwait(false);
+        return said.Type == FrameType.Standing // a jacket that an older checkpoint has brought along cannot
+            ? pids
+            : throw new CheckpointFailedException(
+                ProcessTree.About(pids[0], Sandbox.Unreachable(pids[0]) ?? said.ProgressText));
+    }
 
     private async Task StandInTimeAsync(int pid, CancellationTokenSource giveUp)
     {

@@ -54,6 +54,7 @@ internal enum PrepareFlags : uint
     Full = 1,
     Group = 2,
     Stand = 4,
+    Wake = 8,
 }
 
 internal enum Failure : uint

@@ -26,6 +26,7 @@
  * does process 1 of the namespace, which saves what they have in common: open files, and who is whose child.
  *
  *       PREPARE with PREPARE_STAND  -->  each member   --> STANDING, and some octets for process 1
+ *       PREPARE with PREPARE_WAKE   -->  process 1     --> STANDING; then those that are stopped are asked, too
  *       PREPARE, all those octets   -->  process 1     --> TENTATIVE
  *       LOOK                        -->  each member   --> STOPPED, TENTATIVE
  *       RESUME                      -->  all           (at any step: the cut is given up)
@@ -127,6 +128,7 @@ enum prepare_flags {
     PREPARE_FULL = 1,  /* every populated page, not only the changed ones */
     PREPARE_GROUP = 2, /* wait for RESUME even if nothing has to be copied meanwhile */
     PREPARE_STAND = 4, /* one of several: stand, and wait for LOOK */
+    PREPARE_WAKE = 8,  /* to process 1: the u32 ids of members that are stopped follow the path */
 };
 
 struct prepare {

@@ -107,7 +107,7 @@ public sealed class JoinTests : IAsyncLifetime, IDisposable
     }
 
     private string Ccrctl(string words) =>
-        $"{ServersTests.User} '{Path.Combine(AppContext.BaseDirectory, "ccrctl")}' artemis "
+        $"{OrdinaryUser.Become} '{Path.Combine(AppContext.BaseDirectory, "ccrctl")}' artemis "
         + words.Insert(words.IndexOf(' ', StringComparison.Ordinal), $" --dir {_work.Folder}");
 
     private Process Start(string before, string words) => Shell($"{before}; exec {Ccrctl(words)}");

@@ -1,9 +1,9 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
+using static Ccr.Artemis.Groups.Support.OrdinaryUser;
 
 namespace Ccr.Artemis.Groups;
 
@@ -13,10 +13,6 @@ namespace Ccr.Artemis.Groups;
 /// </summary>
 public sealed class ServersTests
 {
-    internal static string User => Environment.UserName == "root"
-        ? "setpriv --reuid 65534 --regid 65534 --clear-groups --bounding-set -all --inh-caps -all --no-new-privs"
-        : "";
-
     [Theory]
     [InlineData("nginx")]
     [InlineData("redis")]
@@ -51,38 +47,10 @@ public sealed class ServersTests
 
     private static long Newest(GroupFolder group) => GroupReport.Read(group).Checkpoints.Single(c => c.IsNext).Number;
 
-    private static Task<int> KillAsync(GroupFolder group, Task<int> serving)
-    {
-        if (group.Member is { } pid)
-        {
-            _ = Signals.Send(pid, Signals.Kill);
-        }
-
-        return serving.WaitAsync(TimeSpan.FromSeconds(60));
-    }
-
     private static int FreePort()
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
         return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
-
-    private static async Task<int> CcrctlAsync(Work work, string verb, string rest)
-    {
-        string line = $"exec '{Path.Combine(AppContext.BaseDirectory, "ccrctl")}' artemis {verb} --dir . {rest}";
-        ProcessStartInfo start = new("/bin/sh", ["-c", $"exec {User} sh -c \"$0\"", line])
-        {
-            WorkingDirectory = work.Folder,
-            Environment =
-            {
-                ["PATH"] = "/usr/bin:/bin",
-                ["HOME"] = work.Folder,
-                ["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath),
-            },
-        };
-        using Process process = Process.Start(start)!;
-        await process.WaitForExitAsync();
-        return process.ExitCode;
     }
 }

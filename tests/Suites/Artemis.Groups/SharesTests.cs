@@ -17,7 +17,9 @@ public sealed class SharesTests
         "files offset", "files pipes", "files events", "files signals", "files notices", "files locks",
         "memory anonymous", "memory memfd", "memory unlinked", "memory posix", "memory semaphore", "memory mutex",
         "sockets pair", "sockets by-name", "sockets mailbox", "sockets tcp", "sockets tcp-closed", "sockets families",
-        "sockets udp", "sysv memory", "sysv detached", "sysv semaphores", "sysv queue",
+        "sockets udp", "sysv memory", "sysv detached", "sysv semaphores", "sysv queue", "tree stopped",
+        "terminals lines", "terminals full", "terminals modes", "terminals closed", "terminals session",
+        "terminals between",
     ];
 
     [Theory]
@@ -41,7 +43,7 @@ public sealed class SharesTests
     [Theory]
     [InlineData("tree one-folder", "CLONE_FS")]
     [InlineData("tree adopted", "another session has adopted it")]
-    [InlineData("tree stopped", "is stopped")]
+    [InlineData("terminals unopened", "pseudo-terminal at descriptor 3 .* never opened")]
     [InlineData("tree small-files", "ulimit -f")]
     [InlineData("files namespace", "net:.* open as descriptor 0")]
     [InlineData("memory two-names", "is mapped under two names")]

@@ -7,6 +7,7 @@
 
 #define BOUND_MOST 256
 #define SYSV_MOST 4096
+#define HELD_MOST 4096
 #define GROUP_PATH_BYTES 192
 
 /* At a restart nobody goes beyond one of these before all have reached it. */
@@ -30,6 +31,22 @@ struct sysv_object {
     uint32_t pid; /* the first that did */
 };
 
+enum held_step {
+    HELD_WOKEN,     /* it was sent SIGCONT */
+    HELD_AWAKE,     /* and has taken that away */
+    HELD_TO_STOP,   /* its parent watches */
+    HELD_STOPPING,
+    HELD_CONTINUED, /* somebody else has sent SIGCONT: it does not stop */
+    HELD_NO_MORE,
+};
+
+/* A member that is stopped, and runs the jacket's handler for the moment (save/stopped.h). */
+struct held {
+    uint32_t pid, parent;
+    uint32_t signal; /* that stopped it, if its parent's wait is still to tell of that; else 0 */
+    volatile uint32_t step;
+};
+
 struct common {
     uint32_t is_begun;
     volatile uint32_t is_holding;             /* process 1 has copies of the members' descriptors */
@@ -41,6 +58,9 @@ struct common {
     uint64_t stdio_device[3], stdio_inode[3]; /* what the launcher gave as 0, 1 and 2 */
     uint32_t sysv_count, has_more_sysv;       /* under the keeper's lock */
     struct sysv_object sysv[SYSV_MOST];
+    uint32_t needs_cut;                       /* the last one had what only process 1 can save */
+    volatile uint32_t held_count, held_round;
+    struct held held[HELD_MOST];
     uint32_t bound_count;
     struct {
         uint64_t socket;

@@ -239,8 +239,12 @@ bool conversation_stand(void)
               .member = {.pid = ARENA_OWNER, .has_claimed = ARENA->has_claimed}};
     for (unsigned i = 0; i < OWN_FD_COUNT; i++)
         body.member.own_fds[i] = ARENA->own_fds[i];
-    return send_frame(FRAME_STANDING, &body, sizeof body) && receive_frame(true) == FRAME_LOOK &&
-           read_prepare(&ARENA->asked, ARENA->slab_path, sizeof ARENA->slab_path);
+    return send_frame(FRAME_STANDING, &body, sizeof body) && conversation_next(FRAME_LOOK);
+}
+
+bool conversation_next(uint32_t type)
+{
+    return receive_frame(true) == type && read_prepare(&ARENA->asked, ARENA->slab_path, sizeof ARENA->slab_path);
 }
 
 bool conversation_gone(void)

@@ -25,6 +25,8 @@ bool conversation_failed(uint32_t code, const char *text);
 bool conversation_wait_resume(uint64_t number);
 /* Says STANDING, and waits for LOOK, which takes the place of PREPARE; false: the cut was given up. */
 bool conversation_stand(void);
+/* Waits for a frame that takes the place of the last PREPARE; false: the cut was given up. */
+bool conversation_next(uint32_t type);
 bool conversation_gone(void);
 
 #endif

@@ -19,9 +19,11 @@
 #include "restore_numbers.h"
 #include "restore_steps.h"
 #include "slab.h"
+#include "stopped.h"
 #include "syscalls.h"
 #include "sysv.h"
 #include "tree.h"
+#include "waking.h"
 
 #define EXPORTED __attribute__((visibility("default")))
 
@@ -77,12 +79,18 @@ static void leave_signals_to_members(void)
                 watches[k].added_by = first_holder(watches[k].fd);
 }
 
-/* Who stands is told behind the slab's path. */
-static bool save_members(const struct group_call *call)
+/* Who stands, or is to be woken, is told behind the slab's path. */
+static const void *told(uint64_t size, uint64_t *count)
 {
     uint64_t before = sizeof(struct prepare) + text_length(ARENA->slab_path) + 1;
-    const struct standing_member *members = (const void *)(table(SCRATCH_CHANNEL)->data + before);
-    uint64_t count = (table(SCRATCH_CHANNEL)->used - before) / sizeof *members;
+    *count = (table(SCRATCH_CHANNEL)->used - before) / size;
+    return table(SCRATCH_CHANNEL)->data + before;
+}
+
+static bool save_members(const struct group_call *call)
+{
+    uint64_t count;
+    const struct standing_member *members = told(sizeof *members, &count);
     bool is_saved = tree_save(members, count, (uint32_t)call->first);
     COMMON->claiming_first = 0;
     for (uint64_t i = 0; is_saved && i < count; i++) {
@@ -111,10 +119,35 @@ static bool save(const struct group_call *call)
     for (unsigned i = 0; i < SECTION_COUNT; i++)
         table_clear(i);
     save_state(call);
-    if (!save_members(call) || !holdings_take() || !descriptors_describe() || !captures_save() || !sysv_save())
+    COMMON->needs_cut = 0;
+    if (!save_members(call) || !holdings_take() || !descriptors_describe() || !tree_save_terminals() ||
+        !captures_save() || !sysv_save())
         return false;
     leave_signals_to_members();
     return claim_captures() && slab_open(ARENA->slab_path) && slab_write_head(ARENA->number, false);
+}
+
+static void answer_cut(const struct group_call *call)
+{
+    uint64_t slab_length, pages;
+    if (!save(call) || !slab_write_pages(&slab_length, &pages))
+        conversation_failed(ARENA->failure_code, ARENA->failure_text);
+    else if (conversation_progress(FRAME_TENTATIVE, slab_length, pages))
+        conversation_wait_resume(ARENA->number); /* the server reads files through our descriptors */
+    RAW(SYS_munmap, SYSV_BASE, SYSV_BYTES);
+    holdings_drop();
+}
+
+/* True when the cut goes on. */
+static bool answer_waking(void)
+{
+    uint64_t count;
+    const uint32_t *pids = told(sizeof *pids, &count);
+    if (!wake_stopped(pids, count)) {
+        conversation_failed(ARENA->failure_code, ARENA->failure_text);
+        return false;
+    }
+    return conversation_progress(FRAME_STANDING, 0, 0) && conversation_next(FRAME_PREPARE);
 }
 
 /* The jacket's signal has come. */
@@ -125,13 +158,9 @@ EXPORTED void jacket_group_answer(struct group_call *call)
     ARENA->number = ARENA->asked.number;
     ARENA->entered_ns = clock_ns(1);
     ARENA->failure_code = ARENA->failure_pid = 0;
-    uint64_t slab_length, pages;
-    if (!save(call) || !slab_write_pages(&slab_length, &pages))
-        conversation_failed(ARENA->failure_code, ARENA->failure_text);
-    else if (conversation_progress(FRAME_TENTATIVE, slab_length, pages))
-        conversation_wait_resume(ARENA->number); /* the server reads files through our descriptors */
-    RAW(SYS_munmap, SYSV_BASE, SYSV_BYTES);
-    holdings_drop();
+    if (!(ARENA->asked.flags & PREPARE_WAKE) || answer_waking())
+        answer_cut(call);
+    held_stop_again();
 }
 
 /* The program was killed. If it can go on from a checkpoint, its System V objects would only be in the way. */
@@ -180,5 +209,6 @@ EXPORTED void jacket_group_restart(struct group_call *call)
     holdings_drop();
     plan_close();
     tree_pass(STAGE_BUILT);
+    held_stop_again();
     RAW(SYS_rt_sigprocmask, SIG_SETMASK, &before, 0, 8);
 }

@@ -20,7 +20,10 @@ struct relative {
     uint32_t born_in; /* the session that its parent has to be in when it is made */
     uint32_t life;
     uint32_t status;  /* of a zombie, as wait tells it */
-    uint32_t padding;
+    uint32_t has_terminal; /* it has that of its session */
+    int32_t master;        /* a session's leader: process 1's descriptor of its terminal, or 0 */
+    uint32_t foreground;   /* and the process group in the foreground there */
+    uint32_t is_stopped, untold_signal; /* as in struct held */
 };
 
 /* SECTION_PROCESS of process 1. */
@@ -34,6 +37,8 @@ struct group_state {
 
 /* Refuses unless all that run stand, and a restart could make the same tree. */
 bool tree_save(const struct standing_member *members, uint64_t count, uint32_t first);
+/* When the descriptors are saved: which session has which of their terminals. */
+bool tree_save_terminals(void);
 
 /* Makes the processes of the plan; each that runs executes its program. */
 void tree_make(void);

@@ -1,13 +1,16 @@
 /* A restart's processes: each is made by its parent, with its old id, and inherits all open files from process 1. */
 #define _GNU_SOURCE
+#include <fcntl.h>
 #include <linux/sched.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include "common.h"
 #include "end_restart.h"
 #include "execute.h"
 #include "plan.h"
+#include "stopped.h"
 #include "syscalls.h"
 #include "tree.h"
 
@@ -66,6 +69,8 @@ static void make_children(const struct relative *self)
     if (self->session != self->pid)
         return;
     RAW(SYS_setsid);
+    if (self->master && RAW(SYS_ioctl, self->master, TIOCSCTTY, 0) < 0)
+        end_restart("a session cannot be given its terminal", self->pid);
     FOR_EACH(one)
         if (one->born_in == self->pid && one->parent == self->pid)
             make(one);
@@ -83,10 +88,12 @@ static void find_process_group(const struct relative *self)
 {
     bool is_founder = false;
     FOR_EACH(one)
-        is_founder |= one->process_group == self->pid;
+        is_founder |= one->process_group == self->pid || one->foreground == self->pid;
     if (is_founder)
         join(self->pid);
     common_meet(STAGE_MADE);
+    if (self->foreground && RAW(SYS_ioctl, self->master, TIOCSPGRP, &self->foreground) < 0)
+        end_restart("a process group cannot be brought to the foreground of its terminal", self->foreground);
     if (!is_founder)
         join(self->process_group);
     common_meet(STAGE_JOINED);
@@ -117,9 +124,19 @@ static void await_dead_children(uint32_t parent)
     RAW(SYS_rt_sigtimedwait, &of_child, 0, &(struct kernel_timespec){0}, 8);
 }
 
+/* It has inherited its session's. */
+static void leave_terminal(void)
+{
+    long terminal = RAW(SYS_openat, AT_FDCWD, "/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0);
+    RAW(SYS_ioctl, terminal, TIOCNOTTY, 0);
+    RAW(SYS_close, terminal);
+}
+
 static void become(const struct relative *self)
 {
     make_children(self);
+    if (self->session && self->session != self->pid && !self->has_terminal)
+        leave_terminal();
     find_process_group(self);
     if (self->life != LIFE_RUNS)
         end_with(self->status);
@@ -158,6 +175,9 @@ void tree_pass(unsigned stage)
 
 void tree_make(void)
 {
+    FOR_EACH(one)
+        if (one->is_stopped)
+            held_add(one->pid, one->parent, one->untold_signal, HELD_AWAKE);
     FOR_EACH(one)
         if (one->parent == 1 && (one->born_in == 0 || one->born_in == ANY_SESSION))
             make(one);

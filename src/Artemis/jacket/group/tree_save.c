@@ -2,8 +2,11 @@
 #define _GNU_SOURCE
 #include <linux/kcmp.h>
 #include <signal.h>
+#include "descriptors.h"
 #include "names.h"
+#include "stopped.h"
 #include "syscalls.h"
+#include "terminal_queues.h"
 #include "text.h"
 #include "tree.h"
 
@@ -71,8 +74,10 @@ static bool add_process(uint32_t pid, void *with)
     if (stat_number(stat, 38) != SIGCHLD || shares_with_parent(&one, KCMP_FILES) || shares_with_parent(&one, KCMP_FS))
         return refuse(pid, FAILURE_UNSUPPORTED, "It was made by clone with CLONE_FILES, CLONE_FS or without SIGCHLD, "
                                                 "which a restart cannot do again.");
-    if (one.session && stat_number(stat, 7))
-        return refuse(pid, FAILURE_UNSUPPORTED, "Its session has a terminal of its own, which cannot be saved.");
+    const struct held *held = held_as(pid);
+    one.has_terminal = stat_number(stat, 7) != 0;
+    one.is_stopped = held && one.life == LIFE_RUNS;
+    one.untold_signal = held ? held->signal : 0;
     return add(one);
 }
 
@@ -111,5 +116,25 @@ bool tree_save(const struct standing_member *members, uint64_t count, uint32_t f
             !inherits_session(one))
             return false;
     }
+    return true;
+}
+
+bool tree_save_terminals(void)
+{
+    const struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
+    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++) {
+        const struct saved_terminal *saved = (const void *)(table(SECTION_CHANNELS)->data + all[i].channel);
+        struct relative *leader = all[i].type == DESCRIPTOR_MASTER ? relative_of(saved->session) : 0;
+        if (!leader)
+            continue;
+        leader->master = (int32_t)all[i].fd;
+        leader->foreground = saved->foreground;
+        if (!add_founder(saved->foreground, saved->session)) /* a job has ended, and its shell has not seen that yet */
+            return false;
+    }
+    for (const struct relative *one = TREE; one < TREE_END; one++)
+        if (one->session == one->pid && one->life == LIFE_RUNS && one->has_terminal && !one->master)
+            return refuse(one->pid, FAILURE_UNSUPPORTED, "Its session has a terminal whose other end is outside the "
+                                                         "group, which cannot be saved.");
     return true;
 }

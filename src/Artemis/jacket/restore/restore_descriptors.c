@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/timerfd.h>
 #include "arena.h"
+#include "common.h"
 #include "descriptors.h"
 #include "end_restart.h"
 #include "numbers.h"
@@ -18,8 +19,10 @@
 #include "restore_loopback.h"
 #include "restore_numbers.h"
 #include "restore_steps.h"
+#include "restore_terminals.h"
 #include "restore_watches.h"
 #include "syscalls.h"
+#include "terminals.h"
 #include "text.h"
 
 #define TIMERFD_SET_TICKS _IOW('T', 0, uint64_t) /* linux/timerfd.h, which does not go together with sys/timerfd.h */
@@ -102,6 +105,10 @@ static long make(const struct descriptor *descriptor, const long *given)
         return make_lost_pipe(descriptor);
     case DESCRIPTOR_LOST_SOCKET:
         return make_lost_socket(descriptor);
+    case DESCRIPTOR_SLAVE:
+        return make_slave(descriptor);
+    case DESCRIPTOR_LOST_TERMINAL:
+        return make_lost_terminal();
     default:
         end_restart("the plan has a descriptor of an unknown kind", descriptor->type);
     }
@@ -116,7 +123,7 @@ static void make_all(const long *given)
             i = restore_pipe(i) - 1; /* all its ends at once */
             continue;
         }
-        if (all[i].same_as >= 0 || all[i].type == DESCRIPTOR_CONNECTION)
+        if (all[i].same_as >= 0 || all[i].type == DESCRIPTOR_CONNECTION || all[i].type == DESCRIPTOR_MASTER)
             continue;
         if (all[i].type == DESCRIPTOR_PAIR)
             restore_pair(&all[i]);
@@ -185,6 +192,7 @@ void restore_descriptors(void)
 {
     long given[3];
     clear_descriptors(given);
+    restore_masters();
     restore_connections();
     make_all(given);
     for (int fd = 0; fd < 3; fd++)
@@ -201,18 +209,31 @@ void finish_descriptors(void)
 {
     seal_memfds();
     give_settings();
+    lock_terminals();
     take_names_away();
+}
+
+/* The group's own terminals are as they were. */
+static bool is_launchers_terminal(int fd)
+{
+    uint8_t settings[TERMINAL_BYTES];
+    struct stat file;
+    if (RAW(SYS_ioctl, fd, TERMINAL_GET, settings) < 0 || RAW(SYS_fstat, fd, &file) < 0)
+        return false;
+    for (int given = 0; given < 3; given++)
+        if (COMMON->stdio_device[given] == file.st_dev && COMMON->stdio_inode[given] == file.st_ino)
+            return true;
+    return file.st_rdev == CONTROLLING_TERMINAL;
 }
 
 void restore_numbers(void)
 {
     const struct number *all = PLAN_AT(SECTION_NUMBERS, struct number);
     int highest = jacket_highest_fd();
-    uint8_t settings[TERMINAL_BYTES];
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_NUMBERS, struct number); i++) {
         if (RAW(SYS_fcntl, all[i].fd, F_SETFD, all[i].flags) < 0)
             end_restart("a descriptor was not handed down", (uint64_t)all[i].fd);
-        if (all[i].fd < 3 && RAW(SYS_ioctl, all[i].fd, TERMINAL_GET, settings) == 0)
+        if (all[i].fd < 3 && is_launchers_terminal(all[i].fd))
             tell_of_terminal();
         if (all[i].fd > highest)
             highest = all[i].fd;

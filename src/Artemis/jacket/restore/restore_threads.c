@@ -11,6 +11,7 @@
 #include "plan.h"
 #include "restore_steps.h"
 #include "signals.h"
+#include "stopped.h"
 #include "syscalls.h"
 #include "text.h"
 #include "threads.h"
@@ -119,6 +120,7 @@ static void go_on(void)
     while ((parked = ARENA->standing.parked) != others)
         futex_wait(&ARENA->standing.parked, parked, 0);
     signals_restore(state->pid, self->tid);
+    held_stop_again();
     process_start_timers(state);
     struct context context = self->context;
     plan_close();

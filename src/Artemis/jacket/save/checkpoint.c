@@ -22,6 +22,7 @@
 #include "signals.h"
 #include "slab.h"
 #include "start.h"
+#include "stopped.h"
 #include "syscalls.h"
 #include "text.h"
 #include "threads.h"
@@ -67,10 +68,19 @@ static bool take(void)
     return true;
 }
 
+static bool is_outside_vdso(void)
+{
+    if (!threads_in_vdso())
+        return true;
+    return held_as(ARENA_OWNER) ? fail(FAILURE_UNSUPPORTED, "It was stopped while it read the clock (in the vDSO), "
+                                                            "where it cannot be saved: let it go on (kill -CONT).")
+                                : fail(FAILURE_IN_VDSO, "A thread stood inside the vDSO: ask again.");
+}
+
 static bool stand_still(void)
 {
     return process_may_be_saved() && threads_stop(asked()->stop_timeout_ms) && threads_may_be_saved() &&
-           (!threads_in_vdso() || fail(FAILURE_IN_VDSO, "A thread stood inside the vDSO: ask again."));
+           is_outside_vdso();
 }
 
 static bool track_from_now(void)
@@ -98,6 +108,7 @@ static void lead_in_cut(void)
     }
     while (COMMON->is_holding) /* until then a file that the program closes would stay open, locked and watched */
         common_wait(&COMMON->is_holding, 1, 0);
+    held_stop_again();
 }
 
 /* Runs on the arena's stack while all stand. */
@@ -181,6 +192,10 @@ void jacket_handler(int signal, siginfo_t *info, void *context)
     ARENA->generation++;
     if (!ARENA_OWNER) /* a child that no hook has seen yet */
         jacket_in_child();
-    if (ARENA->on && ARENA_OWNER == RAW(SYS_getpid)) /* a child of vfork runs in its parent's arena */
-        enter((uint64_t)((ucontext_t *)context)->uc_mcontext.gregs[REG_RIP]);
+    if (!ARENA->on || ARENA_OWNER != RAW(SYS_getpid)) /* a child of vfork runs in its parent's arena */
+        return;
+    uint64_t interrupted = (uint64_t)((ucontext_t *)context)->uc_mcontext.gregs[REG_RIP];
+    do
+        enter(interrupted);
+    while (held_waits());
 }

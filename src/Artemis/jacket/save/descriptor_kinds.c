@@ -12,6 +12,7 @@
 #include "names.h"
 #include "notes.h"
 #include "syscalls.h"
+#include "terminals.h"
 #include "text.h"
 
 static bool unsupported(const struct descriptor *descriptor, const char *link)
@@ -44,9 +45,7 @@ static bool is_inherited(struct descriptor *descriptor)
 /* Devices that keep nothing for who has them open: null, zero, full, random, urandom; terminals. */
 static bool device_is_plain(uint64_t device)
 {
-    unsigned number = major(device);
-    bool terminal = (number == 5 && minor(device) == 0) || (number >= 136 && number <= 143);
-    return (number == 1 && minor(device) >= 3) || terminal;
+    return (major(device) == 1 && minor(device) >= 3) || device == CONTROLLING_TERMINAL || is_slave(device);
 }
 
 /* What a restart opens by its name has to be there under it. */
@@ -138,6 +137,14 @@ static bool classify_anonymous(struct descriptor *descriptor, const char *link, 
     return unsupported(descriptor, link);
 }
 
+/* One that is hung up; and in a cut any but the launcher's, which alone is that of process 1. */
+static bool is_other_terminal(const struct descriptor *descriptor)
+{
+    return (is_slave(descriptor->raw_device) || descriptor->raw_device == CONTROLLING_TERMINAL) &&
+           (!descriptor->address_length ||
+            (ARENA->in_group && RAW(SYS_ioctl, descriptor->fd, TIOCGPGRP, &(int){0}) < 0));
+}
+
 static bool character_classify(struct descriptor *descriptor, const char *link)
 {
     descriptor->type = DESCRIPTOR_FILE;
@@ -147,6 +154,12 @@ static bool character_classify(struct descriptor *descriptor, const char *link)
         terminal_save(descriptor);
     if ((!null_device || !plain) && is_inherited(descriptor))
         return true;
+    if (descriptor->raw_device == TERMINAL_MAKER || is_other_terminal(descriptor)) {
+        descriptor->type = descriptor->raw_device == TERMINAL_MAKER ? DESCRIPTOR_MASTER : DESCRIPTOR_LOST_TERMINAL;
+        descriptor->values[1] = descriptor->address_length;
+        descriptor->address_length = 0; /* the settings are the master's affair */
+        return is_in_cut();
+    }
     return plain ? is_there(descriptor, link) : unsupported(descriptor, link);
 }
 

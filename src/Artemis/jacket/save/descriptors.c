@@ -13,6 +13,7 @@
 #include "names.h"
 #include "notes.h"
 #include "syscalls.h"
+#include "terminals.h"
 #include "text.h"
 
 static bool unreadable(int fd)
@@ -168,5 +169,6 @@ bool descriptors_describe(void)
             blame(all[i].fd);
             return false;
         }
-    return find_all_shared() && pairs_resolve() && own_connections_save() && watches_resolve();
+    return find_all_shared() && pairs_resolve() && own_connections_save() && terminals_save() &&
+           watches_resolve();
 }

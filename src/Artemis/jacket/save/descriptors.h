@@ -21,6 +21,9 @@ enum descriptor_type {
     DESCRIPTOR_PAIR,       /* connected sockets, both ends in this process */
     DESCRIPTOR_LOST_SOCKET,
     DESCRIPTOR_CONNECTION, /* TCP within this machine: the other end is here too, or has sent its last */
+    DESCRIPTOR_MASTER,     /* of a pseudo-terminal */
+    DESCRIPTOR_SLAVE,      /* whose master is its peer */
+    DESCRIPTOR_LOST_TERMINAL, /* its master is outside the group, or closed: it comes back hung up */
 };
 
 #define ADDRESS_BYTES 128
@@ -52,7 +55,8 @@ struct descriptor {
     uint64_t channel;      /* where its content stands in SECTION_CHANNELS */
     uint64_t channel_length;
     uint64_t values[4];    /* eventfd: count, semaphore. timerfd: clock, ticks, left, interval (ns). signalfd: mask.
-                              pipe: capacity. terminal: the process group in the foreground */
+                              pipe: capacity. terminal: the process group in the foreground.
+                              Slave: at [1], that it is not hung up */
     uint32_t domain, socket_type, protocol, address_length;
     uint32_t reuse_address, reuse_port, only_v6, padding;
     uint8_t address[ADDRESS_BYTES];      /* of a terminal: its settings */

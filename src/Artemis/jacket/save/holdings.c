@@ -99,6 +99,12 @@ void holdings_drop(void)
     common_wake(&COMMON->is_holding);
 }
 
+bool is_in_cut(void)
+{
+    COMMON->needs_cut = 1;
+    return ARENA->in_group || fail(FAILURE_NOT_ALONE, "The program has what only a cut can save.");
+}
+
 int64_t blame(int64_t fd)
 {
     const struct holding *all = TABLE_AT(SECTION_HOLDINGS, struct holding);

@@ -19,6 +19,9 @@ bool holdings_list(const struct standing_member *member);
 bool holdings_take(void);
 void holdings_drop(void);
 
+/* For what only process 1 can save. False, with the failure noted: a process alone, which is then asked for a cut. */
+bool is_in_cut(void);
+
 /* For a refusal: the number by which the program knows a descriptor. It notes in which process. */
 int64_t blame(int64_t fd);
 

@@ -17,8 +17,8 @@
 /* Signal 0 is sent to nobody. It finds every process of the namespace, zombies too, but this one and process 1. */
 static bool is_alone(void)
 {
-    return (!COMMON->sysv_count && RAW(SYS_kill, -1, 0) == -ESRCH) ||
-           fail(FAILURE_NOT_ALONE, "The program has several processes, or System V objects.");
+    return (!COMMON->sysv_count && !COMMON->needs_cut && RAW(SYS_kill, -1, 0) == -ESRCH) ||
+           fail(FAILURE_NOT_ALONE, "The program has several processes, or what only a cut can save.");
 }
 
 /* What hooks have seen and the kernel does not tell. */

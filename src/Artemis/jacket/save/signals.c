@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include "arena.h"
 #include "plan.h"
+#include "stopped.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -67,7 +68,7 @@ static bool send_by_descriptor(const struct sent_signal *sent)
 }
 
 /* With what it carried; where that may not be, as if the program had sent it to itself. */
-static void deliver(const struct sent_signal *sent, uint32_t process)
+void signal_deliver(const struct sent_signal *sent, uint32_t process)
 {
     if (sent->thread != SENT_TO_PROCESS)
         RAW(SYS_rt_tgsigqueueinfo, process, sent->thread, sent->number, &sent->info);
@@ -80,7 +81,7 @@ static void send_again(uint64_t from)
     const struct sent_signal *sent = TABLE_AT(SECTION_SIGNALS, struct sent_signal);
     uint32_t process = (uint32_t)RAW(SYS_getpid);
     for (uint64_t i = from; i < TABLE_COUNT_OF(SECTION_SIGNALS, struct sent_signal); i++)
-        deliver(&sent[i], process);
+        signal_deliver(&sent[i], process);
 }
 
 /* One thread at a time: they share the table. */
@@ -132,6 +133,12 @@ void signals_save_of_process(uint32_t leader)
         if (!take_one(~JACKET_SIGNAL_BIT, SENT_TO_PROCESS))
             break;
     send_again(from);
+    struct sent_signal *sent = TABLE_AT(SECTION_SIGNALS, struct sent_signal);
+    uint64_t kept = from;
+    for (uint64_t i = from; i < TABLE_COUNT_OF(SECTION_SIGNALS, struct sent_signal); i++)
+        if (!tells_of_waking(&sent[i].info))
+            copy_octets(&sent[kept++], &sent[i], sizeof *sent);
+    table(SECTION_SIGNALS)->used = kept * sizeof *sent;
 }
 
 static bool is_saved(uint32_t thread, int number)
@@ -161,5 +168,5 @@ void signals_restore(uint32_t process, uint32_t thread)
     const struct sent_signal *sent = PLAN_AT(SECTION_SIGNALS, struct sent_signal);
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_SIGNALS, struct sent_signal); i++)
         if (sent[i].thread == thread || (sent[i].thread == SENT_TO_PROCESS && thread == process))
-            deliver(&sent[i], process);
+            signal_deliver(&sent[i], process);
 }

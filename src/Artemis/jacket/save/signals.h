@@ -27,6 +27,8 @@ void signals_save_of_process(uint32_t leader);
  */
 void signals_add_missed(uint32_t thread, const siginfo_t *info);
 
+/* Sends one again, to this process or one of its threads. */
+void signal_deliver(const struct sent_signal *sent, uint32_t process);
 /* Each thread sends itself what was sent to it; the main thread also what was sent to the process. */
 void signals_restore(uint32_t process, uint32_t thread);
 

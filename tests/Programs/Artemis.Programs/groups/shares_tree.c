@@ -159,14 +159,54 @@ static void adopted(void)
     hold();
 }
 
-static void stopped(void)
+static void on_continue(int number)
 {
+    told += number == SIGCONT;
+}
+
+static void *count_on(void *steps)
+{
+    for (;; rest_ms(1))
+        ++*(_Atomic int *)steps;
+    return NULL;
+}
+
+/* With a second thread, and a child that is stopped, too. It hears of one SIGCONT. */
+static void stop_with_child(_Atomic int *steps)
+{
+    pthread_t thread;
     pid_t child = fork();
     if (!child)
         _exit(raise(SIGSTOP));
+    MUST(waitpid(child, NULL, WUNTRACED) == child && pthread_create(&thread, NULL, count_on, steps) == 0);
+    signal(SIGCONT, on_continue);
+    raise(SIGSTOP);
+    UNTIL(told);
+    MUST(waitpid(child, NULL, WUNTRACED | WCONTINUED | WNOHANG) == 0 && kill(child, SIGCONT) == 0);
+    _exit(status_of(child) || told != 1);
+}
+
+/* The parent has heard of one stop by wait, and not yet of the other. */
+static void stopped(void)
+{
+    siginfo_t info;
+    int status;
+    _Atomic int *steps = shared_memory(sizeof *steps);
+    pid_t child = fork();
+    if (!child)
+        stop_with_child(steps);
     MUST(waitpid(child, NULL, WUNTRACED) == child);
+    signal(SIGCHLD, on_child);
+    pid_t untold = fork();
+    if (!untold)
+        _exit(setpgid(0, 0) || signal(SIGTTIN, SIG_DFL) == SIG_ERR || raise(SIGTTIN));
+    MUST(waitid(P_PID, untold, &info, WSTOPPED | WNOWAIT) == 0);
+    UNTIL(told);
+    int before = *steps;
     hold();
-    MUST(waitpid(child, NULL, WCONTINUED | WNOHANG) == 0 && kill(child, SIGCONT) == 0 && status_of(child) == 0);
+    MUST(told == 1 && *steps == before && waitpid(child, NULL, WUNTRACED | WCONTINUED | WNOHANG) == 0);
+    MUST(waitpid(untold, &status, WUNTRACED | WNOHANG) == untold && WSTOPSIG(status) == SIGTTIN);
+    MUST(kill(child, SIGCONT) == 0 && status_of(child) == 0 && kill(untold, SIGCONT) == 0 && status_of(untold) == 0);
 }
 
 static void small_files(void)
