@@ -199,6 +199,8 @@ tidy() {
 # unfit COMMAND: says why it cannot be run here.
 unfit() {
   local word=${1%% *}
+  [ "$word" = ./test/ssh1 ] && echo "it logs in to a server by ssh, and this script sets none up" && return
+  [ "$word" = ./test/nocheckpoint ] && word=./bin/dmtcp_nocheckpoint # without that it forks without end
   [ "$word" = env ] && word=$(tr ' ' '\n' <<<"$1" | grep -v '=' | sed -n 2p)
   (cd "$checkout" && command -v "$word" >/dev/null) && return 1
   echo "not there: DMTCP's build left it out, or this machine has no such program"

@@ -1,12 +1,11 @@
 /*
  * unsupported WHAT: has something that a checkpoint cannot save, says "has it", and waits for the file "leave"; gives
- * it back where that is possible, says "left it", and waits for the file "go". Without it, "to the end" is told.
+ * it back, says "left it", and waits for the file "go". Without it, "to the end" is told.
  */
 #include "program.h"
 
 #include <linux/aio_abi.h>
 #include <linux/io_uring.h>
-#include <signal.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -17,18 +16,6 @@ enum { OCTETS = 4096, ENTRIES = 4, RING_OCTETS = 4096 };
 static int descriptor, folder;
 static void *mapped, *mapped_again;
 static aio_context_t context;
-
-static void on_timer(union sigval value)
-{
-    (void)value;
-}
-
-static void thread_timer_enter(void)
-{
-    timer_t timer;
-    struct sigevent event = {.sigev_notify = SIGEV_THREAD, .sigev_notify_function = on_timer};
-    MUST(timer_create(CLOCK_MONOTONIC, &event, &timer) == 0);
-}
 
 static void ring_enter(void)
 {
@@ -84,7 +71,6 @@ static const struct {
     const char *name;
     void (*enter)(void), (*leave)(void);
 } kinds[] = {
-    {"thread-timer", thread_timer_enter, NULL},
     {"ring", ring_enter, ring_leave},
     {"aio", aio_enter, aio_leave},
     {"inotify", inotify_enter, inotify_leave},
@@ -107,8 +93,7 @@ int main(int count, char **arguments)
         kinds[i].enter();
         printf("has it\n");
         wait_for("leave");
-        if (kinds[i].leave)
-            kinds[i].leave();
+        kinds[i].leave();
         printf("left it\n");
         wait_for("go");
     }

@@ -19,7 +19,8 @@ public sealed class SharesTests
         "sockets pair", "sockets by-name", "sockets mailbox", "sockets tcp", "sockets tcp-closed", "sockets families",
         "sockets udp", "sysv memory", "sysv detached", "sysv semaphores", "sysv queue", "tree stopped",
         "terminals lines", "terminals full", "terminals modes", "terminals closed", "terminals session",
-        "terminals between",
+        "terminals between", "messages rights", "messages senders", "messages unaccepted", "messages queues",
+        "sysv undone", "files of-process", "tree timer-threads",
     ];
 
     [Theory]
@@ -47,11 +48,11 @@ public sealed class SharesTests
     [InlineData("tree small-files", "ulimit -f")]
     [InlineData("files namespace", "net:.* open as descriptor 0")]
     [InlineData("memory two-names", "is mapped under two names")]
-    [InlineData("files queue", "POSIX message queue")]
+    [InlineData("messages notified", "POSIX message queue .* mq_notify")]
+    [InlineData("messages sender-gone", "socket 3 whose sender has a name")]
     [InlineData("sockets tcp-full", "TCP socket 5 .* has more to read")]
     [InlineData("sockets tcp-closed-full", "TCP socket 5 .* has more to read")]
     [InlineData("sockets tcp-unaccepted", "TCP socket 3 .* has not accepted")]
-    [InlineData("sysv undone", "SEM_UNDO")]
     [InlineData("sysv foreign", "System V semaphores .* made outside the group")]
     public async Task What_could_not_come_back_is_refused(string what, string words)
     {

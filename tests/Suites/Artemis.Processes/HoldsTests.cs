@@ -19,7 +19,7 @@ public sealed class HoldsTests
         "sockets renamed", "sockets mailbox", "sockets pair", "sockets udp", "sockets options", "events count",
         "events watched", "events owner", "events point", "memory memfd", "memory guarded", "memory wiped",
         "memory growing", "memory given-back", "memory guards", "process settings", "process plugin",
-        "process cut", "process fibre", "sockets itself",
+        "process cut", "process fibre", "sockets itself", "sockets on-its-way",
     ];
 
     private static readonly Dictionary<string, string> Refused = new()
@@ -28,7 +28,6 @@ public sealed class HoldsTests
         ["files namespace"] = "net:[",
         ["sockets nameless"] = "has lost that name",
         ["sockets unaccepted"] = "has connected to its own socket",
-        ["sockets on-its-way"] = "A descriptor is on its way",
         ["sockets filter"] = "has a filter",
         ["process sandbox"] = "has locked itself in",
         ["process deaf"] = "blocks all signals",

@@ -11,12 +11,11 @@ namespace Ccr.Artemis.Processes;
 public sealed class UnsupportedTests
 {
     [Theory]
-    [InlineData("thread-timer", "as those do that the C library makes for AIO, timers", false)]
-    [InlineData("ring", "io_uring", true)]
-    [InlineData("aio", "[aio]", true)]
-    [InlineData("inotify", "The inotify descriptor", true)]
-    [InlineData("twice", "mapped the same shared memory at two places", true)]
-    public async Task Refused_in_words_until_it_is_given_back(string what, string words, bool canLeave)
+    [InlineData("ring", "io_uring")]
+    [InlineData("aio", "[aio]")]
+    [InlineData("inotify", "The inotify descriptor")]
+    [InlineData("twice", "mapped the same shared memory at two places")]
+    public async Task Refused_in_words_until_it_is_given_back(string what, string words)
     {
         using Work work = new();
         await using Jacketed program = await Jacketed.StartAsync(
@@ -32,7 +31,7 @@ public sealed class UnsupportedTests
         work.Write("leave", "");
         await SaidAsync("has it\nleft it\n");
         CcrOutcome outcome = await program.CheckpointAsync();
-        Assert.True(outcome.IsCommitted == canLeave, outcome.ToString());
+        Assert.True(outcome.IsCommitted, outcome.ToString());
         work.Write("go", "");
         Assert.Equal((0, "has it\nleft it\nto the end\n"), (await program.EndAsync(), work.Said()));
 

@@ -26,6 +26,7 @@ enum scratch {
     SCRATCH_SIGNALS,              /* /proc/self/task/ID/status, read by one thread at a time */
     SCRATCH_STACKS,               /* of a restart's threads and helpers; nothing else uses it: threads leave late */
     SCRATCH_MEMFDS,               /* i64 for each capture of a restart: its memfd, or -1 */
+    SCRATCH_ENDS,                 /* i64 for each descriptor of a restart: the other end of its socket */
     SCRATCH_BEFORE,               /* struct keeper, and what it knows (before/) */
     SCRATCH_COMMON,               /* struct common; this one and the keeper are the same in all of a group */
     SCRATCH_OWNER,                /* u32: the process whose arena this is; a fork wipes it */

@@ -8,6 +8,8 @@
 #define BOUND_MOST 256
 #define SYSV_MOST 4096
 #define HELD_MOST 4096
+#define QUEUES_MOST 256
+#define LISTENERS_KNOWN 65536
 #define GROUP_PATH_BYTES 192
 
 /* At a restart nobody goes beyond one of these before all have reached it. */
@@ -21,7 +23,7 @@ enum stage {
 };
 
 enum sysv_kind { SYSV_MEMORY, SYSV_SEMAPHORES, SYSV_QUEUE };
-enum sysv_use { SYSV_MADE = 1 /* by the group */, SYSV_UNDONE = 2 /* SEM_UNDO */, SYSV_HUGE = 4 /* SHM_HUGETLB */ };
+enum sysv_use { SYSV_MADE = 1 /* by the group */, SYSV_HUGE = 2 /* SHM_HUGETLB */ };
 
 /* A System V object that some process of the group has used. */
 struct sysv_object {
@@ -29,6 +31,19 @@ struct sysv_object {
     uint16_t use;
     int32_t id;
     uint32_t pid; /* the first that did */
+};
+
+/* What is added to a semaphore when the process ends. */
+struct undo {
+    uint32_t pid; /* 0: the place is free */
+    int32_t id, number;
+    int32_t amount;
+};
+
+/* A POSIX message queue that some process of the group has made. */
+struct made_queue {
+    uint64_t inode; /* 0: the place is free */
+    char name[256];
 };
 
 enum held_step {
@@ -58,6 +73,10 @@ struct common {
     uint64_t stdio_device[3], stdio_inode[3]; /* what the launcher gave as 0, 1 and 2 */
     uint32_t sysv_count, has_more_sysv;       /* under the keeper's lock */
     struct sysv_object sysv[SYSV_MOST];
+    uint32_t undo_count, queue_count;
+    struct undo undos[SYSV_MOST];
+    struct made_queue queues[QUEUES_MOST];
+    uint8_t accepts_by_hook[LISTENERS_KNOWN]; /* by the inode of a UNIX listener (save/unaccepted.h) */
     uint32_t needs_cut;                       /* the last one had what only process 1 can save */
     volatile uint32_t held_count, held_round;
     struct held held[HELD_MOST];

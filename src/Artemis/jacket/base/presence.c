@@ -5,6 +5,7 @@
 #include "notes.h"
 #include "slab.h"
 #include "syscalls.h"
+#include "sysv_undo.h"
 
 uint64_t jacket_generation(void)
 {
@@ -47,6 +48,7 @@ static void forget_parent(void)
     ARENA->must_be_full = 1;
     hooks_note_locked(0);
     ARENA_OWNER = (uint32_t)RAW(SYS_getpid);
+    undo_forget(ARENA_OWNER);
 }
 
 void jacket_in_child(void)

@@ -7,6 +7,7 @@
 #include "process.h"
 #include "restore_watches.h"
 #include "syscalls.h"
+#include "sysv.h"
 
 #define VARIABLE_BYTES (128 << 10) /* the kernel's limit */
 
@@ -19,7 +20,7 @@ static void take_descriptors(uint32_t pid)
         if (watches[i].added_by == pid)
             watch_by_epoll(&watches[i]);
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_HOLDINGS, struct holding); i++)
-        if (holdings[i].pid == pid && RAW(SYS_dup3, holdings[i].copy, holdings[i].fd, 0) < 0)
+        if (holdings[i].pid == pid && !holdings[i].is_inside && RAW(SYS_dup3, holdings[i].copy, holdings[i].fd, 0) < 0)
             end_restart("a descriptor cannot be given its number", (uint64_t)holdings[i].fd);
 }
 
@@ -66,6 +67,7 @@ void execute_member(uint32_t pid)
 {
     char path[GROUP_PATH_BYTES];
     take_descriptors(pid);
+    sysv_take_undos(pid);
     struct writer writer = in_group_folder(path, PLANS_FOLDER);
     write_number(&writer, pid, 10);
     plan_close();

@@ -12,8 +12,10 @@
 #include "holdings.h"
 #include "keep.h"
 #include "keeper.h"
+#include "made_queues.h"
 #include "notes.h"
 #include "plan.h"
+#include "queues.h"
 #include "restore.h"
 #include "restore_captures.h"
 #include "restore_numbers.h"
@@ -120,8 +122,8 @@ static bool save(const struct group_call *call)
         table_clear(i);
     save_state(call);
     COMMON->needs_cut = 0;
-    if (!save_members(call) || !holdings_take() || !descriptors_describe() || !tree_save_terminals() ||
-        !captures_save() || !sysv_save())
+    if (!save_members(call) || !holdings_take() || !queues_adopt() || !descriptors_describe() ||
+        !tree_save_terminals() || !captures_save() || !sysv_save())
         return false;
     leave_signals_to_members();
     return claim_captures() && slab_open(ARENA->slab_path) && slab_write_head(ARENA->number, false);
@@ -163,7 +165,7 @@ EXPORTED void jacket_group_answer(struct group_call *call)
     held_stop_again();
 }
 
-/* The program was killed. If it can go on from a checkpoint, its System V objects would only be in the way. */
+/* The program was killed. If it can go on from a checkpoint, its queues and the like would only be in the way. */
 EXPORTED void jacket_group_died(struct group_call *call)
 {
     if (!begin(call) || !KEEPER->is_on)
@@ -171,6 +173,9 @@ EXPORTED void jacket_group_died(struct group_call *call)
     for (uint32_t i = 0; i < COMMON->sysv_count; i++)
         if (COMMON->sysv[i].use & SYSV_MADE)
             sysv_control(&COMMON->sysv[i], IPC_RMID, 0);
+    for (uint32_t i = 0; i < COMMON->queue_count; i++)
+        if (queue_open(&COMMON->queues[i]) >= 0)
+            RAW(SYS_mq_unlink, COMMON->queues[i].name);
 }
 
 /* Programs remember the ids of children that have ended: new ones must not get them soon. */
@@ -194,6 +199,8 @@ EXPORTED void jacket_group_restart(struct group_call *call)
     restore_ask_for_plan();
     keep_if_begun();
     make_room_aside();
+    COMMON->needs_cut = 1;
+    sysv_enter();
     make_memfds();
     restore_descriptors();
     share_captures();

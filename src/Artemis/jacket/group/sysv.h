@@ -21,6 +21,7 @@ struct saved_sysv {
         struct msqid_ds queue;
     };
     uint64_t at; /* memory: its address. Else in SECTION_CHANNELS: the values, or the messages */
+    uint64_t undos_at, undo_count; /* semaphores: struct undo, there too */
 };
 
 /* Its text follows, filled up to 8 octets. */
@@ -38,8 +39,10 @@ static inline const char *next_id_file(enum sysv_kind kind)
 /* After the tree. Memory stays attached from SYSV_BASE on. */
 bool sysv_save(void);
 
-/* Before the processes are made, and when they have attached their memory. */
+/* Before any descriptor is made; before the processes are; in each of them; when they have attached their memory. */
+void sysv_enter(void);
 void sysv_make(void);
+void sysv_take_undos(uint32_t pid);
 void sysv_finish(void);
 
 #endif

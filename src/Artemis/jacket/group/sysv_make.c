@@ -28,12 +28,19 @@ static void make(const struct saved_sysv *saved)
     COMMON->sysv[COMMON->sysv_count++] = saved->object;
 }
 
+static const struct undo *undos_of(const struct saved_sysv *saved)
+{
+    return (const struct undo *)(PLAN_AT(SECTION_CHANNELS, uint8_t) + saved->undos_at);
+}
+
 static void fill(const struct saved_sysv *saved)
 {
     if (saved->object.kind == SYSV_MEMORY)
         return must(RAW(SYS_shmat, saved->object.id, saved->at, 0));
     const uint8_t *content = PLAN_AT(SECTION_CHANNELS, uint8_t) + saved->at;
     if (saved->object.kind == SYSV_SEMAPHORES) {
+        for (uint64_t i = 0; i < saved->undo_count; i++)
+            COMMON->undos[COMMON->undo_count++] = undos_of(saved)[i];
         if (saved->semaphores.sem_otime) /* programs tell by it that the values were set */
             RAW(SYS_semop, saved->object.id, &(struct sembuf){0}, 1);
         return must(sysv_control(&saved->object, SETALL, (void *)content));
@@ -45,18 +52,45 @@ static void fill(const struct saved_sysv *saved)
     }
 }
 
+void sysv_enter(void)
+{
+    if (plan_octets(SECTION_SYSV))
+        must(RAW(SYS_unshare, CLONE_NEWIPC));
+}
+
 void sysv_make(void)
 {
     const struct saved_sysv *all = PLAN_AT(SECTION_SYSV, struct saved_sysv);
     if (!plan_octets(SECTION_SYSV))
         return;
-    must(RAW(SYS_unshare, CLONE_NEWIPC));
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_SYSV, struct saved_sysv); i++) {
         make(&all[i]);
         fill(&all[i]);
     }
     restore_load_pages(PLAN_AT(SECTION_PROCESS, struct process_state));
     RAW(SYS_munmap, SYSV_BASE, SYSV_BYTES);
+}
+
+/* Two operations at once leave the value as it is: in the one order that keeps it within its bounds. */
+static void take_undo(const struct undo *undo)
+{
+    const short half = 16383, flags = IPC_NOWAIT;
+    for (int32_t left = undo->amount; left;) {
+        short step = (short)(left > half ? half : left < -half ? -half : left);
+        struct sembuf undone = {(uint16_t)undo->number, -step, flags | SEM_UNDO}, plain = {undone.sem_num, step, flags};
+        if (RAW(SYS_semop, undo->id, ((struct sembuf[]){undone, plain}), 2) < 0)
+            must(RAW(SYS_semop, undo->id, ((struct sembuf[]){plain, undone}), 2));
+        left -= step;
+    }
+}
+
+void sysv_take_undos(uint32_t pid)
+{
+    const struct saved_sysv *all = PLAN_AT(SECTION_SYSV, struct saved_sysv);
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_SYSV, struct saved_sysv); i++)
+        for (uint64_t k = 0; k < all[i].undo_count; k++)
+            if (undos_of(&all[i])[k].pid == pid)
+                take_undo(&undos_of(&all[i])[k]);
 }
 
 void sysv_finish(void)

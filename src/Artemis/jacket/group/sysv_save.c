@@ -99,16 +99,30 @@ static bool save_memory(struct saved_sysv *saved, uint64_t *next)
     return true;
 }
 
-static bool save_semaphores(const struct saved_sysv *saved)
+static void save_undos(struct saved_sysv *saved)
 {
-    if (saved->object.use & SYSV_UNDONE)
-        return refuse(saved, " with SEM_UNDO, and the kernel does not tell what it would undo.");
+    saved->undos_at = table(SECTION_CHANNELS)->used;
+    for (struct undo *one = COMMON->undos; one < COMMON->undos + COMMON->undo_count; one++) {
+        if (one->id != saved->object.id || !one->pid || !one->amount)
+            continue;
+        if (has_ended(one->pid)) {
+            one->pid = 0;
+            continue;
+        }
+        *(struct undo *)table_add(SECTION_CHANNELS, sizeof *one) = *one;
+        saved->undo_count++;
+    }
+}
+
+static bool save_semaphores(struct saved_sysv *saved)
+{
     bool is_ours = !saved->semaphores.sem_otime;
     for (uint64_t i = 0; !is_ours && i < saved->semaphores.sem_nsems; i++)
         is_ours = RAW(SYS_semctl, saved->object.id, i, GETPID, 0) > 0;
     if (!is_ours)
         return refuse(saved, used_outside);
     void *values = table_add(SECTION_CHANNELS, (saved->semaphores.sem_nsems * sizeof(uint16_t) + 7) & ~7ull);
+    save_undos(saved);
     return values && (sysv_control(&saved->object, GETALL, values) == 0 || refuse(saved, ", which may not be read."));
 }
 
@@ -139,7 +153,8 @@ bool sysv_save(void)
     sysv_forget_removed();
     keeper_unlock();
     if (COMMON->has_more_sysv)
-        return fail_number(FAILURE_UNSUPPORTED, "The program has had more than ", SYSV_MOST, " System V objects.");
+        return fail_number(FAILURE_UNSUPPORTED, "The program has had more than ", SYSV_MOST,
+                           " System V objects, or semaphores to undo.");
     for (uint32_t i = 0; i < COMMON->sysv_count; i++) {
         struct saved_sysv *saved = table_add(SECTION_SYSV, sizeof *saved);
         saved->object = COMMON->sysv[i];

@@ -6,6 +6,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "accepting.h"
 #include "notes.h"
 
 #include <netinet/in.h>
@@ -121,14 +122,21 @@ HOOK int sendmmsg(int descriptor, struct mmsghdr *messages, unsigned count, int 
     TRANSFER(int, SO_SNDTIMEO, sendmmsg(descriptor, messages, count, flags));
 }
 
-HOOK int accept(int descriptor, struct sockaddr *address, socklen_t *octets)
+static int accept_any(int descriptor, struct sockaddr *address, socklen_t *octets, int flags)
 {
-    TRANSFER(int, SO_RCVTIMEO, accept(descriptor, address, octets));
+    TRANSFER(int, SO_RCVTIMEO, accept4(descriptor, address, octets, flags));
 }
 
 HOOK int accept4(int descriptor, struct sockaddr *address, socklen_t *octets, int flags)
 {
-    TRANSFER(int, SO_RCVTIMEO, accept4(descriptor, address, octets, flags));
+    socklen_t room = address && octets ? *octets : 0;
+    return accepted(accept_any(descriptor, address, octets, flags), descriptor, address, octets, room, flags);
+}
+
+HOOK int accept(int descriptor, struct sockaddr *address, socklen_t *octets)
+{
+    socklen_t room = address && octets ? *octets : 0;
+    return accepted(accept_any(descriptor, address, octets, 0), descriptor, address, octets, room, 0);
 }
 
 /* A connect that was interrupted goes on in the kernel; the second waits for it. */

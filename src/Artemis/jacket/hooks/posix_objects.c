@@ -1,8 +1,14 @@
-/* POSIX shared memory and semaphores are files in /dev/shm, which the C library opens and removes past our hooks. */
+/*
+ * POSIX shared memory and semaphores are files in /dev/shm, which the C library opens and removes past our hooks. Who
+ * has made a message queue, and by which name inotify watches, the kernel does not tell.
+ */
 #define _GNU_SOURCE
 #include "real.h"
 #include "keep.h"
+#include "keeper.h"
+#include "made_queues.h"
 #include "text.h"
+#include "watched.h"
 
 #include <stdarg.h>
 
@@ -56,4 +62,36 @@ HOOK sem_t *sem_open(const char *name, int flags, ...)
 HOOK int sem_unlink(const char *name)
 {
     CHANGING("/dev/shm/sem.", REMOVES, sem_unlink(name));
+}
+
+HOOK mqd_t mq_open(const char *name, int flags, ...)
+{
+    va_list arguments;
+    va_start(arguments, flags);
+    mode_t mode = va_arg(arguments, mode_t);
+    struct mq_attr *limits = va_arg(arguments, struct mq_attr *);
+    va_end(arguments);
+    if (!(flags & O_CREAT) || !jacket_is_on())
+        return real()->mq_open(name, flags, mode, limits);
+    struct change change = change_begin();
+    mqd_t queue = real()->mq_open(name, flags | O_EXCL, mode, limits);
+    if (queue >= 0) {
+        keeper_lock();
+        queue_note(queue, name + 1);
+        keeper_unlock();
+    } else if (errno == EEXIST) {
+        queue = real()->mq_open(name, flags, mode, limits);
+    }
+    change_end(&change);
+    return queue;
+}
+
+HOOK int inotify_add_watch(int descriptor, const char *path, uint32_t mask)
+{
+    struct change change = change_begin();
+    int number = real()->inotify_add_watch(descriptor, path, mask);
+    if (number >= 0 && change.is_held)
+        watched_note(path, mask);
+    change_end(&change);
+    return number;
 }

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <mqueue.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -21,6 +22,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/msg.h>
 #include <sys/select.h>
@@ -46,12 +48,12 @@ int __openat_2(int folder, const char *path, int flags);
     X(sigtimedwait) X(signalfd) X(poll) X(ppoll) X(select) X(pselect) X(epoll_wait) X(epoll_pwait) X(epoll_pwait2) \
     X(nanosleep) X(clock_nanosleep) X(pause) X(sem_timedwait) X(sem_clockwait) \
     X(read) X(readv) X(write) X(writev) X(recv) X(recvfrom) X(recvmsg) X(recvmmsg) X(send) X(sendto) X(sendmsg) \
-    X(sendmmsg) X(accept) X(accept4) X(connect) X(setsockopt) \
+    X(sendmmsg) X(accept4) X(connect) X(setsockopt) \
     X(close) X(close_range) X(dup) X(dup2) X(dup3) X(fcntl) X(fcntl64) \
-    X(timer_create) X(timer_settime) X(eventfd) X(pthread_create) X(sigaltstack) \
+    X(timer_create) X(timer_delete) X(timer_settime) X(eventfd) X(pthread_create) X(sigaltstack) \
     X(_Fork) X(clone) X(execve) X(execvpe) X(fexecve) X(execveat) X(posix_spawn) X(posix_spawnp) X(system) X(popen) \
-    X(shm_open) X(shm_unlink) X(sem_open) X(sem_unlink) \
-    X(shmget) X(shmat) X(semget) X(msgget) X(msgrcv) X(msgsnd) X(semop) X(semtimedop) \
+    X(shm_open) X(shm_unlink) X(sem_open) X(sem_unlink) X(mq_open) X(inotify_add_watch) \
+    X(shmget) X(shmat) X(semget) X(msgget) X(msgrcv) X(msgsnd) X(semctl) X(semtimedop) \
     X(open) X(openat) X(__open_2) X(__openat_2) X(fopen) X(freopen) X(mkostemps) X(mkdtemp) X(truncate) X(ftruncate) \
     X(unlink) X(unlinkat) X(remove) X(rmdir) X(rename) X(renameat) X(renameat2) X(link) X(linkat) X(symlink) \
     X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(bind)

@@ -8,6 +8,9 @@
 #include "keeper.h"
 #include "syscalls.h"
 #include "sysv_objects.h"
+#include "sysv_undo.h"
+
+#include <stdarg.h>
 
 static void note_use(enum sysv_kind kind, int id, unsigned use)
 {
@@ -75,17 +78,62 @@ HOOK int msgsnd(int id, const void *message, size_t octets, int flags)
     return result;
 }
 
+static void count_undo(int id, const struct sembuf *operation)
+{
+    struct undo *undo = undo_find(ARENA_OWNER, id, operation->sem_num);
+    if (!undo) {
+        struct change change = change_begin();
+        keeper_lock();
+        undo = undo_add(ARENA_OWNER, id, operation->sem_num);
+        keeper_unlock();
+        change_end(&change);
+    }
+    if (undo)
+        __atomic_fetch_sub(&undo->amount, operation->sem_op, __ATOMIC_SEQ_CST);
+}
+
+static int operate(int id, struct sembuf *operations, size_t count, const struct timespec *timeout)
+{
+    bool is_undone = false;
+    for (size_t i = 0; i < count; i++)
+        is_undone |= (operations[i].sem_flg & SEM_UNDO) != 0;
+    if (!is_undone || !jacket_is_on())
+        return real()->semtimedop(id, operations, count, timeout);
+    undo_begin();
+    long result = RAW(SYS_semtimedop, id, operations, count, timeout);
+    for (size_t i = 0; result == 0 && i < count; i++)
+        if (operations[i].sem_flg & SEM_UNDO)
+            count_undo(id, &operations[i]);
+    undo_end();
+    if (result < 0)
+        errno = (int)-result;
+    return result < 0 ? -1 : 0;
+}
+
 HOOK int semtimedop(int id, struct sembuf *operations, size_t count, const struct timespec *timeout)
 {
-    for (size_t i = 0; i < count; i++)
-        note_use(SYSV_SEMAPHORES, id, operations[i].sem_flg & SEM_UNDO ? SYSV_UNDONE : 0);
+    note_use(SYSV_SEMAPHORES, id, 0);
     struct watch watch = watch_begin();
     struct deadline deadline = deadline_in(timeout);
-    int result = real()->semtimedop(id, operations, count, timeout);
+    int result = operate(id, operations, count, timeout);
     while (again(&watch, result)) {
         struct timespec left = deadline.limited ? time_left(&deadline) : (struct timespec){0};
-        result = real()->semtimedop(id, operations, count, deadline.limited ? &left : NULL);
+        result = operate(id, operations, count, deadline.limited ? &left : NULL);
     }
+    return result;
+}
+
+HOOK int semctl(int id, int number, int command, ...)
+{
+    va_list arguments;
+    va_start(arguments, command);
+    void *argument = va_arg(arguments, void *);
+    va_end(arguments);
+    struct change change = command == SETVAL || command == SETALL ? change_begin() : (struct change){0};
+    int result = real()->semctl(id, number, command, argument);
+    if (result == 0 && change.is_held)
+        undo_clear(id, command == SETALL ? ALL_SEMAPHORES : number);
+    change_end(&change);
     return result;
 }
 

@@ -110,8 +110,10 @@ static void rebuild(void)
     ARENA->on = 1;
     if (!conversation_progress(FRAME_RESTORED, 0, 0))
         end_restart("the checkpoint server has gone", 0);
-    if (state->in_group)
+    if (state->in_group) {
         common_meet(STAGE_BUILT);
+        finish_numbers();
+    }
     restore_go_on();
 }
 

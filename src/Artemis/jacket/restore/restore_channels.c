@@ -13,6 +13,7 @@
 #include "names.h"
 #include "plan.h"
 #include "process.h"
+#include "restore_messages.h"
 #include "restore_numbers.h"
 #include "syscalls.h"
 #include "text.h"
@@ -31,39 +32,6 @@ void refill(long fd, const struct descriptor *descriptor)
             end_restart("a pipe or socket does not take back what was in it", (uint64_t)descriptor->fd);
         done += (uint64_t)put;
     }
-}
-
-/* What a socket held that keeps messages apart: each is sent again. */
-static void send_each(long fd, const struct descriptor *descriptor)
-{
-    const uint8_t *content = (const uint8_t *)plan_section(SECTION_CHANNELS) + descriptor->channel;
-    if (descriptor->socket_type == SOCK_STREAM)
-        return refill(fd, descriptor);
-    for (uint64_t at = 0; at < descriptor->channel_length;) {
-        uint64_t length = *(const uint64_t *)(content + at);
-        if (RAW(SYS_sendto, fd, content + at + sizeof length, length, MSG_DONTWAIT | MSG_NOSIGNAL, 0, 0) < 0)
-            end_restart("a socket does not take back a message that waited in it", (uint64_t)descriptor->fd);
-        at += sizeof length + ((length + 7) & ~7ull);
-    }
-}
-
-/* The same octets in other pieces may need more room than they had, and nobody reads yet. */
-static void send_again(long fd, const struct descriptor *descriptor)
-{
-    uint32_t doubled = 0, length = sizeof doubled, most = INT32_MAX / 2;
-    if (!descriptor->channel_length)
-        return;
-    RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_SNDBUF, &doubled, &length);
-    RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_SNDBUF, &most, sizeof most);
-    RAW(SYS_fcntl, fd, F_SETFL, O_NONBLOCK);
-    send_each(fd, descriptor);
-    RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_SNDBUF, &(uint32_t){doubled / 2}, sizeof doubled);
-}
-
-static void shut(long fd, const struct descriptor *descriptor)
-{
-    if (descriptor->shut)
-        RAW(SYS_shutdown, fd, descriptor->shut == 3 ? SHUT_RDWR : descriptor->shut == 2 ? SHUT_WR : SHUT_RD);
 }
 
 static bool reads(const struct descriptor *descriptor)
@@ -85,13 +53,7 @@ long make_lost_pipe(const struct descriptor *descriptor)
 
 long make_lost_socket(const struct descriptor *descriptor)
 {
-    int ends[2];
-    long made = RAW(SYS_socketpair, AF_UNIX, descriptor->socket_type | SOCK_CLOEXEC, 0, ends);
-    if (made < 0)
-        return made;
-    send_again(ends[1], descriptor);
-    RAW(SYS_close, ends[1]);
-    return ends[0];
+    return make_with_other_end(descriptor, (int)descriptor->socket_type);
 }
 
 /* A dead socket's name may be given again. Whatever else has it by now is somebody's, and stays. */
@@ -169,25 +131,6 @@ static void bind_again(long fd, const struct descriptor *descriptor)
         bind_to_address(fd, descriptor);
 }
 
-/* Messages that waited come again from a socket without a name, as the first ones did. */
-static void fill_mailbox(const struct descriptor *descriptor)
-{
-    if (!descriptor->channel_length)
-        return;
-    long sender = RAW(SYS_socket, AF_UNIX, descriptor->socket_type | SOCK_CLOEXEC, 0);
-    const char *folder = descriptor->folder ? plan_string(descriptor->folder) : "";
-    struct sockaddr_un address;
-    copy_octets(&address, descriptor->address, sizeof address);
-    if (*folder)
-        RAW(SYS_chdir, folder);
-    if (RAW(SYS_connect, sender, &address, descriptor->address_length) < 0)
-        end_restart("a socket does not take back the messages that waited in it", (uint64_t)descriptor->fd);
-    if (*folder)
-        RAW(SYS_chdir, plan_string(PLAN_AT(SECTION_PROCESS, struct process_state)->cwd));
-    send_again(sender, descriptor);
-    RAW(SYS_close, sender);
-}
-
 long make_socket(const struct descriptor *descriptor)
 {
     long fd = RAW(SYS_socket, descriptor->domain, descriptor->socket_type, descriptor->protocol);
@@ -198,28 +141,10 @@ long make_socket(const struct descriptor *descriptor)
     bind_again(fd, descriptor);
     if (descriptor->type == DESCRIPTOR_LISTENER)
         RAW(SYS_listen, fd, 4096); /* the kernel cuts it to what it allows */
-    else if (descriptor->domain == AF_UNIX)
-        fill_mailbox(descriptor);
     RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEADDR, &descriptor->reuse_address, sizeof descriptor->reuse_address);
-    if (descriptor->peer_length) /* who is not there any more, the program finds out as ever */
+    if (descriptor->peer_length && descriptor->domain != AF_UNIX) /* those get their messages first */
         RAW(SYS_connect, fd, descriptor->peer_address, descriptor->peer_length);
     return fd;
-}
-
-void connect_mailboxes(void)
-{
-    const struct descriptor *all = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor);
-    const struct descriptor *end = all + PLAN_COUNT(SECTION_DESCRIPTORS, struct descriptor);
-    for (const struct descriptor *one = all; one < end; one++) {
-        bool sends = one->type == DESCRIPTOR_SOCKET && one->domain == AF_UNIX && one->peer_length;
-        for (const struct descriptor *peer = all; sends && peer < end; peer++) {
-            if (peer->device != one->device || peer->inode != one->values[0])
-                continue;
-            RAW(SYS_chdir, plan_string(peer->folder));
-            RAW(SYS_connect, one->fd, one->peer_address, one->peer_length);
-            RAW(SYS_chdir, plan_string(PLAN_AT(SECTION_PROCESS, struct process_state)->cwd));
-        }
-    }
 }
 
 /* A further open file of the same pipe: opened through the number of its first. */
@@ -282,10 +207,10 @@ void restore_pair(const struct descriptor *descriptor)
     if (RAW(SYS_socketpair, descriptor->domain, descriptor->socket_type | SOCK_CLOEXEC, descriptor->protocol, ends) < 0)
         end_restart("a pair of sockets cannot be made", (uint64_t)descriptor->fd);
     long here = put_aside(ends[0]), there = put_aside(ends[1]);
-    send_again(there, descriptor);
-    send_again(here, peer);
-    shut(here, descriptor);
-    shut(there, peer);
+    if (descriptor->socket_type == SOCK_DGRAM) {
+        bind_again(here, descriptor);
+        bind_again(there, peer);
+    }
     place_descriptor(here, descriptor);
     place_descriptor(there, peer);
 }

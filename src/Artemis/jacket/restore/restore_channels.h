@@ -14,7 +14,5 @@ void restore_pair(const struct descriptor *descriptor);
 /* Writes what waited in a descriptor to its other end. */
 void refill(long fd, const struct descriptor *descriptor);
 const struct descriptor *descriptor_of(int64_t fd);
-/* When all sockets have their names: those that send datagrams to another one of the program's. */
-void connect_mailboxes(void);
 
 #endif

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/timerfd.h>
 #include "arena.h"
@@ -11,13 +12,16 @@
 #include "descriptors.h"
 #include "end_restart.h"
 #include "numbers.h"
+#include "passing.h"
 #include "plan.h"
 #include "posix_timers.h"
 #include "presence.h"
 #include "restore_captures.h"
 #include "restore_channels.h"
 #include "restore_loopback.h"
+#include "restore_messages.h"
 #include "restore_numbers.h"
+#include "restore_queues.h"
 #include "restore_steps.h"
 #include "restore_terminals.h"
 #include "restore_watches.h"
@@ -105,6 +109,8 @@ static long make(const struct descriptor *descriptor, const long *given)
         return make_lost_pipe(descriptor);
     case DESCRIPTOR_LOST_SOCKET:
         return make_lost_socket(descriptor);
+    case DESCRIPTOR_OF_PROCESS:
+        return make_with_other_end(descriptor, SOCK_DGRAM);
     case DESCRIPTOR_SLAVE:
         return make_slave(descriptor);
     case DESCRIPTOR_LOST_TERMINAL:
@@ -119,8 +125,8 @@ static void make_all(const long *given)
     const struct descriptor *all = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor);
     uint64_t count = PLAN_COUNT(SECTION_DESCRIPTORS, struct descriptor);
     for (uint64_t i = 0; i < count; i++) {
-        if (all[i].type == DESCRIPTOR_PIPE) {
-            i = restore_pipe(i) - 1; /* all its ends at once */
+        if (all[i].type == DESCRIPTOR_PIPE || all[i].type == DESCRIPTOR_QUEUE) { /* all its ends at once */
+            i = (all[i].type == DESCRIPTOR_PIPE ? restore_pipe(i) : restore_queue(i)) - 1;
             continue;
         }
         if (all[i].same_as >= 0 || all[i].type == DESCRIPTOR_CONNECTION || all[i].type == DESCRIPTOR_MASTER)
@@ -198,7 +204,6 @@ void restore_descriptors(void)
     for (int fd = 0; fd < 3; fd++)
         if (given[fd] >= 0)
             RAW(SYS_close, given[fd]);
-    connect_mailboxes();
     restore_watches();
     take_locks();
     socket_options_restore();
@@ -208,6 +213,7 @@ void restore_descriptors(void)
 void finish_descriptors(void)
 {
     seal_memfds();
+    restore_messages();
     give_settings();
     lock_terminals();
     take_names_away();
@@ -241,4 +247,17 @@ void restore_numbers(void)
     RAW(SYS_close_range, highest + 1, ~0u, 0); /* those that were only to be mapped */
     take_common_names_away();
     take_locks();
+}
+
+void finish_numbers(void)
+{
+    const struct number *all = PLAN_AT(SECTION_NUMBERS, struct number);
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_NUMBERS, struct number); i++) {
+        if (!all[i].is_of_process)
+            continue;
+        long passed = passed_descriptor(all[i].fd);
+        if (passed < 0 || RAW(SYS_dup3, passed, all[i].fd, all[i].flags & FD_CLOEXEC ? O_CLOEXEC : 0) < 0)
+            end_restart("a file of /proc was not handed down", (uint64_t)all[i].fd);
+        RAW(SYS_close, passed);
+    }
 }

@@ -21,6 +21,8 @@ void restore_descriptors(void);
 void finish_descriptors(void);
 /* In place of both, in one of several: it was executed with its descriptors. */
 void restore_numbers(void);
+/* When all are built: the files of /proc/PID that it had open. */
+void finish_numbers(void);
 
 /* Makes the other threads with their old ids; they wait. */
 void restore_make_threads(const struct process_state *state);

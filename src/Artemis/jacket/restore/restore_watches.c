@@ -2,24 +2,28 @@
 #include "restore_watches.h"
 #include <fcntl.h>
 #include <sys/epoll.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include "arena.h"
 #include "end_restart.h"
 #include "plan.h"
 #include "restore_channels.h"
 #include "syscalls.h"
+#include "watched.h"
 
 static void watch_by_inotify(const struct watch *watch)
 {
-    const uint32_t settable = 0x01000fff | 0x1c000000; /* events, and what inotify keeps of the flags */
+    const uint32_t settable = IN_ALL_EVENTS | IN_EXCL_UNLINK | IN_ONESHOT; /* events, and what inotify keeps of the flags */
     for (;;) {
-        long number = RAW(SYS_inotify_add_watch, watch->fd, plan_string(watch->path), watch->events & settable);
+        long number = RAW(SYS_inotify_add_watch, watch->fd, plan_string(watch->path),
+                          (watch->events & settable) | IN_DONT_FOLLOW);
         if (number == watch->target)
             break;
         if (number < 0 || number > watch->target)
             end_restart_file(plan_string(watch->path), " cannot be watched by inotify again", number);
         RAW(SYS_inotify_rm_watch, watch->fd, number); /* numbers are given in turn */
     }
+    watched_note(plan_string(watch->path), IN_DONT_FOLLOW);
     int waiting = 0;
     if (RAW(SYS_ioctl, watch->fd, FIONREAD, &waiting) == 0 && waiting > 0) /* remarks on those just removed */
         RAW(SYS_read, watch->fd, table(SCRATCH_CHANNEL)->data, waiting);

@@ -92,7 +92,7 @@ static void find_addresses(struct descriptor *descriptor)
         descriptor->peer_length = 0; /* only datagrams are sent there again */
 }
 
-bool socket_save(struct descriptor *descriptor)
+bool socket_save(struct descriptor *descriptor, const char *info)
 {
     int64_t fd = descriptor->fd;
     descriptor->domain = option(fd, SOL_SOCKET, SO_DOMAIN);
@@ -104,6 +104,7 @@ bool socket_save(struct descriptor *descriptor)
                            ", which cannot be saved.");
     bool connected = has_peer(fd);
     find_addresses(descriptor);
+    descriptor->values[1] = read_field(info, "scm_fds:", 10, 0);
     if (option(fd, SOL_SOCKET, SO_ACCEPTCONN))
         descriptor->type = DESCRIPTOR_LISTENER;
     else

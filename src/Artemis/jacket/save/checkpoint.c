@@ -24,6 +24,7 @@
 #include "start.h"
 #include "stopped.h"
 #include "syscalls.h"
+#include "sysv_undo.h"
 #include "text.h"
 #include "threads.h"
 #include "tracking.h"
@@ -194,8 +195,10 @@ void jacket_handler(int signal, siginfo_t *info, void *context)
         jacket_in_child();
     if (!ARENA->on || ARENA_OWNER != RAW(SYS_getpid)) /* a child of vfork runs in its parent's arena */
         return;
-    uint64_t interrupted = (uint64_t)((ucontext_t *)context)->uc_mcontext.gregs[REG_RIP];
+    const greg_t *registers = ((ucontext_t *)context)->uc_mcontext.gregs;
+    if (undo_puts_off(registers[REG_RAX]))
+        return;
     do
-        enter(interrupted);
+        enter((uint64_t)registers[REG_RIP]);
     while (held_waits());
 }

@@ -11,6 +11,7 @@
 #include "joined_streams.h"
 #include "names.h"
 #include "notes.h"
+#include "queues.h"
 #include "syscalls.h"
 #include "terminals.h"
 #include "text.h"
@@ -163,8 +164,7 @@ static bool character_classify(struct descriptor *descriptor, const char *link)
     return plain ? is_there(descriptor, link) : unsupported(descriptor, link);
 }
 
-/* A file about one process. The program sees its own alone: another one's was handed on to it. */
-static bool is_of_process(const char *link)
+bool is_of_process(const char *link)
 {
     return text_starts(link, "/proc/") && link[6] >= '0' && link[6] <= '9';
 }
@@ -181,12 +181,18 @@ bool descriptor_classify(struct descriptor *descriptor, const char *link, const 
     if (S_ISREG(descriptor->mode))
         is_inherited(descriptor); /* for a restart that may not open it */
     descriptor->type = DESCRIPTOR_FILE;
-    if (ARENA->in_group && is_of_process(link)) /* a restart opens files before it makes processes */
-        return fail_with(FAILURE_PASSING, "The program has ", link, " open, which cannot be saved: close it.");
+    if (ARENA->in_group && is_of_process(link)) {
+        descriptor->type = DESCRIPTOR_OF_PROCESS;
+        return leads_to(link, descriptor->device, descriptor->inode) ||
+               fail_with(FAILURE_PASSING, "The program has ", link, " open, of a process that is gone or outside the "
+                                                                     "group, which cannot be saved: close it.");
+    }
     if ((descriptor->flags & O_PATH) || S_ISDIR(descriptor->mode) || is_of_process(link))
         return is_there(descriptor, link);
-    if (S_ISREG(descriptor->mode) && is_message_queue(descriptor, link))
-        return unsupported(descriptor, "a POSIX message queue");
+    if (S_ISREG(descriptor->mode) && is_message_queue(descriptor, link)) {
+        descriptor->type = DESCRIPTOR_QUEUE;
+        return is_in_cut();
+    }
     if (S_ISREG(descriptor->mode))
         return link[0] == '/' || unsupported(descriptor, link); /* a namespace, a process */
     if (S_ISCHR(descriptor->mode))
@@ -198,7 +204,7 @@ bool descriptor_classify(struct descriptor *descriptor, const char *link, const 
         return is_inherited(descriptor) || pipe_save(descriptor);
     }
     if (S_ISSOCK(descriptor->mode))
-        return is_inherited(descriptor) || socket_save(descriptor);
+        return is_inherited(descriptor) || socket_save(descriptor, info);
     if (text_starts(link, "anon_inode:"))
         return classify_anonymous(descriptor, link, info);
     return unsupported(descriptor, link);
@@ -206,6 +212,8 @@ bool descriptor_classify(struct descriptor *descriptor, const char *link, const 
 
 bool descriptor_group(struct descriptor *first, uint64_t count)
 {
+    if (first->type == DESCRIPTOR_QUEUE)
+        return queue_save(first);
     if (!S_ISFIFO(first->mode) || first->type == DESCRIPTOR_INHERITED)
         return true;
     bool reads = false, writes = false, named = string_at(first->path)[0] == '/';

@@ -9,14 +9,18 @@ const char *descriptor_info(int fd);
 bool descriptor_classify(struct descriptor *descriptor, const char *link, const char *info);
 /* Looks at all descriptors of one file together: the ends of a pipe. */
 bool descriptor_group(struct descriptor *first, uint64_t count);
+/* A file about one process. link: as above. */
+bool is_of_process(const char *link);
 bool locks_save(const struct descriptor *descriptor, const char *info);
 bool epoll_save(const struct descriptor *descriptor, const char *info);
 bool inotify_save(const struct descriptor *descriptor, const char *info);
 /* Finds the paths of what inotify watches among what the program has open. */
 bool watches_resolve(void);
-bool socket_save(struct descriptor *descriptor);
+bool socket_save(struct descriptor *descriptor, const char *info);
 bool pipe_save(struct descriptor *descriptor);
 bool unix_socket_save(struct descriptor *descriptor, bool connected);
+/* When the program's other sockets are known: those of them that wait to be accepted. */
+bool unix_listener_save(struct descriptor *listener);
 /* What waits in a UNIX or TCP socket. */
 bool messages_save(struct descriptor *descriptor);
 /* TCP connections within the program. */

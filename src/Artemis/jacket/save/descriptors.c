@@ -10,6 +10,7 @@
 #include "arena.h"
 #include "descriptor_kinds.h"
 #include "holdings.h"
+#include "messages.h"
 #include "names.h"
 #include "notes.h"
 #include "syscalls.h"
@@ -161,14 +162,25 @@ bool descriptors_save(void)
     return each_number_in("/proc/self/fd", add_descriptor, 0) && descriptors_describe();
 }
 
+/* More may be found inside of them. */
+static bool describe_from(uint64_t *next)
+{
+    struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
+    for (; *next < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); ++*next)
+        if (!describe(&all[*next])) {
+            blame(all[*next].fd);
+            return false;
+        }
+    return true;
+}
+
 bool descriptors_describe(void)
 {
     struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
-    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++)
-        if (!describe(&all[i])) {
-            blame(all[i].fd);
+    for (uint64_t i = 0, described = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++)
+        if (!describe_from(&described) ||
+            (all[i].type == DESCRIPTOR_LISTENER && all[i].domain == AF_UNIX && !unix_listener_save(&all[i])))
             return false;
-        }
-    return find_all_shared() && pairs_resolve() && own_connections_save() && terminals_save() &&
+    return find_all_shared() && pairs_resolve() && senders_resolve() && own_connections_save() && terminals_save() &&
            watches_resolve();
 }

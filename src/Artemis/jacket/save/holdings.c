@@ -17,7 +17,7 @@ static bool add_holding(uint32_t fd, void *with)
             return true;
     struct holding *holding = table_add(SECTION_HOLDINGS, sizeof *holding);
     if (holding)
-        *holding = (struct holding){member->pid, (int32_t)fd, -1};
+        *holding = (struct holding){member->pid, (int32_t)fd, -1, 0};
     return holding != 0;
 }
 
@@ -77,19 +77,56 @@ static bool take(struct holding *holding, int32_t lowest)
     return holding->copy >= 0 || not_taken(holding, holding->copy);
 }
 
+static int32_t lowest_copy(void)
+{
+    const struct holding *all = TABLE_AT(SECTION_HOLDINGS, struct holding);
+    int32_t highest = JACKET_FD_FIRST;
+    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_HOLDINGS, struct holding); i++)
+        if (all[i].fd > highest)
+            highest = all[i].fd;
+    return highest + ROOM_FOR_OWN;
+}
+
 bool holdings_take(void)
 {
     struct holding *all = TABLE_AT(SECTION_HOLDINGS, struct holding);
-    uint64_t count = TABLE_COUNT_OF(SECTION_HOLDINGS, struct holding);
-    int32_t highest = JACKET_FD_FIRST;
-    for (uint64_t i = 0; i < count; i++)
-        if (all[i].fd > highest)
-            highest = all[i].fd;
+    int32_t lowest = lowest_copy();
     COMMON->is_holding = 1;
-    for (uint64_t i = 0; i < count; i++)
-        if (!take(&all[i], highest + ROOM_FOR_OWN))
+    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_HOLDINGS, struct holding); i++)
+        if (!take(&all[i], lowest))
             return false;
     return true;
+}
+
+static int64_t known_as(long fd)
+{
+    const struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
+    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++)
+        if (RAW(SYS_kcmp, 1, 1, KCMP_FILE, fd, all[i].fd) == 0)
+            return all[i].fd;
+    return -1;
+}
+
+static int64_t add_copy(long fd, int64_t inside)
+{
+    int32_t lowest = lowest_copy(), number = (int32_t)blame(inside);
+    struct holding *holding = table_add(SECTION_HOLDINGS, sizeof *holding);
+    struct descriptor *descriptor = table_add(SECTION_DESCRIPTORS, sizeof *descriptor);
+    if (!holding || !descriptor)
+        return -1;
+    descriptor->fd = RAW(SYS_fcntl, fd, F_DUPFD_CLOEXEC, lowest);
+    *holding = (struct holding){ARENA->failure_pid, number, descriptor->fd, 1};
+    ARENA->failure_pid = 0;
+    return descriptor->fd >= 0 || not_taken(holding, descriptor->fd) ? descriptor->fd : -1;
+}
+
+int64_t holdings_adopt(long fd, int64_t inside)
+{
+    int64_t copy = -1;
+    if (is_in_cut() && (copy = known_as(fd)) < 0)
+        copy = add_copy(fd, inside);
+    RAW(SYS_close, fd);
+    return copy;
 }
 
 void holdings_drop(void)

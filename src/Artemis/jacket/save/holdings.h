@@ -11,12 +11,18 @@ struct holding {
     uint32_t pid;
     int32_t fd;
     int64_t copy; /* in process 1: above the numbers of all members */
+    uint64_t is_inside; /* it is on its way to that descriptor, or waits there to be accepted */
 };
 
 /* Notes the descriptors of a member that stands. */
 bool holdings_list(const struct standing_member *member);
 /* Takes the copies, and names them in SECTION_DESCRIPTORS. */
 bool holdings_take(void);
+/*
+ * One more, which was found inside another (-1: by its name), and is closed here. The number that it has in
+ * SECTION_DESCRIPTORS; -1, with the failure noted.
+ */
+int64_t holdings_adopt(long fd, int64_t inside);
 void holdings_drop(void);
 
 /* For what only process 1 can save. False, with the failure noted: a process alone, which is then asked for a cut. */

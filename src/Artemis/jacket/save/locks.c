@@ -8,6 +8,7 @@
 #include "holdings.h"
 #include "syscalls.h"
 #include "text.h"
+#include "watched.h"
 
 static void skip_word(const char **at)
 {
@@ -152,7 +153,7 @@ static bool find_places(void)
     return places != 0;
 }
 
-/* The kernel tells the inode that inotify watches, not its name: it is known if the program has it open. */
+/* The kernel tells the inode that inotify watches, not its name: the program has it open, or a hook has seen it. */
 static bool inotify_resolve(struct watch *watch)
 {
     const struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
@@ -161,8 +162,22 @@ static bool inotify_resolve(struct watch *watch)
             watch->path = all[k].path;
             return true;
         }
-    return fail_number(FAILURE_UNSUPPORTED, "The inotify descriptor ", blame(watch->fd),
-                       " watches a file that the program does not have open, so its name is not known.");
+    watch->path = watched_name(watch->device, watch->data);
+    return watch->path || fail_number(FAILURE_UNSUPPORTED, "The inotify descriptor ", blame(watch->fd),
+                                      " watches a file that has gone to another folder, so its name is not known.");
+}
+
+/* A restart has another descriptor in its place when it tells epoll what to watch. */
+static bool watches_no_process(const struct watch *watch)
+{
+    const uint32_t *places = TABLE_AT(SCRATCH_SORT, uint32_t);
+    const struct descriptor *watched = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor) +
+                                       places[watch->through < 0 ? watch->target : watch->through] - 1;
+    if (watched->type != DESCRIPTOR_OF_PROCESS)
+        return true;
+    blame(watch->fd);
+    return fail_with(FAILURE_UNSUPPORTED, "The program watches ", string_at(watched->path),
+                     " by epoll, which cannot be saved.");
 }
 
 bool watches_resolve(void)
@@ -172,7 +187,8 @@ bool watches_resolve(void)
     if (count && !find_places())
         return false;
     for (uint64_t i = 0; i < count; i++)
-        if (!(watches[i].path == UINT32_MAX ? inotify_resolve(&watches[i]) : epoll_resolve(&watches[i])))
+        if (!(watches[i].path == UINT32_MAX ? inotify_resolve(&watches[i])
+                                            : epoll_resolve(&watches[i]) && watches_no_process(&watches[i])))
             return false;
     return true;
 }

@@ -9,7 +9,8 @@
 
 struct number {
     int32_t fd;
-    uint32_t flags; /* F_GETFD */
+    uint16_t flags;         /* F_GETFD */
+    uint16_t is_of_process; /* DESCRIPTOR_OF_PROCESS */
 };
 
 bool numbers_save(void);

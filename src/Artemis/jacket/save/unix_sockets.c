@@ -13,11 +13,13 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include "arena.h"
+#include "common.h"
 #include "descriptor_kinds.h"
 #include "holdings.h"
 #include "names.h"
 #include "syscalls.h"
 #include "text.h"
+#include "unaccepted.h"
 
 #define TOLD_BITS 0xffffffffull /* of a file's inode */
 #define ANSWER_BYTES (1u << 20)
@@ -161,20 +163,33 @@ static struct descriptor *find_inode(uint64_t device, uint64_t inode)
     return low < count && all[low].device == device && all[low].inode == inode ? &all[low] : 0;
 }
 
-/* Who waits to be accepted by a listener: none may be the program itself, which would wait for ever. */
-static bool accepts_none_of_us(const struct descriptor *listener)
+/* 0: it has closed since. */
+static bool is_programs(const struct descriptor *listener, uint32_t inode)
+{
+    const struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
+    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++)
+        if (all[i].device == listener->device && all[i].inode == inode)
+            return true;
+    return !inode && ARENA->in_group;
+}
+
+/* Others who wait lose their connections at a restart; the program itself would wait for ever. */
+bool unix_listener_save(struct descriptor *listener)
 {
     const struct rtattr *attribute;
-    long length = ask(listener->inode, UDIAG_SHOW_ICONS);
+    struct unix_diag_rqlen queue = {0};
+    bool has_own = false;
+    long length = ask(listener->inode, UDIAG_SHOW_ICONS | UDIAG_SHOW_RQLEN);
     for (long at = 0; length && (attribute = next_attribute(length, &at)) != 0;) {
         const uint32_t *waiting = RTA_DATA(attribute);
         uint64_t count = attribute->rta_type == UNIX_DIAG_ICONS ? RTA_PAYLOAD(attribute) / sizeof *waiting : 0;
-        for (uint64_t i = 0; i < count; i++)
-            if (waiting[i] ? find_inode(listener->device, waiting[i]) != 0 : ARENA->in_group) /* 0: has closed since */
-                return fail_number(FAILURE_PASSING, "The program has connected to its own socket ", blame(listener->fd),
-                                   " and not accepted that yet, which cannot be saved: ask again.");
+        for (uint64_t i = 0; i < count && !has_own; i++)
+            has_own = is_programs(listener, waiting[i]);
+        if (attribute->rta_type == UNIX_DIAG_RQLEN)
+            copy_octets(&queue, RTA_DATA(attribute), sizeof queue);
     }
-    return true;
+    listener->values[2] = COMMON->accepts_by_hook[listener->inode % LISTENERS_KNOWN];
+    return !has_own || unaccepted_save(listener, queue.udiag_rqueue, queue.udiag_wqueue);
 }
 
 /* Datagrams may go one way only: to a socket with a name, which is not connected back. */
@@ -187,14 +202,15 @@ bool pairs_resolve(void)
 {
     struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
     for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++) {
-        if (all[i].type == DESCRIPTOR_LISTENER && all[i].domain == AF_UNIX && !accepts_none_of_us(&all[i]))
-            return false;
-        if (all[i].type != DESCRIPTOR_LOST_SOCKET || !all[i].values[0] || all[i].same_as >= 0)
+        if (all[i].type != DESCRIPTOR_LOST_SOCKET || all[i].domain != AF_UNIX || !all[i].values[0] ||
+            all[i].same_as >= 0)
             continue;
-        const struct descriptor *peer = find_inode(all[i].device, all[i].values[0]);
+        struct descriptor *peer = find_inode(all[i].device, all[i].values[0]);
         if (is_pair(&all[i], peer)) {
             all[i].type = DESCRIPTOR_PAIR;
             all[i].peer = (int32_t)peer->fd;
+            peer->type = DESCRIPTOR_PAIR; /* it may have been looked at before it was accepted */
+            peer->peer = (int32_t)all[i].fd;
         } else if (all[i].socket_type == SOCK_DGRAM && all[i].peer_length > sizeof(sa_family_t)) {
             all[i].type = DESCRIPTOR_SOCKET;
         }

@@ -1,7 +1,6 @@
 /* Open files of every kind that a fork hands down. */
 #include "shares.h"
 
-#include <mqueue.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
@@ -102,7 +101,7 @@ static void notices(void)
     struct inotify_event event;
     int file = open("file", O_RDWR | O_CREAT, 0600), inotify = inotify_init();
     int number = inotify_add_watch(inotify, "file", IN_MODIFY);
-    MUST(open(".", O_RDONLY) >= 0 && inotify_add_watch(inotify, ".", IN_DELETE_SELF) > number);
+    MUST(inotify_add_watch(inotify, ".", IN_DELETE_SELF) > number); /* nobody has that open */
     if (!member()) {
         hold();
         put(file, "changed");
@@ -142,18 +141,26 @@ static void name_space(void)
     hold();
 }
 
-static void queue(void)
+/* One offset for both; and it shows the process as it is now. */
+static void of_process(void)
 {
-    char name[32];
-    snprintf(name, sizeof name, "/ccr-shares-%d", first);
-    MUST(mq_open(name, O_RDONLY | O_CREAT, 0600, NULL) >= 0);
-    if (!member()) {
+    char text[1 << 16], address[32];
+    int status = open("/proc/self/status", O_RDONLY), maps = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
+    pid_t child = member();
+    if (!child) {
+        MUST(read(status, text, 3) == 3);
         hold();
+        MUST(read(status, text, 3) == 3 && !memcmp(text, "e:\t", 3) && fcntl(maps, F_GETFD) == FD_CLOEXEC);
         done();
     }
     hold();
-    MUST(mq_unlink(name) == 0);
+    MUST(status_of(child) == 0 && read(status, text, 12) == 12 && !memcmp(text, "shares_files", 12));
+    snprintf(address, sizeof address, "%lx-", (unsigned long)shared_memory(1 << 20));
+    FILE *lines = fdopen(maps, "r");
+    while (fgets(text, sizeof text, lines) && !strstr(text, address))
+        continue;
+    MUST(strstr(text, address));
 }
 
 KINDS({"offset", offset}, {"pipes", pipes}, {"events", events}, {"signals", signals}, {"notices", notices},
-      {"locks", locks}, {"namespace", name_space}, {"queue", queue})
+      {"locks", locks}, {"namespace", name_space}, {"of-process", of_process})

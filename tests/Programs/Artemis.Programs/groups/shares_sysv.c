@@ -36,9 +36,9 @@ static void detached(void)
     MUST(shmget(first, 0, 0) == id && !strcmp(shmat(id, NULL, 0), "before") && shmctl(id, IPC_RMID, NULL) == 0);
 }
 
-static void count_with(int id, short flags)
+static void count_with(int id)
 {
-    MUST(semop(id, &(struct sembuf){1, 3, flags}, 1) == 0);
+    MUST(semop(id, &(struct sembuf){1, 3, 0}, 1) == 0);
     if (!member()) {
         others->held++;
         MUST(semop(id, &(struct sembuf){1, -4, 0}, 1) == 0);
@@ -51,18 +51,37 @@ static void count_with(int id, short flags)
 
 static void semaphores(void)
 {
-    count_with(semget(IPC_PRIVATE, 2, 0600), 0);
+    count_with(semget(IPC_PRIVATE, 2, 0600));
 }
 
+static void change(int id, unsigned short number, short by)
+{
+    MUST(semop(id, &(struct sembuf){number, by, SEM_UNDO}, 1) == 0);
+}
+
+/* What a process has taken and given is undone at its end, unless the value was set since; also in the midst of it. */
 static void undone(void)
 {
-    count_with(semget(IPC_PRIVATE, 2, 0600), SEM_UNDO);
+    int id = semget(IPC_PRIVATE, 4, 0600);
+    MUST(semctl(id, 0, SETALL, (unsigned short[]){30000, 0, 0, 1}) == 0);
+    if (!member()) {
+        change(id, 0, -30000);
+        change(id, 1, 30000);
+        change(id, 2, 1);
+        MUST(semctl(id, 2, SETVAL, 5) == 0);
+        for (others->held++; access("go", F_OK) != 0; change(id, 3, 1))
+            change(id, 3, -1);
+        done();
+    }
+    hold();
+    MUST(wait(NULL) > 0 && semctl(id, 0, GETVAL) == 30000 && semctl(id, 1, GETVAL) == 0);
+    MUST(semctl(id, 2, GETVAL) == 5 && semctl(id, 3, GETVAL) == 1 && semctl(id, 0, IPC_RMID) == 0);
 }
 
 /* No hook sees it made: it might be anybody's. */
 static void foreign(void)
 {
-    count_with((int)syscall(SYS_semget, IPC_PRIVATE, 2, 0600), 0);
+    count_with((int)syscall(SYS_semget, IPC_PRIVATE, 2, 0600));
 }
 
 static void queue(void)

@@ -209,6 +209,27 @@ static void stopped(void)
     MUST(kill(child, SIGCONT) == 0 && status_of(child) == 0 && kill(untold, SIGCONT) == 0 && status_of(untold) == 0);
 }
 
+static void on_timer(union sigval steps)
+{
+    ++*(_Atomic int *)steps.sival_ptr;
+}
+
+/* A timer that runs a function in a thread goes on doing that, until it is deleted. */
+static void timer_threads(void)
+{
+    static _Atomic int steps;
+    timer_t timer;
+    struct sigevent event = {.sigev_notify = SIGEV_THREAD, .sigev_notify_function = on_timer,
+                             .sigev_value.sival_ptr = &steps};
+    MUST(timer_create(CLOCK_MONOTONIC, &event, &timer) == 0);
+    MUST(timer_settime(timer, 0, &(struct itimerspec){{0, 5000000}, {0, 1}}, NULL) == 0);
+    UNTIL(steps);
+    hold();
+    int before = steps;
+    UNTIL(steps > before + 2);
+    MUST(timer_delete(timer) == 0 && timer_delete(timer) == -1);
+}
+
 static void small_files(void)
 {
     if (!member()) {
@@ -220,4 +241,4 @@ static void small_files(void)
 
 KINDS({"sessions", sessions}, {"groups", groups}, {"zombies", zombies}, {"threads", threads}, {"raw", raw},
       {"title", title}, {"shell", shell}, {"one-folder", one_folder}, {"adopted", adopted}, {"stopped", stopped},
-      {"small-files", small_files})
+      {"small-files", small_files}, {"timer-threads", timer_threads})

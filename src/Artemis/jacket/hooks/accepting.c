@@ -1,0 +1,28 @@
+#define _GNU_SOURCE
+#include "accepting.h"
+#include "real.h"
+#include "common.h"
+#include "passing.h"
+#include "syscalls.h"
+
+int accepted(int fd, int listener, struct sockaddr *address, socklen_t *octets, socklen_t room, int flags)
+{
+    struct ucred peer;
+    struct stat file;
+    if (fd < 0 || !jacket_is_on() ||
+        RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 || peer.uid == -1u)
+        return fd; /* only a UNIX socket has a user at its other end */
+    if (RAW(SYS_fstat, listener, &file) == 0)
+        COMMON->accepts_by_hook[file.st_ino % LISTENERS_KNOWN] = 1;
+    long inner = peer.pid == 1 ? passed_descriptor(fd) : -1;
+    if (inner < 0)
+        return fd;
+    RAW(SYS_fcntl, inner, F_SETFL, flags & SOCK_NONBLOCK);
+    RAW(SYS_dup3, inner, fd, flags & SOCK_CLOEXEC);
+    RAW(SYS_close, inner);
+    if (address) {
+        *octets = room;
+        RAW(SYS_getpeername, fd, address, octets);
+    }
+    return fd;
+}
