@@ -94,12 +94,14 @@ static void pair_enter(void)
     int ends[2];
     MUST(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends) == 0);
     one = ends[0], other = ends[1];
-    MUST(send(one, "first", 5, 0) == 5 && send(one, "second", 6, 0) == 6 && shutdown(one, SHUT_WR) == 0);
+    MUST(send(one, "first", 5, 0) == 5 && send(one, "", 0, 0) == 0);
+    MUST(send(one, "second", 6, 0) == 6 && shutdown(one, SHUT_WR) == 0);
 }
 
 static void pair_look(void)
 {
     is_read(other, "first");
+    MUST(recv(other, &octet, 1, MSG_DONTWAIT) == 0);
     is_read(other, "second");
     MUST(recv(other, &octet, 1, MSG_DONTWAIT) == 0);
 }

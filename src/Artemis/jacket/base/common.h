@@ -9,7 +9,7 @@
 #define SYSV_MOST 4096
 #define HELD_MOST 4096
 #define QUEUES_MOST 256
-#define LISTENERS_KNOWN 65536
+#define SOCKETS_KNOWN 65536
 #define GROUP_PATH_BYTES 192
 
 /* At a restart nobody goes beyond one of these before all have reached it. */
@@ -76,7 +76,8 @@ struct common {
     uint32_t undo_count, queue_count;
     struct undo undos[SYSV_MOST];
     struct made_queue queues[QUEUES_MOST];
-    uint8_t accepts_by_hook[LISTENERS_KNOWN]; /* by the inode of a UNIX listener (save/unaccepted.h) */
+    uint8_t accepts_by_hook[SOCKETS_KNOWN];   /* by the inode of a UNIX listener (save/unaccepted.h) */
+    uint8_t hides_messages[SOCKETS_KNOWN];    /* and of another UNIX socket (save/messages.c) */
     uint32_t needs_cut;                       /* the last one had what only process 1 can save */
     volatile uint32_t held_count, held_round;
     struct held held[HELD_MOST];

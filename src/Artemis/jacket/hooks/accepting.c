@@ -13,7 +13,7 @@ int accepted(int fd, int listener, struct sockaddr *address, socklen_t *octets, 
         RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 || peer.uid == -1u)
         return fd; /* only a UNIX socket has a user at its other end */
     if (RAW(SYS_fstat, listener, &file) == 0)
-        COMMON->accepts_by_hook[file.st_ino % LISTENERS_KNOWN] = 1;
+        COMMON->accepts_by_hook[file.st_ino % SOCKETS_KNOWN] = 1;
     long inner = peer.pid == 1 ? passed_descriptor(fd) : -1;
     if (inner < 0)
         return fd;

@@ -122,7 +122,7 @@ static void let_wait(const struct descriptor *listener)
         RAW(SYS_close, holder);
     }
     if (RAW(SYS_fstat, listener->fd, &file) == 0)
-        COMMON->accepts_by_hook[file.st_ino % LISTENERS_KNOWN] = listener->values[2] != 0;
+        COMMON->accepts_by_hook[file.st_ino % SOCKETS_KNOWN] = listener->values[2] != 0;
 }
 
 /* The members have inherited a socket in its place. */

@@ -6,6 +6,7 @@
 #include "messages.h"
 #include <sys/ioctl.h>
 #include "arena.h"
+#include "common.h"
 #include "descriptor_kinds.h"
 #include "holdings.h"
 #include "syscalls.h"
@@ -129,19 +130,30 @@ static bool stream_save(struct descriptor *descriptor, int32_t waiting, uint64_t
     return true;
 }
 
-/* An empty datagram is shown once only to who looks from an offset, but always while it is the first. */
-static bool each_save(struct descriptor *descriptor, uint64_t *rights)
+/*
+ * The kernel shows an empty message always while it is the first, and behind others only once: then nothing is known
+ * about the socket until it is empty. The end of a connection looks like one, too.
+ */
+static bool each_save(struct descriptor *descriptor, int64_t waiting, uint64_t *rights)
 {
     struct look look;
+    uint8_t *hides = &COMMON->hides_messages[descriptor->inode % SOCKETS_KNOWN];
+    bool may_end = descriptor->socket_type != SOCK_DGRAM && (descriptor->shut & 1);
     look_from(descriptor->fd, -1);
-    for (unsigned i = 0; i < MESSAGES_MOST; i++) {
+    for (unsigned i = 0; i < MESSAGES_MOST; i++, waiting -= look.length) {
         peek(descriptor->fd, LONGEST_MESSAGE, &look);
-        if (look.length < 0 || (!look.length && !look.head.rights && descriptor->socket_type != SOCK_DGRAM))
+        if (look.length < 0 || (may_end && !look.length && !look.head.rights && waiting <= 0)) {
+            *hides &= i > 0;
             break;
+        }
         if (!add_message(descriptor, &look, rights))
             return false;
+        if (i == 0 && *hides)
+            return fail_number(FAILURE_PASSING, "An empty message may wait in socket ", blame(descriptor->fd),
+                               ", which can be saved only once: ask again when all are read.");
         if (i == 0)
             look_from(descriptor->fd, (int32_t)look.length);
+        *hides |= i > 0 && !look.length;
     }
     return true;
 }
@@ -168,7 +180,7 @@ bool messages_save(struct descriptor *descriptor)
         return false;
     RAW(SYS_getsockopt, descriptor->fd, SOL_SOCKET, SO_PEEK_OFF, &before, &(uint32_t){sizeof before});
     bool is_saved = descriptor->socket_type == SOCK_STREAM ? stream_save(descriptor, waiting, &rights)
-                                                           : each_save(descriptor, &rights);
+                                                           : each_save(descriptor, waiting, &rights);
     look_from(descriptor->fd, before);
     return is_saved && (rights >= carried || not_whole(descriptor, FAILURE_PASSING));
 }

@@ -69,7 +69,7 @@ static bool go_round(struct descriptor *listener)
 
 bool unaccepted_save(struct descriptor *listener, uint32_t count, uint32_t backlog)
 {
-    if (!COMMON->accepts_by_hook[listener->inode % LISTENERS_KNOWN])
+    if (!COMMON->accepts_by_hook[listener->inode % SOCKETS_KNOWN])
         return fail_number(FAILURE_PASSING, "The program has connected to its own socket ", blame(listener->fd),
                            ", which has not accepted anybody yet (by the C library): ask again when it has.");
     if (!is_in_cut())

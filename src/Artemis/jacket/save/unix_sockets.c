@@ -188,7 +188,7 @@ bool unix_listener_save(struct descriptor *listener)
         if (attribute->rta_type == UNIX_DIAG_RQLEN)
             copy_octets(&queue, RTA_DATA(attribute), sizeof queue);
     }
-    listener->values[2] = COMMON->accepts_by_hook[listener->inode % LISTENERS_KNOWN];
+    listener->values[2] = COMMON->accepts_by_hook[listener->inode % SOCKETS_KNOWN];
     return !has_own || unaccepted_save(listener, queue.udiag_rqueue, queue.udiag_wqueue);
 }
 
