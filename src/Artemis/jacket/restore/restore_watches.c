@@ -13,7 +13,7 @@
 
 static void watch_by_inotify(const struct watch *watch)
 {
-    const uint32_t settable = IN_ALL_EVENTS | IN_EXCL_UNLINK | IN_ONESHOT; /* events, and what inotify keeps of the flags */
+    const uint32_t settable = IN_ALL_EVENTS | IN_EXCL_UNLINK | IN_ONESHOT; /* what inotify keeps */
     for (;;) {
         long number = RAW(SYS_inotify_add_watch, watch->fd, plan_string(watch->path),
                           (watch->events & settable) | IN_DONT_FOLLOW);
