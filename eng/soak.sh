@@ -118,13 +118,13 @@ for row in "${layers[@]}"; do
     count "$p" "$f"
     continue
   fi
-  [ "$setting" = - ] && setting=CCR_SOAK=1
+  [ "$setting" = - ] && setting=''
   began=$SECONDS
   project=$(ls "tests/Suites/$group"/*.csproj)
   name=$(basename "$project" .csproj)
   # The explorer's ordinary tests, the tree of depth 3 among them, grow too.
   filter=Category=Slow && [ "$layer" = explorer ] && filter=FullyQualifiedName~Core
-  [ "$layer" = artemis ] && filter='FullyQualifiedName~Killed_at_random_times'
+  [ "$layer" = artemis ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~Killed_twice_it'
   [ "$layer" = groups ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~is_lost_or'
   [ "$layer" = log-space ] && filter='FullyQualifiedName~in_doubt_for_ever'
   export CCR_EVIDENCE=$results/evidence/$layer
@@ -145,7 +145,7 @@ for row in "${layers[@]}"; do
   fi
   mkdir -p "$CCR_EVIDENCE" && rm -f "$CCR_EVIDENCE/whole"
   # shellcheck disable=SC2086 # a layer may have several settings
-  env $setting dotnet vstest "$artifacts/bin/$name/release/$name.dll" "--TestCaseFilter:$filter" \
+  env CCR_SOAK=1 $setting dotnet vstest "$artifacts/bin/$name/release/$name.dll" "--TestCaseFilter:$filter" \
     "--logger:trx;LogFileName=$layer.trx" "--ResultsDirectory:$results" >"$results/$layer.log" 2>&1
   counters=$(grep -o '<Counters [^>]*' "$results/$layer.trx" 2>/dev/null)
   p=$(sed 's/.* passed="\([0-9]*\)".*/\1/' <<<"$counters")

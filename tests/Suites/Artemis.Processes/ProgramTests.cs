@@ -12,20 +12,19 @@ public sealed class ProgramTests
     private const int TakesMost = 20;
     private const int MostRefused = 5;
 
+    private static readonly string[] WithFilesOrThreads =
+    [
+        "python3", "sqlite3 on disk, delete", "sqlite3 on disk, wal", "xz -T2", "python3 with threads",
+        "python3 with logs",
+    ];
+
+    /// <summary>They hold nothing that those above do not; <see cref="StressTests"/> kills perl and bash.</summary>
+    private static readonly string[] OfTheSoak = ["bc", "gawk", "gzip", "perl", "bash", "sqlite3 in memory", "pigz"];
+
+    public static TheoryData<string> Names => [.. WithFilesOrThreads, .. Evidence.Soak.IsOn ? OfTheSoak : []];
+
     [Theory]
-    [InlineData("bc")]
-    [InlineData("gawk")]
-    [InlineData("gzip")]
-    [InlineData("perl")]
-    [InlineData("bash")]
-    [InlineData("python3")]
-    [InlineData("sqlite3 in memory")]
-    [InlineData("sqlite3 on disk, delete")]
-    [InlineData("sqlite3 on disk, wal")]
-    [InlineData("xz -T2")]
-    [InlineData("pigz")]
-    [InlineData("python3 with threads")]
-    [InlineData("python3 with logs")]
+    [MemberData(nameof(Names))]
     public Task Killed_twice_it_ends_as_if_nothing_had_happened(string name)
     {
         Random random = new(name.Length);

@@ -17,7 +17,6 @@ internal sealed record Configuration(
     public static readonly Configuration[] Ordinary =
     [
         new("2 subordinates", "-DNODES=3"),
-        new("2 subordinates, 2 crashes", "-DNODES=3 -DCRASHES=2"),
         new("3 subordinates, a crash", "-DNODES=4 -DLOSSES=0"),
         new("intermediate", "-DNODES=3 -DCHAIN -DROOTSERVER"),
         new("intermediate and 2 below it, a crash", "-DNODES=4 -DFORK -DLOSSES=0"),
@@ -29,7 +28,10 @@ internal sealed record Configuration(
         new("liveness, intermediate, a crash", "-DNODES=3 -DCHAIN -DLOSSES=0 -DLIVE"),
     ];
 
-    /// <summary>What the soak searches beside, keeping two bits of a state: some states may be missed.</summary>
+    /// <summary>What every soak searches beside, completely.</summary>
+    public static readonly Configuration[] Long = [new("2 subordinates, 2 crashes", "-DNODES=3 -DCRASHES=2")];
+
+    /// <summary>What the full soak searches beside, keeping two bits of a state: some states may be missed.</summary>
     public static readonly Configuration[] Deep =
     [
         new("2 decisions by hand, 2 subordinates", "-DNODES=3 -DHANDS=2", "-DBITSTATE", "-w33"),

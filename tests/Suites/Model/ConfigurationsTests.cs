@@ -8,9 +8,10 @@ public sealed class ConfigurationsTests(ITestOutputHelper output)
     public static TheoryData<string> Names => [.. All.Select(c => c.Name)];
 
     private static IEnumerable<Configuration> All =>
-        Environment.GetEnvironmentVariable("CCR_MODEL") == "deep"
-            ? [.. Configuration.Ordinary, .. Configuration.Deep]
-            : Configuration.Ordinary;
+    [
+        .. Configuration.Ordinary, .. Evidence.Soak.IsOn ? Configuration.Long : [],
+        .. Environment.GetEnvironmentVariable("CCR_MODEL") == "deep" ? Configuration.Deep : [],
+    ];
 
     [Fact]
     public void A_small_configuration_keeps_the_invariants() => Searches.Holds(Configuration.Quick, output);

@@ -5,20 +5,21 @@ using Xunit.Abstractions;
 
 namespace Ccr.DatabaseAttack;
 
-/// <summary>10,000 branches in doubt over two databases: how long until the last one is over.</summary>
+/// <summary>Thousands of branches in doubt over two databases: how long until the last one is over.</summary>
 public sealed class ManyInDoubtTests(ITestOutputHelper output)
 {
-    private const int Branches = 10_000;
-    private const int Actions = Branches / 2;
     private const int Workers = 24;
     private const int LimitMs = 120_000;
 
     // The owners end nothing of what is decided, for as long as preparing takes: nobody may take it over meanwhile.
     private const int OwnerTimeoutMs = 300_000;
 
+    private static readonly int Branches = Evidence.Soak.IsOn ? 10_000 : 2_000;
+    private static readonly int Actions = Branches / 2;
+
     [Fact]
-    public Task Ten_thousand_branches_in_doubt_are_finished_as_the_log_says() =>
-        Evidence.Evidence.OfAsync("databases", "ten thousand in doubt", FinishAsync);
+    public Task Thousands_of_branches_in_doubt_are_finished_as_the_log_says() =>
+        Evidence.Evidence.OfAsync("databases", "thousands in doubt", FinishAsync);
 
     private async Task FinishAsync(Evidence.Evidence evidence)
     {

@@ -12,7 +12,6 @@ public sealed class LoadTests(ITestOutputHelper output)
 {
     private const int Clients = 8;
     private const int Rows = 64;
-    private const int KillsDefault = 16;
     private const int IdsOfOne = 1_000_000;
 
     [Fact]
@@ -27,7 +26,7 @@ public sealed class LoadTests(ITestOutputHelper output)
     private async Task KillAsync(Evidence.Evidence evidence, bool decides)
     {
         Random random = new(KillTests.Setting("CCR_DB_SEED", 4));
-        int kills = KillTests.Setting("CCR_DB_LOAD_KILLS", KillsDefault);
+        int kills = KillTests.Setting("CCR_DB_LOAD_KILLS", Evidence.Soak.IsOn ? 16 : 8);
         await using TwoDatabases two = await TwoDatabases.StartNewAsync(Rows, decides: decides);
         List<string> said = [];
         string[] victims = ["application", "manager", "database", "database"];

@@ -16,8 +16,7 @@ namespace Ccr.Histories.Tests.RealNodes;
 /// </summary>
 public sealed class RealNodesTests(ITestOutputHelper output)
 {
-    private const int OperationsDefault = 100_000;
-    private const int OperationsPerKill = 20_000;
+    private const int OperationsDefault = 30_000;
     private const int ListsPerRead = 64;
 
     private static readonly TimeSpan SettleLimit = TimeSpan.FromMinutes(2);
@@ -30,6 +29,9 @@ public sealed class RealNodesTests(ITestOutputHelper output)
             Environment.GetEnvironmentVariable("CCR_HISTORY_OPERATIONS"), CultureInfo.InvariantCulture, out long set)
             ? set
             : OperationsDefault;
+
+    /// <summary>A short run has five kills, too.</summary>
+    private static long OperationsPerKill => Math.Clamp(Operations / 5, 1, 20_000);
 
     [Fact]
     [Trait("Category", "Slow")]

@@ -5,12 +5,16 @@ namespace Ccr.Packages.Machines;
 /// <summary>The manual's commands that need a whole machine are run on one, as they stand there.</summary>
 public sealed partial class OperatorPageTests
 {
-    /// <summary>Each way to install gets a new machine. After every fence the node has to work.</summary>
+    /// <summary>
+    /// Each way to install gets a new machine. After every fence the node has to work. Only the soak compiles the
+    /// manager once more, for "dotnet publish".
+    /// </summary>
     [Fact]
     public async Task Every_way_to_install_a_node_gives_one_that_commits()
     {
-        await FetchCompilersAsync();
-        Queue<string> fences = new(Manual.Fences(Manual.Deploy));
+        await (Checkout.IsSoak ? FetchCompilersAsync() : Task.CompletedTask);
+        Queue<string> fences = new(Manual.Fences(Manual.Deploy)
+            .Where(fence => Checkout.IsSoak || !fence.StartsWith("dotnet publish", StringComparison.Ordinal)));
         Assert.NotEmpty(fences);
         while (fences.Count > 0)
         {
@@ -101,7 +105,7 @@ public sealed partial class OperatorPageTests
     /// <summary>The machine has no network: what its builds need has to be in NuGet's cache.</summary>
     private static async Task FetchCompilersAsync() => await Checkout.Shell.RunAsync($"""
         CCR_ARTIFACTS='{Checkout.Artifacts}/pack/tested/restored' dotnet restore src/Services/Manager -r linux-x64 \
-          -p:PublishReadyToRun=true -p:PublishAot={Checkout.IsSoak}
+          -p:PublishReadyToRun=true -p:PublishAot=true
         """);
 
     [GeneratedRegex(@"^(apt-get install|tar |\./ccr native)", RegexOptions.Multiline)]
