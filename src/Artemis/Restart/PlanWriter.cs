@@ -73,6 +73,7 @@ internal static class PlanWriter
             {
                 laid.Sections[(int)i] = WriteSection(plan, i switch
                 {
+                    Section.Process => ProcessOf(view),
                     Section.Strings => strings.ToArray(),
                     Section.Regions => MemoryMarshal.AsBytes(regions.AsSpan()),
                     Section.Captures => MemoryMarshal.AsBytes(captures.AsSpan()),
@@ -87,6 +88,24 @@ internal static class PlanWriter
         laid.PagesCount = 0;
         plan.Position = 0;
         plan.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<SlabHead>(in laid)));
+    }
+
+    /// <summary>
+    /// After a restart under another kernel the vDSO is a copy in plain memory. The jacket of release 0.1 still names
+    /// that kernel's own by its hash, and would look for its data pages at the next restart; without a hash it patches
+    /// the copy again. Its process_state has the vDSO's start, end and hash in a row.
+    /// </summary>
+    private static byte[] ProcessOf(SlabView view)
+    {
+        const int ReleasedOctets = 2_520, StartAt = 56, HashAt = 72, HashOctets = 16;
+        byte[] state = view[Section.Process].ToArray();
+        if (state.Length == ReleasedOctets && view.Regions.ToArray().Any(region =>
+            region.Start == BitConverter.ToUInt64(state, StartAt) && region.Kind.HasFlag(RegionKind.Anonymous)))
+        {
+            Array.Clear(state, HashAt, HashOctets);
+        }
+
+        return state;
     }
 
     /// <summary>

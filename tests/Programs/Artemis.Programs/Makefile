@@ -13,6 +13,7 @@ JACKET_SOURCES = $(wildcard $(JACKET)/*.[ch] $(JACKET)/base/*.[ch] $(JACKET)/sav
   $(JACKET)/restore/*.[ch] $(JACKET)/hooks/*.[ch] $(JACKET)/group/*.[ch])
 JACKETS = $(patsubst jackets/%.h,$(OUT)/%/libjacket.so,$(wildcard jackets/*.h))
 claims_LINK = -Wl,--wrap=slab_write_head
+moved_LINK = -Wl,--wrap=restore_keeps_vdso
 
 all: $(PROGRAMS) $(STATIC) $(PRELOADED) $(JACKETS)
 

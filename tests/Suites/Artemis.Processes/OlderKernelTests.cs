@@ -9,6 +9,10 @@ namespace Ccr.Artemis.Processes;
 /// </summary>
 public sealed class OlderKernelTests(ITestOutputHelper output)
 {
+    [Fact]
+    public Task A_program_that_has_gone_on_under_another_kernel_goes_on_there_again() =>
+        CProgramTests.KillTwiceAsync("timers", 80, output, "moved");
+
     [Theory]
     [InlineData("older", true)]
     [InlineData("oldest", false)]

@@ -182,8 +182,14 @@ static void restore_guards(void)
 void restore_protect_memory(const struct process_state *state)
 {
     const struct region *saved = PLAN_AT(SECTION_REGIONS, struct region);
-    if (!restore_keeps_vdso(state) && state->vdso_start)
-        vdso_patch(state->vdso_start);
+    if (!restore_keeps_vdso(state)) {
+        if (state->vdso_start)
+            vdso_patch(state->vdso_start);
+        /* Later checkpoints name this copy, which is no kernel's. They may hold it unpatched: each restart patches. */
+        ARENA->vdso_start = state->vdso_start;
+        ARENA->vdso_end = state->vdso_end;
+        zero_octets(ARENA->vdso_hash, sizeof ARENA->vdso_hash);
+    }
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_REGIONS, struct region); i++) {
         bool heap = saved[i].kind & (REGION_HEAP | REGION_STACK);
         if ((is_mapped_here(state, &saved[i]) || heap) && saved[i].protection != (PROT_READ | PROT_WRITE))
