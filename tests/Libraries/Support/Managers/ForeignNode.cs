@@ -8,7 +8,7 @@ using Ccr.Transport;
 namespace Ccr.TestSupport;
 
 /// <summary>
-/// A node of another make, as subordinate: it listens, says no more than docs/WIRE.md asks for, and answers the APDUs
+/// A node of another make, as subordinate: it listens, says only what asn1/README.md asks for, and answers the APDUs
 /// of its branches as the test says.
 /// </summary>
 internal sealed class ForeignNode : IFrameSink, IAsyncDisposable

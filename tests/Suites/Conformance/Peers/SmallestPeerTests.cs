@@ -9,7 +9,7 @@ using Ccr.TestSupport;
 namespace Ccr.Conformance.Peers;
 
 /// <summary>
-/// A peer that knows the messages which docs/WIRE.md names, and no other one, takes part in atomic actions: as
+/// A peer that knows the messages which asn1/README.md names, and no other, takes part in atomic actions: as
 /// subordinate without a Location Server, and as superior.
 /// </summary>
 public sealed class SmallestPeerTests

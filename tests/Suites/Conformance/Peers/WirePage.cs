@@ -3,11 +3,14 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Conformance.Peers;
 
-/// <summary>What docs/WIRE.md promises to whoever writes a peer, read from its tables.</summary>
+/// <summary>What docs/WIRE.md and asn1/README.md promise to whoever writes a peer, from their tables.</summary>
 internal static partial class WirePage
 {
     private static readonly string[] s_lines =
-        File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "docs", "WIRE.md"));
+    [
+        .. File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "docs", "WIRE.md")),
+        .. File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "asn1", "README.md")),
+    ];
 
     /// <summary>The messages that a peer has to know: "ping", "C-BEGIN-RI".</summary>
     public static string[] Messages { get; } =
