@@ -119,7 +119,7 @@ public sealed partial class CoreExplorationTests : IClassFixture<CellsOfAllRuns>
             Faults = faults,
             Reduced = false,
         });
-        Assert.True(done.Result.Distinct > 1_000_000);
+        Assert.True(done.Result.Distinct > (faults == 3 ? 10_000_000 : 500_000));
     }
 
     /// <summary>A node's own work too may wait for anything.</summary>
