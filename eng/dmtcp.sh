@@ -37,6 +37,10 @@ done
 work=$(mktemp -d)
 results=${results:-$work/results} && mkdir -p "$results"
 
+# Some of them use the same keys and names for what processes share.
+apart=(unshare --ipc)
+"${apart[@]}" true 2>/dev/null || apart=()
+
 # name | command, from the checkout's folder | what it exercises
 programs() {
   sed 's/ *| */|/g; /^$/d' "$PWD/eng/dmtcp-programs.txt"
@@ -48,12 +52,12 @@ alive() { [ -n "$1" ] && [ -d "/proc/$1" ] && ! grep -q '^State:.Z' "/proc/$1/st
 
 # pulse PID: a line for each thread, its id inside and how often it was scheduled and how long it ran.
 pulse() {
-  local task
-  for task in /proc/"$1"/task/*; do
-    echo "$(awk '/^NSpid/ { print $NF }' "$task/status" 2>/dev/null)" \
-      "$(awk '/ctxt_switches/ { n += $2 } END { print n }' "$task/status" 2>/dev/null)" \
-      "$(cut -d' ' -f14,15 "$task/stat" 2>/dev/null)"
-  done | sort
+  cat /proc/"$1"/task/*/stat{,us} 2>/dev/null | awk '
+    /^[0-9]+ \(/ { ran[$1] = $14 " " $15 }
+    /^Pid:/ { outer = $2 }
+    /^NSpid:/ { inner = $NF }
+    /^voluntary_ctxt/ { switches = $2 }
+    /^nonvoluntary_ctxt/ { print inner, switches + $2, ran[outer] }' | sort
 }
 
 # moving BEFORE AFTER: the threads that went on between two pulses.
@@ -68,8 +72,8 @@ launch() {
   rm -f "$work/$name/code"
   (
     cd "$checkout" || exit 2
-    TMPDIR=$work/$name "$ccrctl" artemis "$@" < <(exec sleep 600) > >(exec cat >>"$work/$name/out") \
-      2> >(exec cat >>"$work/$name/err") &
+    TMPDIR=$work/$name "${apart[@]}" "$ccrctl" artemis "$@" < <(exec sleep 600) \
+      > >(exec cat >>"$work/$name/out") 2> >(exec cat >>"$work/$name/err") &
     echo $! >"$work/$name/server"
     wait $!
     echo $? >"$work/$name/code"

@@ -152,7 +152,7 @@ static void stop_self(struct held *held, uint32_t self)
     if (signal && signal != SIGSTOP && !is_continued())
         stop_by(signal, self);
     if (round == COMMON->held_round && held->step == HELD_STOPPING && !is_continued())
-        RAW(SYS_kill, self, SIGSTOP);
+        RAW(SYS_tgkill, self, RAW(SYS_gettid), SIGSTOP); /* sent to the process, it would let this thread run on */
     if (round == COMMON->held_round)
         moves(held, HELD_STOPPING, HELD_CONTINUED);
 }
@@ -161,8 +161,10 @@ bool held_waits(void)
 {
     uint32_t self = ARENA_OWNER;
     for (struct held *held; (held = held_as(self)) != 0;) {
-        if (moves(held, HELD_WOKEN, HELD_AWAKE))
+        if (held->step == HELD_WOKEN) {
             take(SIGCONT, 0, 0);
+            moves(held, HELD_WOKEN, HELD_AWAKE);
+        }
         if (moves(held, HELD_TO_STOP, HELD_STOPPING))
             stop_self(held, self);
         else if (take(JACKET_SIGNAL, 0, REST_NS) && held->step != HELD_TO_STOP)
