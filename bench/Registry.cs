@@ -31,6 +31,9 @@ internal static class Registry
         new RuntimeBenchmark(),
         new BackupBenchmark(),
         new LargeFileBenchmark(),
+        new GroupBenchmark(),
+        new RateBenchmark(),
+        new ServiceBenchmark(),
         .. GrowthLoads.All.Select(load => new GrowthBenchmark(load, isLarge)),
     ];
 

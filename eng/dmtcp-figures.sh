@@ -1,18 +1,21 @@
 #!/usr/bin/env bash
 # DMTCP and ARTEMIS on the same program, turn by turn: how long it stands, as it sees it itself, and what is stored.
 # The program has 1 GiB and rewrites 1 % of its pages before each checkpoint (bench/Artemis/programs/resident.c, watch).
+# With PROCESSES, so many equal ones have that memory together, and the longest that any of them stood counts.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
-[ -x "${1:-}/bin/dmtcp_launch" ] || { echo "eng/dmtcp-figures.sh D [ROUNDS]: D is DMTCP, built." >&2; exit 2; }
-dmtcp=$(realpath "$1")/bin rounds=${2:-15} port=$((20000 + $$ % 20000))
+[ -x "${1:-}/bin/dmtcp_launch" ] \
+  || { echo "eng/dmtcp-figures.sh D [ROUNDS [PROCESSES]]: D is DMTCP, built." >&2; exit 2; }
+dmtcp=$(realpath "$1")/bin rounds=${2:-15} processes=${3:-1} port=$((20000 + $$ % 20000))
 ccrctl=${CCR_ARTIFACTS:-$PWD/artifacts}/bin/Ccr.Ccrctl/release/ccrctl
 work=$(mktemp -d)
 gcc -O2 -o "$work/resident" bench/Artemis/programs/resident.c || exit 2
+program=("$work/resident" watch $((1024 / processes)) 1 "$processes")
 mkfifo "$work/to-dmtcp" "$work/from-dmtcp" "$work/to-ours" "$work/from-ours"
 
 "$dmtcp/dmtcp_launch" --new-coordinator -p "$port" --no-gzip --ckptdir "$work" \
-  "$work/resident" watch 1024 1 <"$work/to-dmtcp" >"$work/from-dmtcp" 2>"$work/dmtcp-says" &
-"$ccrctl" artemis run --group figures --dir "$work" --keep 60 -- "$work/resident" watch 1024 1 \
+  "${program[@]}" <"$work/to-dmtcp" >"$work/from-dmtcp" 2>"$work/dmtcp-says" &
+"$ccrctl" artemis run --group figures --dir "$work" --keep 60 -- "${program[@]}" \
   <"$work/to-ours" >"$work/from-ours" &
 exec 5>"$work/to-dmtcp" 6<"$work/from-dmtcp" 7>"$work/to-ours" 8<"$work/from-ours"
 
@@ -33,7 +36,8 @@ for round in $(seq 0 "$rounds"); do
   echo again >&5 && read -r _ <&6
   "$dmtcp/dmtcp_command" -p "$port" -bc >/dev/null 2>&1 || { echo "DMTCP took no checkpoint." >&2; exit 1; }
   echo gap >&5 && read -r _ _ _ theirs <&6
-  image=$(find "$work" -name 'ckpt_*.dmtcp' -printf '%s\n' | sort -n | tail -n 1)
+  image=$(find "$work" -name 'ckpt_*.dmtcp' -printf '%s\n' | paste -sd+)
+  image=$((image))
   echo again >&7 && read -r _ <&8
   taken=$("$ccrctl" artemis checkpoint figures --dir "$work" --json) || { echo "$taken" >&2; exit 1; }
   echo gap >&7 && read -r _ _ _ ours <&8

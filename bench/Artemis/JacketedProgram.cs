@@ -38,9 +38,21 @@ internal sealed class JacketedProgram : IDisposable
             directory, group,
             ["run", "--group", group, "--dir", directory, "--data", data, "--keep", "60", .. how, "--", .. words]);
 
+    /// <summary>The same, with as many checkpoints kept as usual, and not as root: servers refuse that.</summary>
+    internal static JacketedProgram Serve(
+        string directory, string group, string data, string[] how, params string[] words)
+    {
+        string[] user = Environment.IsPrivilegedProcess ? ["unshare", "--map-user=65534", "--map-group=65534"] : [];
+        return new JacketedProgram(new GroupFolder(directory, group), Plain(
+        [
+            .. user, "dotnet", Built, "artemis", "run", "--group", group, "--dir", directory, "--data", data, .. how,
+            "--", .. words,
+        ]));
+    }
+
     /// <summary>Keeps a backup at a node; the first line says that it does.</summary>
-    internal static JacketedProgram KeepBackup(string directory, string group, string data) =>
-        Start(directory, group, ["backup", group, "--dir", directory, "--data", data, "--keep", "60"]);
+    internal static JacketedProgram KeepBackup(string directory, string group, string data, int keep = 60) =>
+        Start(directory, group, ["backup", group, "--dir", directory, "--data", data, "--keep", $"{keep}"]);
 
     /// <summary>Lets a dead one go on, by the ccrctl that is given.</summary>
     internal static JacketedProgram Restart(string directory, string group, string ccrctl) =>
@@ -97,12 +109,23 @@ internal sealed class JacketedProgram : IDisposable
     /// <summary>Takes a checkpoint, as everybody may: an atomic action over the group's Server.</summary>
     internal async Task<CheckpointReport> CheckpointAsync(CcrClient client, CancellationToken cancellation)
     {
+        await CommitAsync(client, cancellation);
+        return LastCommitted();
+    }
+
+    /// <summary>The same, without a look at what came of it.</summary>
+    internal async Task CommitAsync(CcrClient client, CancellationToken cancellation)
+    {
         await using AtomicAction action = await client.TransOpenAsync([Folder.LastServerName!], null, cancellation);
         CcrOutcome outcome = await action.TransCloseAsync(cancellation: cancellation);
-        return outcome.IsCommitted
-            ? GroupReport.Read(Folder).Checkpoints.Last(c => c.Status == CheckpointStatus.Committed)
-            : throw new InvalidOperationException($"No checkpoint: {outcome.Refusal!.Text}");
+        if (!outcome.IsCommitted)
+        {
+            throw new InvalidOperationException($"No checkpoint: {outcome.Refusal!.Text}");
+        }
     }
+
+    internal CheckpointReport LastCommitted() =>
+        GroupReport.Read(Folder).Checkpoints.Last(c => c.Status == CheckpointStatus.Committed);
 
     /// <summary>kill -9 of the program; whoever served it ends by itself.</summary>
     internal async Task KillAsync(CancellationToken cancellation)

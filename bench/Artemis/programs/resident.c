@@ -2,15 +2,18 @@
  * A program with much memory, for the figures of `ccr bench artemis`.
  *
  *   resident serve MIB PERCENT         fills MIB of memory; for each line on stdin it rewrites PERCENT of the pages
- *                                      (drawn anew each time) and answers "dirtied PAGES"
+ *                                      (drawn anew each time) and answers "dirtied PAGES gap 0"
  *   resident watch MIB PERCENT         the same, but it looks at the clock all the time; "dirtied PAGES gap NS" tells
  *                                      the longest time that it did not, since the line before; "gap" rewrites nothing
+ *   resident serve|watch MIB PERCENT N the same in each of N processes, which pass the line on to each other; the
+ *                                      answer has the sum of their pages, and the longest gap of all
  *   resident floor MIB PERCENT ROUNDS  what a pause cannot be shorter than: rewrites as many pages, and times both
  *                                      PAGEMAP_SCANs of the region and the copying of those pages into memory that
  *                                      exists already; prints nanoseconds, a line a round
  *   resident least MIB PERCENT ROUNDS  the same with scans that do not ask whether a page is a file's
  *   resident work ROUNDS KIB           after a line: a fixed amount of arithmetic; each round rewrites KIB of its
  *                                      memory; prints the nanoseconds that all of it took
+ *   resident turns ROUNDS KIB          says "ready", and does the same for each line
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -88,28 +91,74 @@ static size_t rewrite(unsigned char *memory, size_t pages, unsigned percent)
     return count;
 }
 
-static int serve(size_t pages, unsigned percent)
+/* The child of this process, if it has one: it gets each line too, and answers in the same words. */
+static FILE *to_next, *from_next;
+
+static void make_chain(unsigned processes)
 {
-    unsigned char *memory = fill(pages);
+    for (; processes > 1; processes--) {
+        int down[2], up[2];
+        pid_t child = pipe(down) < 0 || pipe(up) < 0 ? -1 : fork();
+        if (child < 0) {
+            fail("fork");
+        }
+        if (child > 0) {
+            close(down[0]), close(up[1]);
+            to_next = fdopen(down[1], "w"), from_next = fdopen(up[0], "r");
+            return;
+        }
+        dup2(down[0], STDIN_FILENO), dup2(up[1], STDOUT_FILENO);
+        close(down[0]), close(down[1]), close(up[0]), close(up[1]);
+    }
+}
+
+static void say_ready(void)
+{
     char line[64];
+    if (from_next != NULL && fgets(line, sizeof line, from_next) == NULL) {
+        fail("the next process");
+    }
     puts("ready");
     fflush(stdout);
+}
+
+static void answer(const char *line, size_t dirtied, uint64_t gap)
+{
+    char said[64];
+    size_t more = 0;
+    unsigned long long other = 0;
+    if (to_next != NULL && (fputs(line, to_next) < 0 || fflush(to_next) != 0 ||
+                            fgets(said, sizeof said, from_next) == NULL ||
+                            sscanf(said, "dirtied %zu gap %llu", &more, &other) != 2)) {
+        fail("the next process");
+    }
+    printf("dirtied %zu gap %llu\n", dirtied + more, other > gap ? other : (unsigned long long)gap);
+    fflush(stdout);
+}
+
+static int serve(size_t pages, unsigned percent, unsigned processes)
+{
+    make_chain(processes);
+    state += (uint64_t)getpid(); /* no two have the same pages */
+    unsigned char *memory = fill(pages);
+    char line[64];
+    say_ready();
     while (fgets(line, sizeof line, stdin) != NULL) {
-        printf("dirtied %zu\n", rewrite(memory, pages, percent));
-        fflush(stdout);
+        answer(line, rewrite(memory, pages, percent), 0);
     }
     return 0;
 }
 
 /* Whoever stops it, and however, it sees how long it stood. It naps between two looks: the CPU stays free. */
-static int watch(size_t pages, unsigned percent)
+static int watch(size_t pages, unsigned percent, unsigned processes)
 {
+    make_chain(processes);
+    state += (uint64_t)getpid();
     unsigned char *memory = fill(pages);
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    const struct timespec nap = {0, 50000};
+    const struct timespec nap = {0, 50000 * processes};
     char line[64];
-    puts("ready");
-    fflush(stdout);
+    say_ready();
     for (uint64_t last = now_ns(), gap = 0;;) {
         nanosleep(&nap, NULL);
         uint64_t now = now_ns();
@@ -119,9 +168,7 @@ static int watch(size_t pages, unsigned percent)
             if (fgets(line, sizeof line, stdin) == NULL) {
                 return 0;
             }
-            size_t dirtied = strcmp(line, "gap\n") == 0 ? 0 : rewrite(memory, pages, percent);
-            printf("dirtied %zu gap %llu\n", dirtied, (unsigned long long)gap);
-            fflush(stdout);
+            answer(line, strcmp(line, "gap\n") == 0 ? 0 : rewrite(memory, pages, percent), gap);
             gap = 0;
             last = now_ns();
         }
@@ -192,15 +239,14 @@ static int floor_of_pause(size_t pages, unsigned percent, unsigned rounds)
     return 0;
 }
 
-static int work(unsigned rounds, size_t kib)
+static int work(unsigned char *memory, unsigned rounds, size_t kib)
 {
     while (getchar() != '\n') {
         if (feof(stdin)) {
             return 2;
         }
     }
-    unsigned char *memory = fill(kib * 1024 / PAGE);
-    uint64_t began = now_ns(), sum = 0;
+    uint64_t began = now_ns(), sum = draw();
     for (unsigned i = 0; i < rounds; i++) {
         for (unsigned k = 0; k < 1000000; k++) {
             sum += draw() & 1;
@@ -210,25 +256,31 @@ static int work(unsigned rounds, size_t kib)
         }
     }
     printf("%llu %llu\n", (unsigned long long)(now_ns() - began), (unsigned long long)sum);
-    return 0;
+    return fflush(stdout);
 }
 
 int main(int count, char **argument)
 {
-    if (count == 4 && strcmp(argument[1], "watch") == 0) {
-        return watch(strtoul(argument[2], NULL, 10) << 8, (unsigned)atoi(argument[3]));
-    }
-    if (count == 4 && strcmp(argument[1], "serve") == 0) {
-        return serve(strtoul(argument[2], NULL, 10) << 8, (unsigned)atoi(argument[3]));
+    if ((count == 4 || count == 5) && (strcmp(argument[1], "watch") == 0 || strcmp(argument[1], "serve") == 0)) {
+        return (argument[1][0] == 'w' ? watch : serve)(strtoul(argument[2], NULL, 10) << 8, (unsigned)atoi(argument[3]),
+                                                       count == 5 ? (unsigned)atoi(argument[4]) : 1);
     }
     if (count == 5 && (strcmp(argument[1], "floor") == 0 || strcmp(argument[1], "least") == 0)) {
         asked_too = argument[1][0] == 'f' ? FILE_PAGE : 0;
         return floor_of_pause(
             strtoul(argument[2], NULL, 10) << 8, (unsigned)atoi(argument[3]), (unsigned)atoi(argument[4]));
     }
-    if (count == 4 && strcmp(argument[1], "work") == 0) {
-        return work((unsigned)atoi(argument[2]), strtoul(argument[3], NULL, 10));
+    if (count == 4 && (strcmp(argument[1], "work") == 0 || strcmp(argument[1], "turns") == 0)) {
+        unsigned rounds = (unsigned)atoi(argument[2]);
+        size_t kib = strtoul(argument[3], NULL, 10);
+        unsigned char *memory = fill(kib * 1024 / PAGE);
+        if (argument[1][0] == 'w') {
+            return work(memory, rounds, kib);
+        }
+        for (say_ready(); work(memory, rounds, kib) == 0;) {
+        }
+        return 0;
     }
-    fputs("resident serve|watch MIB PERCENT | floor|least MIB PERCENT ROUNDS | work ROUNDS KIB\n", stderr);
+    fputs("resident serve|watch MIB PERCENT [N] | floor|least MIB PERCENT ROUNDS | work|turns ROUNDS KIB\n", stderr);
     return 2;
 }
