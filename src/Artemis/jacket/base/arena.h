@@ -29,6 +29,9 @@ enum scratch {
     SCRATCH_ENDS,                 /* i64 for each descriptor of a restart: the other end of its socket */
     SCRATCH_BEFORE,               /* struct keeper, and what it knows (before/) */
     SCRATCH_COMMON,               /* struct common; this one and the keeper are the same in all of a group */
+    SCRATCH_WATCHED,              /* mappings of shared memory whose marks this process tells */
+    SCRATCH_FORKED,               /* one page that tells whether it has forked */
+    SCRATCH_SUMS,                 /* of the pages of shared memory that it has saved */
     SCRATCH_OWNER,                /* u32: the process whose arena this is; a fork wipes it */
     TABLE_COUNT,
 };
@@ -91,6 +94,7 @@ struct arena {
     char failure_text[FAILURE_TEXT_BYTES];
 
     uint64_t populated_floor, dirty_floor; /* where the runs of the region begin that is being scanned */
+    uint64_t next_summed;         /* where in SCRATCH_SUMS those of the next region begin */
     uint64_t slab_device, slab_inode;
     uint64_t slab_mapped;         /* octets mapped at SLAB_BASE */
     uint64_t slab_present;        /* octets that the file surely has pages for */

@@ -3,6 +3,7 @@
 #define CCR_JACKET_COMMON_H
 
 #include "arena.h"
+#include "marks.h"
 #include "text.h"
 
 #define BOUND_MOST 256
@@ -66,6 +67,7 @@ struct common {
     uint32_t is_begun;
     volatile uint32_t is_holding;             /* process 1 has copies of the members' descriptors */
     volatile uint32_t claiming_first;         /* members that saved shared memory last time, until they have looked */
+    volatile uint32_t claimers_done;          /* changes when a member has made its claims */
     volatile uint32_t stages_passed;
     volatile uint32_t arrived[STAGE_COUNT];
     volatile uint32_t has_failed;             /* a process could not be built anew */
@@ -81,6 +83,8 @@ struct common {
     uint32_t needs_cut;                       /* the last one had what only process 1 can save */
     volatile uint32_t held_count, held_round;
     struct held held[HELD_MOST];
+    uint32_t marks_round;                     /* each cut closes one of the two, and begins the other anew */
+    struct marks marks[2];
     uint32_t bound_count;
     struct {
         uint64_t socket;

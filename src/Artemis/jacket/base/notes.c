@@ -7,7 +7,7 @@
 #define TIMERS_MOST 4096
 
 static const char *noted;
-static bool has_advice, has_guards, has_semaphore, has_owner, is_point_of[TIMERS_MOST];
+static bool has_advice, has_guards, has_semaphore, has_owner, has_unmarked, is_point_of[TIMERS_MOST];
 static int locked;
 
 const char *hooks_unsupported(void)
@@ -38,6 +38,21 @@ void hooks_note_guards(void)
 bool hooks_saw_guards(void)
 {
     return has_guards;
+}
+
+void hooks_note_unmarked(void)
+{
+    has_unmarked = true;
+}
+
+bool hooks_saw_unmarked(void)
+{
+    return has_unmarked;
+}
+
+void hooks_forget_unmarked(void)
+{
+    has_unmarked = false;
 }
 
 void hooks_note_locked(int flags)

@@ -18,6 +18,11 @@ bool hooks_saw_advice(void);
 void hooks_note_guards(void);
 bool hooks_saw_guards(void);
 
+/* Shared memory may have changed without a mark: it was given back, or mapped once more. */
+void hooks_note_unmarked(void);
+bool hooks_saw_unmarked(void);
+void hooks_forget_unmarked(void);
+
 /* What mlockall was told last; 0: nothing. */
 void hooks_note_locked(int flags);
 int hooks_locked(void);

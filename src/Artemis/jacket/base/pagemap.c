@@ -17,6 +17,7 @@ enum scan_flag { SCAN_PROTECT = 1, SCAN_CHECK_WATCHED = 2 };
 #define BIT_SWAPPED (1ull << 62)
 #define BIT_FILE (1ull << 61)
 #define BIT_GUARD (1ull << 58)
+#define BIT_PROTECTED (1ull << 57)
 #define BIT_ONE_HAS_IT (1ull << 56)
 #define BIT_SOFT_DIRTY (1ull << 55)
 
@@ -33,6 +34,7 @@ struct scan_request {
 
 #define PAGEMAP_SCAN_CALL _IOWR('f', 16, struct scan_request)
 #define SCAN_ANSWERS (1u << 20)
+#define TABLE_SPAN (2ull << 20) /* of one page table */
 
 void runs_clear(void)
 {
@@ -41,7 +43,7 @@ void runs_clear(void)
     ARENA->populated_floor = ARENA->dirty_floor = 0;
 }
 
-static bool append(unsigned table_index, uint64_t start, uint64_t end)
+bool runs_append(unsigned table_index, uint64_t start, uint64_t end)
 {
     struct table *runs = table(table_index);
     struct run *last = (struct run *)(runs->data + runs->used) - 1;
@@ -72,8 +74,8 @@ static bool add(struct question question, uint64_t start, uint64_t end, bool of_
 {
     if (of_file && question.backing == NAMED_FILE)
         return true;
-    return append(SECTION_POPULATED, start, end) &&
-           (!question.changed_too || !(written || of_file) || append(SECTION_DIRTY, start, end));
+    return runs_append(SECTION_POPULATED, start, end) &&
+           (!question.changed_too || !(written || of_file) || runs_append(SECTION_DIRTY, start, end));
 }
 
 /*
@@ -190,23 +192,51 @@ bool pagemap_scan_knows_guards(void)
     return RAW(SYS_ioctl, ARENA->own_fds[OWN_PAGEMAP], PAGEMAP_SCAN_CALL, &request) >= 0;
 }
 
-bool pagemap_guards(uint64_t start, uint64_t end)
+/* Adds the runs of one category to a table; 0, or -errno. */
+static long list(unsigned table_index, struct scan_request request)
 {
     struct scan_run *answers = (struct scan_run *)table(SCRATCH_SCAN)->data;
-    struct scan_request request = {.size = sizeof request, .start = start, .end = end, .mask = IS_GUARD,
-                                   .return_mask = IS_GUARD, .answers = (uint64_t)answers,
-                                   .answers_length = SCAN_ANSWERS};
+    request.size = sizeof request;
+    request.return_mask = request.mask;
+    request.answers = (uint64_t)answers;
+    request.answers_length = SCAN_ANSWERS;
     for (long got = SCAN_ANSWERS; got == SCAN_ANSWERS; request.start = request.walk_end) {
         got = RAW(SYS_ioctl, ARENA->own_fds[OWN_PAGEMAP], PAGEMAP_SCAN_CALL, &request);
         if (got < 0)
-            return fail_number(FAILURE_SYSTEM, "The guard pages of the program cannot be listed: error ", -got, ".");
+            return got;
         for (long i = 0; i < got; i++) {
-            struct run *guards = table_add(SECTION_GUARDS, sizeof *guards);
-            if (!guards)
-                return false;
-            *guards = (struct run){answers[i].start, answers[i].end};
+            struct run *run = table_add(table_index, sizeof *run);
+            if (!run)
+                return -ENOMEM;
+            *run = (struct run){answers[i].start, answers[i].end};
         }
     }
+    return 0;
+}
+
+bool pagemap_guards(uint64_t start, uint64_t end)
+{
+    long error = list(SECTION_GUARDS, (struct scan_request){.start = start, .end = end, .mask = IS_GUARD});
+    return !error ||
+           fail_number(FAILURE_SYSTEM, "The guard pages of the program cannot be listed: error ", -error, ".");
+}
+
+bool pagemap_absent(uint64_t start, uint64_t end)
+{
+    return !list(SECTION_POPULATED,
+                 (struct scan_request){.start = start, .end = end, .inverted = IS_PRESENT, .mask = IS_PRESENT});
+}
+
+/* The scan passes over a page table that the kernel has freed, since all its pages were written and then left it. */
+bool pagemap_unprotected(uint64_t start, uint64_t end)
+{
+    if (list(SECTION_DIRTY, (struct scan_request){.flags = SCAN_PROTECT | SCAN_CHECK_WATCHED, .start = start,
+                                                  .end = end, .mask = IS_WRITTEN}))
+        return false;
+    for (uint64_t page = start, bits; page < end; page = (page + TABLE_SPAN) & ~(TABLE_SPAN - 1))
+        if (RAW(SYS_pread64, ARENA->own_fds[OWN_PAGEMAP], &bits, 8, page / PAGE_SIZE_BYTES * 8) != 8 ||
+            !(bits & BIT_PROTECTED))
+            return false;
     return true;
 }
 

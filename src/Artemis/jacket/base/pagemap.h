@@ -25,7 +25,16 @@ long pagemap_changed(uint64_t start, uint64_t end, enum backing backing);
 bool pagemap_scan_knows_guards(void);
 /* Appends the program's guard pages to SECTION_GUARDS. */
 bool pagemap_guards(uint64_t start, uint64_t end);
+/* Appends the pages that are not in this process's page table to SECTION_POPULATED. */
+bool pagemap_absent(uint64_t start, uint64_t end);
+/*
+ * Of a range that was protected whole: appends the pages that are not any more to SECTION_DIRTY, and protects them
+ * again. False: it cannot be told.
+ */
+bool pagemap_unprotected(uint64_t start, uint64_t end);
 
+/* Adds to SECTION_POPULATED or SECTION_DIRTY; runs of one region that touch become one. */
+bool runs_append(unsigned table_index, uint64_t start, uint64_t end);
 /* Empties both tables. */
 void runs_clear(void);
 

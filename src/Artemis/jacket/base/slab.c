@@ -204,13 +204,14 @@ bool slab_write_pages(uint64_t *slab_length, uint64_t *dirty_pages)
     const struct region *region = TABLE_AT(SECTION_REGIONS, struct region);
     uint64_t offset = ARENA->slab_pages_offset;
     warm_up(offset, offset + dirty_octets());
-    for (; run < last; run++) {
-        while (region->end <= run->start)
-            region++; /* a run lies within one region, and both ascend */
-        if (!put_run(&gathered, offset, run->start, run->end, region->protection & 1))
-            return false;
-        offset += run->end - run->start;
-    }
+    for (; run < last; run++)
+        for (uint64_t start = run->start, end; start < run->end; offset += end - start, start = end) {
+            while (region->end <= start)
+                region++; /* a run lies in regions that touch, and both ascend */
+            end = region->end < run->end ? region->end : run->end;
+            if (!put_run(&gathered, offset, start, end, region->protection & 1))
+                return false;
+        }
     *slab_length = offset;
     *dirty_pages = (offset - ARENA->slab_pages_offset) / PAGE_SIZE_BYTES;
     return put_gathered(&gathered);

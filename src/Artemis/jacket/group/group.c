@@ -20,6 +20,7 @@
 #include "restore_captures.h"
 #include "restore_numbers.h"
 #include "restore_steps.h"
+#include "shared_marks.h"
 #include "slab.h"
 #include "stopped.h"
 #include "syscalls.h"
@@ -126,6 +127,7 @@ static bool save(const struct group_call *call)
         !tree_save_terminals() || !captures_save() || !sysv_save())
         return false;
     leave_signals_to_members();
+    marks_close();
     return claim_captures() && slab_open(ARENA->slab_path) && slab_write_head(ARENA->number, false);
 }
 

@@ -1,7 +1,8 @@
 /*
  * Advice that stays with memory (madvise, mlock, a stack that grows) is told by /proc/self/smaps alone, which is slow
  * to read for a large program: it is read only once the program has given some. These call the kernel by themselves,
- * since allocators call them before the C library's functions can be looked for.
+ * since allocators call them before the C library's functions can be looked for. Shared memory that is given back, or
+ * written through a second mapping, changes without a mark: that is noted too.
  */
 #define _GNU_SOURCE
 #include "real.h"
@@ -9,6 +10,7 @@
 #include "pagemap.h"
 #include "syscalls.h"
 
+#include <stdarg.h>
 #include <sys/mman.h>
 
 #define WIPE_ON_FORK 18 /* MADV_WIPEONFORK */
@@ -25,7 +27,11 @@ HOOK int madvise(void *address, size_t octets, int advice)
 {
     if (advice == MADV_DONTFORK || advice == MADV_DONTDUMP || advice == WIPE_ON_FORK)
         hooks_note_advice();
+    if (advice == MADV_REMOVE)
+        hooks_note_unmarked();
     long result = RAW(SYS_madvise, address, octets, advice);
+    if (advice == MADV_REMOVE) /* a checkpoint may have come in between */
+        hooks_note_unmarked();
     if (advice == GUARD_INSTALL && result == 0)
         hooks_note_guards();
     return (int)answer(result);
@@ -39,6 +45,18 @@ HOOK void *mmap(void *address, size_t octets, int protection, int flags, int des
 }
 
 extern __typeof__(mmap) mmap64 __attribute__((visibility("default"), alias("mmap")));
+
+HOOK void *mremap(void *address, size_t octets, size_t new_octets, int flags, ...)
+{
+    va_list more;
+    va_start(more, flags);
+    void *to = flags & (MREMAP_FIXED | MREMAP_DONTUNMAP) ? va_arg(more, void *) : 0;
+    va_end(more);
+    long result = RAW(SYS_mremap, address, octets, new_octets, flags, to);
+    if (!octets || (flags & MREMAP_DONTUNMAP))
+        hooks_note_unmarked();
+    return (void *)answer(result);
+}
 
 HOOK int mlock(const void *address, size_t octets)
 {

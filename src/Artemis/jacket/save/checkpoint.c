@@ -19,6 +19,7 @@
 #include "numbers.h"
 #include "presence.h"
 #include "process.h"
+#include "shared_marks.h"
 #include "signals.h"
 #include "slab.h"
 #include "start.h"
@@ -102,6 +103,7 @@ static void lead_in_cut(void)
         conversation_failed(ARENA->failure_code, ARENA->failure_text);
         return;
     }
+    marks_tell();
     if (conversation_stand()) {
         if (!take())
             conversation_failed(ARENA->failure_code, ARENA->failure_text);

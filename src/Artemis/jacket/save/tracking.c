@@ -13,10 +13,14 @@
 #include "arena.h"
 #include "maps.h"
 #include "pagemap.h"
+#include "shared_marks.h"
+#include "shared_pages.h"
 #include "syscalls.h"
 #include "text.h"
 
 #define FEATURE_WP_ASYNC (1 << 15)
+#define SLIGHT_BYTES (64 << 10)
+#define TOGETHER_MOST 32
 
 static bool open_userfault(void)
 {
@@ -99,13 +103,15 @@ static bool scan_region(const struct region *region, bool full)
 {
     enum backing backing = backing_of(region);
     bool readable = region->protection & 1;
+    struct table *dirty = table(SECTION_DIRTY), *populated = table(SECTION_POPULATED);
+    uint64_t dirty_before = ARENA->dirty_floor = dirty->used;
+    uint64_t populated_before = ARENA->populated_floor = populated->used;
+    if (shared_pages_are_compared(region))
+        return shared_pages_scan(region);
     if (backing == NAMELESS_FILE && readable)
         RAW(SYS_madvise, region->start, region->end - region->start, MADV_POPULATE_READ); /* its file has no name */
     else if ((region->kind & REGION_SHARED) && readable)
         bring_in(region);
-    struct table *dirty = table(SECTION_DIRTY), *populated = table(SECTION_POPULATED);
-    uint64_t dirty_before = ARENA->dirty_floor = dirty->used;
-    uint64_t populated_before = ARENA->populated_floor = populated->used;
     if (region->kind & REGION_VDSO)
         return add_run(SECTION_POPULATED, region) && (!full || add_run(SECTION_DIRTY, region));
     bool watched = may_be_watched(region);
@@ -132,16 +138,47 @@ static bool scan_region(const struct region *region, bool full)
     return true;
 }
 
+/* Few of its pages can be the program's own, and it may be asked as a file's. */
+static bool is_slight(const struct region *region)
+{
+    return has_pages(region) && may_be_watched(region) && backing_of(region) != NAMELESS_FILE &&
+           (region->end - region->start <= SLIGHT_BYTES || (region->inode && !(region->protection & PROT_WRITE)));
+}
+
+/* Most regions are pieces of libraries that touch: the kernel takes longer for a call than for their pages. */
+static bool scan_together(const struct region *first, const struct region *end)
+{
+    uint64_t dirty_before = ARENA->dirty_floor = table(SECTION_DIRTY)->used;
+    uint64_t populated_before = ARENA->populated_floor = table(SECTION_POPULATED)->used;
+    if (pagemap_changed(first->start, end[-1].end, NAMED_FILE) >= 0)
+        return true;
+    table(SECTION_DIRTY)->used = dirty_before;
+    table(SECTION_POPULATED)->used = populated_before;
+    for (; first < end; first++) /* one is new, and the marks of those before it are used up */
+        if (!scan_region(first, true))
+            return false;
+    return true;
+}
+
 bool tracking_scan(bool full)
 {
     runs_clear();
-    struct region *regions = TABLE_AT(SECTION_REGIONS, struct region);
-    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_REGIONS, struct region); i++)
-        if (has_pages(&regions[i]) && !scan_region(&regions[i], full || ARENA->tracking == TRACKING_WHOLE))
+    shared_pages_begin(full);
+    const struct region *region = TABLE_AT(SECTION_REGIONS, struct region);
+    const struct region *end = region + TABLE_COUNT_OF(SECTION_REGIONS, struct region);
+    for (const struct region *next; region < end; region = next) {
+        bool joins = !full && is_slight(region);
+        for (next = region + 1; joins && next < end && next - region < TOGETHER_MOST; next++)
+            if (next->start != next[-1].end || !is_slight(next))
+                break;
+        if (next - region > 1 ? !scan_together(region, next)
+                              : has_pages(region) && !scan_region(region, full || ARENA->tracking == TRACKING_WHOLE))
             return false;
+    }
+    shared_pages_end();
     if (ARENA->tracking == TRACKING_SOFT_DIRTY)
         soft_dirty_clear();
-    return true;
+    return !ARENA->in_group || marks_watch();
 }
 
 bool tracking_start(void)
