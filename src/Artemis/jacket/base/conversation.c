@@ -12,6 +12,7 @@
 #include "text.h"
 
 #define PATIENCE_SECONDS 10
+#define SHORT_FRAME 128
 #define LONGEST_BODY (1u << 20)
 
 static void lose_connection(void)
@@ -39,7 +40,14 @@ static bool send_octets(const void *octets, uint64_t length)
 static bool send_frame(uint32_t type, const void *body, uint64_t length)
 {
     uint32_t head[2] = {(uint32_t)length, type};
-    return ARENA->own_fds[OWN_SOCKET] >= 0 && send_octets(head, sizeof head) && send_octets(body, length);
+    char whole[SHORT_FRAME]; /* the server is woken once, and not twice */
+    if (ARENA->own_fds[OWN_SOCKET] < 0)
+        return false;
+    if (length > sizeof whole - sizeof head)
+        return send_octets(head, sizeof head) && send_octets(body, length);
+    copy_octets(whole, head, sizeof head);
+    copy_octets(whole + sizeof head, body, length);
+    return send_octets(whole, sizeof head + length);
 }
 
 /* patient: wait without end for the first octet. */

@@ -77,14 +77,31 @@ static void add_pages(uint64_t start, uint64_t pages)
     }
 }
 
-static bool save_memory(struct saved_sysv *saved, uint64_t *next)
+/* The members' maps are read only if somebody has attached or detached it since this process did, at the last cut. */
+static bool is_attached_outside(const struct saved_sysv *saved, bool *is_listed)
 {
-    uint64_t pages = (saved->memory.shm_segsz + PAGE_SIZE_BYTES - 1) / PAGE_SIZE_BYTES, attached = 0;
-    if (*next == SYSV_BASE)
+    static struct {
+        int64_t id;
+        uint64_t count;
+    } inside[SYSV_MOST];
+    uint64_t place = TABLE_COUNT_OF(SECTION_SYSV, struct saved_sysv) - 1, count = 0;
+    if (saved->memory.shm_lpid == 1 && inside[place].id == saved->object.id &&
+        inside[place].count == saved->memory.shm_nattch)
+        return false;
+    if (!*is_listed)
         list_attachments();
+    *is_listed = true;
     for (uint64_t i = 0; i < TABLE_COUNT_OF(SCRATCH_SORT, int64_t); i++)
-        attached += TABLE_AT(SCRATCH_SORT, int64_t)[i] == saved->object.id;
-    if (saved->memory.shm_nattch > attached)
+        count += TABLE_AT(SCRATCH_SORT, int64_t)[i] == saved->object.id;
+    inside[place].id = saved->object.id;
+    inside[place].count = count;
+    return saved->memory.shm_nattch > count;
+}
+
+static bool save_memory(struct saved_sysv *saved, uint64_t *next, bool *is_listed)
+{
+    uint64_t pages = (saved->memory.shm_segsz + PAGE_SIZE_BYTES - 1) / PAGE_SIZE_BYTES;
+    if (is_attached_outside(saved, is_listed))
         return refuse(saved, used_outside);
     saved->at = *next;
     *next += pages * PAGE_SIZE_BYTES;
@@ -149,6 +166,7 @@ static bool save_queue(const struct saved_sysv *saved)
 bool sysv_save(void)
 {
     uint64_t next = SYSV_BASE;
+    bool is_listed = false;
     keeper_lock();
     sysv_forget_removed();
     keeper_unlock();
@@ -162,7 +180,7 @@ bool sysv_save(void)
         if (!(saved->object.use & SYSV_MADE) || sysv_control(&saved->object, IPC_STAT, &saved->rights) < 0)
             return refuse(saved, ", made outside the group or by an earlier run: let the group make it (ipcrm).");
         enum sysv_kind kind = saved->object.kind;
-        if (!could_be_made(saved) || !(kind == SYSV_MEMORY ? save_memory(saved, &next)
+        if (!could_be_made(saved) || !(kind == SYSV_MEMORY ? save_memory(saved, &next, &is_listed)
                                        : kind == SYSV_QUEUE ? save_queue(saved) : save_semaphores(saved)))
             return false;
     }

@@ -110,28 +110,40 @@ static bool finds_unheld(long netlink, long lookups)
 }
 
 /* An end within this machine that no process has: closed, or not accepted yet. Those that the door has called do not
- * count: it calls again. */
-static bool has_unheld_end(long lookups, uint16_t port, uint16_t peer_port, enum state states)
+ * count: it calls again. The kernel walks its whole table for each family that it is asked for. */
+static bool has_unheld_end(long lookups, uint8_t family, uint16_t port, enum state states)
 {
     struct {
         struct nlmsghdr head;
         struct inet_diag_req_v2 request;
     } question = {
         {.nlmsg_len = sizeof question, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
-        {.sdiag_protocol = IPPROTO_TCP, .idiag_states = states, .id = {.idiag_sport = port, .idiag_dport = peer_port}}};
+        {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = states, .id = {.idiag_sport = port}}};
     long netlink = RAW(SYS_socket, AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    bool is_found = false;
-    for (int turn = 0; turn < 2 && !is_found; turn++) {
-        question.request.sdiag_family = turn ? AF_INET6 : AF_INET;
-        is_found = RAW(SYS_write, netlink, &question, sizeof question) > 0 && finds_unheld(netlink, lookups);
-    }
+    bool is_found = RAW(SYS_write, netlink, &question, sizeof question) > 0 && finds_unheld(netlink, lookups);
     RAW(SYS_close, netlink);
     return is_found;
 }
 
 bool port_lingers(uint16_t port)
 {
-    return has_unheld_end(-1, port, 0, TIME_WAIT | FIN_WAIT2 | SENDS_ITS_END);
+    const enum state states = TIME_WAIT | FIN_WAIT2 | SENDS_ITS_END;
+    return has_unheld_end(-1, AF_INET, port, states) || has_unheld_end(-1, AF_INET6, port, states);
+}
+
+/* An end that its process has closed, with something that has not arrived yet. */
+static bool is_closed_and_sends(struct endpoint own, struct endpoint peer)
+{
+    struct tcp_lookup lookup = tcp_lookup_of(own, peer);
+    struct {
+        struct nlmsghdr head;
+        struct inet_diag_msg found;
+    } answer;
+    long netlink = RAW(SYS_socket, AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    bool is_found = RAW(SYS_write, netlink, &lookup, sizeof lookup) > 0 &&
+                    tcp_found_in(&answer.head, RAW(SYS_read, netlink, &answer, sizeof answer));
+    RAW(SYS_close, netlink);
+    return is_found && !answer.found.idiag_inode && ((1u << answer.found.idiag_state) & SENDS_ITS_END);
 }
 
 static bool has_all_arrived(const struct tcp_info *here, const struct descriptor *peer)
@@ -166,7 +178,7 @@ static bool connection_save(struct descriptor *socket)
     if (!peer && !is_in(&info, HAS_GOT_END)) {
         if (socket_at(other, (struct endpoint){0}))
             return not_now(socket, " leads to the program itself, which has not accepted it yet: ask again.");
-        return !unread || !has_unheld_end(-1, other.port, own.port, SENDS_ITS_END) || not_now(socket, is_behind);
+        return !unread || !is_closed_and_sends(other, own) || not_now(socket, is_behind);
     }
     struct pollfd urgent = {.fd = (int)socket->fd, .events = POLLPRI};
     RAW(SYS_poll, &urgent, 1, 0);
@@ -188,7 +200,7 @@ static bool connection_save(struct descriptor *socket)
 static bool listener_may_be_saved(const struct descriptor *socket, long lookups)
 {
     return !ARENA->in_group || !info_of(socket).tcpi_unacked ||
-           !has_unheld_end(lookups, endpoint_of(socket->address).port, 0, CLOSE_WAIT) ||
+           !has_unheld_end(lookups, (uint8_t)socket->domain, endpoint_of(socket->address).port, CLOSE_WAIT) ||
            not_now(socket, " of the program has not accepted a connection yet that may be its own: ask again.");
 }
 
