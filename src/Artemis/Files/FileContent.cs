@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Artemis;
@@ -9,7 +10,11 @@ namespace Ccr.Artemis;
 internal static class FileContent
 {
     private const int Page = WireWords.PageOctets;
-    private const int PieceOctets = 1 << 20;
+    private const int PieceOctets = 128 << 10; // it is hashed while it is in the processor's cache
+    private const long ShareOctetsLeast = 4 << 20; // worth a processor of its own
+
+    [ThreadStatic]
+    private static byte[]? s_piece;
 
     /// <summary>Reads a file, and keeps what differs from an earlier one.</summary>
     /// <param name="file">The file.</param>
@@ -20,13 +25,37 @@ internal static class FileContent
     internal static void Read(
         SafeFileHandle file, long size, FileImage? before, PartRoom room, List<FilePart> parts)
     {
-        KnownBlocks known = new(before);
-        byte[] piece = new byte[Math.Min(PieceOctets, FileVersion.EndOf(size))];
-        long at = 0;
-        foreach ((long start, long end) in FileRanges.DataOf(file, size))
+        ReadOnlyMemory<PageEntry> blocks = before?.Blocks.InOrder() ?? default;
+        int shares = (int)Math.Min(size / ShareOctetsLeast, Environment.ProcessorCount);
+        if (shares < 2)
+        {
+            parts.AddRange(Read(file, 0, size, new KnownBlocks(blocks, 0), room));
+            return;
+        }
+
+        long each = FileVersion.EndOf((size / shares) + 1);
+        List<FilePart>[] read = new List<FilePart>[shares];
+        try
+        {
+            Parallel.For(0, shares, share => read[share] = Read(
+                file, share * each, Math.Min(size, (share + 1) * each), new KnownBlocks(blocks, share * each), room));
+        }
+        catch (AggregateException all)
+        {
+            ExceptionDispatchInfo.Throw(all.InnerExceptions[0]);
+        }
+
+        parts.AddRange(read.SelectMany(share => share));
+    }
+
+    private static List<FilePart> Read(SafeFileHandle file, long from, long to, KnownBlocks known, PartRoom room)
+    {
+        List<FilePart> parts = [];
+        byte[] piece = s_piece ??= new byte[PieceOctets];
+        foreach ((long start, long end) in FileRanges.DataOf(file, to, from))
         {
             AddHole(known, start, room, parts);
-            for (at = start; at < end;)
+            for (long at = start; at < end;)
             {
                 int length = (int)Math.Min(PieceOctets, end - at);
                 Span<byte> octets = piece.AsSpan(0, (int)FileVersion.EndOf(length));
@@ -36,7 +65,8 @@ internal static class FileContent
             }
         }
 
-        AddHole(known, size, room, parts);
+        AddHole(known, to, room, parts);
+        return parts;
     }
 
     /// <summary>Where something was, zeros are now.</summary>
@@ -71,11 +101,11 @@ internal static class FileContent
     private static bool IsAsBefore(PageEntry known, ReadOnlySpan<byte> page) =>
         known.Place.IsZero ? !page.ContainsAnyExcept((byte)0) : PageHash.Of(page) == known.Hash;
 
-    /// <summary>The blocks of the file before, met in their order.</summary>
-    private sealed class KnownBlocks(FileImage? before)
+    /// <summary>The blocks of the file before, met in their order from an offset on.</summary>
+    private sealed class KnownBlocks(ReadOnlyMemory<PageEntry> all, long from)
     {
-        private readonly ReadOnlyMemory<PageEntry> _blocks = before?.Blocks.InOrder() ?? default;
-        private int _next;
+        private readonly ReadOnlyMemory<PageEntry> _blocks = all;
+        private int _next = PageMap.IndexOf(all.Span, (ulong)from);
 
         /// <summary>The block of an offset; one that there was not is one of zeros.</summary>
         internal PageEntry At(long offset)

@@ -10,6 +10,7 @@ internal sealed class PartRoom(string folder) : IDisposable
 {
     private const long MemoryMost = 256L << 20;
 
+    private readonly Lock _lock = new();
     private long _inMemory;
     private SafeFileHandle? _spool;
     private long _spooled;
@@ -17,6 +18,7 @@ internal sealed class PartRoom(string folder) : IDisposable
     /// <summary>Takes octets over: a multiple of a page.</summary>
     internal FilePart Take(long offset, ReadOnlySpan<byte> octets)
     {
+        using Lock.Scope held = _lock.EnterScope();
         if (_inMemory + octets.Length <= MemoryMost)
         {
             _inMemory += octets.Length;

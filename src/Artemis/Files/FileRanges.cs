@@ -11,9 +11,9 @@ internal static class FileRanges
     /// The ranges of data, ascending, in whole pages but for the file's end. Where a file system does not tell, all is
     /// data. A range is looked for when the one before it was dealt with.
     /// </summary>
-    internal static IEnumerable<(long Start, long End)> DataOf(SafeFileHandle file, long size)
+    internal static IEnumerable<(long Start, long End)> DataOf(SafeFileHandle file, long size, long from = 0)
     {
-        for (long at = 0; at < size;)
+        for (long at = from; at < size;)
         {
             long data = Libc.lseek(file, at, Libc.SeekData);
             if (data < 0 && Libc.LastError == Libc.NoMoreData)

@@ -7,17 +7,16 @@ namespace Ccr.Artemis;
 internal static class FolderCapture
 {
     /// <summary>Adds what lies in the folders to the files that the program itself has open.</summary>
-    /// <param name="folders">Full paths.</param>
-    /// <param name="own">The group's own folder, which is no part of them.</param>
+    /// <param name="plain">What lies there.</param>
     /// <param name="before">The checkpoint that this one builds on, or null.</param>
     /// <param name="files">Those that are captured already.</param>
     /// <param name="reader">Reads what may have changed.</param>
     internal static void Read(
-        IReadOnlyList<string> folders, string own, CheckpointImage? before, List<CapturedFile> files,
+        List<(string Path, FileState State)> plain, CheckpointImage? before, List<CapturedFile> files,
         FileReader reader)
     {
         HashSet<FileKey> seen = [.. files.Select(file => file.Version.Key)];
-        foreach ((string path, FileState state) in Plain(folders, own))
+        foreach ((string path, FileState state) in plain)
         {
             if (seen.Add(state.Key))
             {
@@ -30,7 +29,7 @@ internal static class FolderCapture
     internal static void MoveOthers(IReadOnlyList<string> folders, string own, CheckpointImage image, Aside aside)
     {
         HashSet<string> paths = [.. image.Files.Values.Select(file => file.Version.Path)];
-        foreach ((string path, FileState state) in Plain(folders, own).ToArray())
+        foreach ((string path, FileState state) in Plain(folders, own))
         {
             if (!paths.Contains(path) && !image.Files.ContainsKey(state.Key))
             {
@@ -39,10 +38,15 @@ internal static class FolderCapture
         }
     }
 
-    private static IEnumerable<(string Path, FileState State)> Plain(IReadOnlyList<string> folders, string own) =>
-        folders.Where(Directory.Exists).SelectMany(NamedFiles.AllIn)
-            .Where(file => !file.Path.StartsWith(own + Path.DirectorySeparatorChar, StringComparison.Ordinal))
-            .Where(file => file.State.IsPlain);
+    /// <summary>The plain files in some folders.</summary>
+    /// <param name="folders">Full paths.</param>
+    /// <param name="own">The group's own folder, which is no part of them.</param>
+    internal static List<(string Path, FileState State)> Plain(IReadOnlyList<string> folders, string own)
+    {
+        string inOwn = own + Path.DirectorySeparatorChar;
+        return [.. folders.Where(Directory.Exists).SelectMany(NamedFiles.AllIn)
+            .Where(file => file.State.IsPlain && !file.Path.StartsWith(inOwn, StringComparison.Ordinal))];
+    }
 
     /// <summary>Reads a file that the program itself has not open, unless it holds what it held.</summary>
     internal static CapturedFile ReadOne(

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Ccr.Artemis;
 
 /// <summary>
@@ -32,21 +34,52 @@ internal static class Compaction
             return entry with { Place = place };
         }
 
-        IEnumerable<PageEntry> byPlace = image.Pages.InOrder().ToArray().Where(e => !e.Place.IsZero)
-            .OrderBy(e => e.Place.File).ThenBy(e => e.Place.Offset);
-        draft.Table.AddRange(byPlace.Select(Settled));
-        draft.Table.Sort((x, y) => x.Address.CompareTo(y.Address));
+        draft.Table.AddRange(WithBodies(image.Pages));
+        Span<PageEntry> table = CollectionsMarshal.AsSpan(draft.Table);
+        List<(PagePlace Place, int Line)> moving = [];
+        for (int line = 0; line < table.Length; line++)
+        {
+            if (sparse.Contains(table[line].Place.File))
+            {
+                moving.Add((table[line].Place, line));
+            }
+        }
+
+        foreach ((_, int line) in moving.OrderBy(one => one.Place.File).ThenBy(one => one.Place.Offset))
+        {
+            table[line] = Settled(table[line]);
+        }
+
         foreach (FileImage file in image.Files.Values)
         {
-            draft.Files.Add(file.Version with
+            PageEntry[] blocks = [.. WithBodies(file.Blocks)];
+            foreach (ref PageEntry block in blocks.AsSpan())
             {
-                Changed = [.. file.Blocks.InOrder().ToArray().Where(b => !b.Place.IsZero).Select(Settled)],
-            });
+                block = Settled(block);
+            }
+
+            draft.Files.Add(file.Version with { Changed = blocks });
         }
 
         (SegmentFile written, _) =
             draft.Finish(SegmentKind.Base, number, 0, top.ReadParts().Head);
         segments.Add(written, draft.Fresh);
+    }
+
+    private static ReadOnlySpan<PageEntry> WithBodies(PageMap map)
+    {
+        ReadOnlySpan<PageEntry> all = map.InOrder().Span;
+        Span<PageEntry> lines = LineMemory.Of(all.Length);
+        int count = 0;
+        foreach (ref readonly PageEntry line in all)
+        {
+            if (!line.Place.IsZero)
+            {
+                lines[count++] = line;
+            }
+        }
+
+        return lines[..count];
     }
 
     /// <summary>A body on its way is checked: damage must not be copied under a fresh trailer.</summary>
@@ -65,11 +98,20 @@ internal static class Compaction
         IReadOnlySet<long> kept = store.Kept();
         HashSet<long> staying = [.. kept.SelectMany(store.Segments.ChainOf)
             .Where(file => file.Footer.Number > number).SelectMany(file => file.References)];
-        IEnumerable<PagePlace> places = image.Pages.InOrder().ToArray().Select(e => e.Place)
-            .Concat(image.Files.Values.SelectMany(f => f.Blocks.InOrder().ToArray()).Select(b => b.Place));
-        return [.. places.Where(p => !p.IsZero).Distinct().GroupBy(p => p.File)
-            .Where(group => !staying.Contains(group.Key) && store.Segments.ById(group.Key) is { } file
-                && group.Count() < CopyBelow * file.Footer.BodiesCount)
-            .Select(group => group.Key)];
+        Dictionary<long, bool[]> needed = store.Segments.All.Where(file => !staying.Contains(file.Footer.Id))
+            .ToDictionary(file => file.Footer.Id, file => new bool[file.Footer.BodiesCount]);
+        foreach (PageMap map in image.Files.Values.Select(file => file.Blocks).Append(image.Pages))
+        {
+            foreach (ref readonly PageEntry line in map.InOrder().Span)
+            {
+                if (needed.TryGetValue(line.Place.File, out bool[]? bodies))
+                {
+                    bodies[(line.Place.Offset / WireWords.PageOctets) - 1] = true;
+                }
+            }
+        }
+
+        return [.. needed.Where(one => one.Value.AsSpan().Count(true) < CopyBelow * one.Value.Length)
+            .Select(one => one.Key)];
     }
 }

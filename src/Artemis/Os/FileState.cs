@@ -33,6 +33,19 @@ internal readonly record struct FileState(
     /// <summary>Of what stands under a name, a link itself too; null: nothing, or it cannot be looked at.</summary>
     internal static FileState? Under(string path) => FileStat.Under(path) is { } stat ? Of(stat) : null;
 
+    /// <summary>The same of a name in a folder: the kernel need not find that again.</summary>
+    internal static FileState? Under(Microsoft.Win32.SafeHandles.SafeFileHandle folder, string name)
+    {
+        try
+        {
+            return FileStat.Of(folder, name) is { } stat ? Of(stat) : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Of what a name leads to; null: nothing, or it cannot be looked at.</summary>
     internal static FileState? Behind(string path) => FileStat.Behind(path) is { } stat ? Of(stat) : null;
 

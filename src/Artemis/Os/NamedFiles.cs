@@ -14,6 +14,9 @@ internal static class NamedFiles
     private const int EntryHead = 19; // of struct dirent64: before the name
     private const uint AllRights = 0x1FF;
 
+    [ThreadStatic]
+    private static byte[]? s_entries;
+
     /// <summary>What a symbolic link leads to; null: it is none.</summary>
     internal static string? LinkTarget(string path)
     {
@@ -73,8 +76,13 @@ internal static class NamedFiles
     internal static List<string> Inside(string folder)
     {
         using SafeFileHandle open = Folder.Open(folder);
+        return Inside(open, folder);
+    }
+
+    private static List<string> Inside(SafeFileHandle open, string folder)
+    {
         List<string> names = [];
-        byte[] entries = new byte[BufferOctets];
+        byte[] entries = s_entries ??= new byte[BufferOctets];
         for (nint got; (got = Libc.getdents64(open, entries, entries.Length)) != 0;)
         {
             Succeeds((int)got, $"The folder '{folder}' was not read");
@@ -90,19 +98,27 @@ internal static class NamedFiles
     }
 
     /// <summary>All that is in a folder, and in those inside; links are not followed.</summary>
-    internal static IEnumerable<(string Path, FileState State)> AllIn(string folder)
+    internal static List<(string Path, FileState State)> AllIn(string folder)
     {
-        foreach (string path in Inside(folder).Select(name => Path.Combine(folder, name)))
+        List<(string Path, FileState State)> all = [];
+        AddAllIn(folder, all);
+        return all;
+    }
+
+    private static void AddAllIn(string folder, List<(string Path, FileState State)> all)
+    {
+        using SafeFileHandle open = Folder.Open(folder);
+        foreach (string name in Inside(open, folder))
         {
-            if (FileState.Under(path) is not { } state)
+            if (FileState.Under(open, name) is not { } state)
             {
                 continue; // it is gone
             }
 
-            yield return (path, state);
-            foreach ((string Path, FileState State) inner in state.IsFolder ? AllIn(path) : [])
+            all.Add((Path.Combine(folder, name), state));
+            if (state.IsFolder)
             {
-                yield return inner;
+                AddAllIn(all[^1].Path, all);
             }
         }
     }

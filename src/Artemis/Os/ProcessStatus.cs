@@ -5,12 +5,20 @@ namespace Ccr.Artemis;
 /// <summary>The lines of /proc/PID/status, or of a thread's.</summary>
 internal sealed class ProcessStatus
 {
-    private readonly Dictionary<string, string> _lines;
+    private readonly string _lines; // each behind a newline; the kernel masks one in a name
 
-    private ProcessStatus(Dictionary<string, string> lines) => _lines = lines;
+    private ProcessStatus(string text) => _lines = "\n" + text;
 
     /// <summary>What a line says, or "".</summary>
-    internal string this[string name] => _lines.GetValueOrDefault(name, "");
+    internal string this[string name]
+    {
+        get
+        {
+            int at = _lines.IndexOf($"\n{name}:", StringComparison.Ordinal);
+            ReadOnlySpan<char> rest = at < 0 ? "" : _lines.AsSpan(at + name.Length + 2);
+            return rest[..Math.Max(0, rest.IndexOf('\n'))].Trim().ToString();
+        }
+    }
 
     /// <summary>Filters of seccomp; an older kernel tells only that there are some.</summary>
     internal int Filters => Number("Seccomp_filters", "Seccomp");
@@ -40,24 +48,8 @@ internal sealed class ProcessStatus
 
     /// <summary>Null: there is none any more.</summary>
     /// <param name="path">"/proc/1000", "/proc/1000/task/1001".</param>
-    internal static ProcessStatus? Read(string path)
-    {
-        try
-        {
-            Dictionary<string, string> lines = new(StringComparer.Ordinal);
-            foreach (string line in File.ReadLines(path + "/status"))
-            {
-                int colon = line.IndexOf(':', StringComparison.Ordinal);
-                lines[line[..Math.Max(colon, 0)]] = line[(colon + 1)..].Trim();
-            }
-
-            return new ProcessStatus(lines);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
-    }
+    internal static ProcessStatus? Read(string path) =>
+        ProcFiles.Text(path + "/status") is { } text ? new ProcessStatus(text) : null;
 
     private static ulong Bit(int signal) => 1ul << (signal - 1);
 

@@ -21,20 +21,7 @@ internal static class ProcessTree
     internal static string About(int pid, string sentence) =>
         $"Process {pid} ({ProcessStatus.Read($"/proc/{pid}")?["Name"] ?? "ended"}): {sentence}";
 
-    private static int[] ChildrenOf(int pid)
-    {
-        try
-        {
-            return
-            [
-                .. Directory.GetDirectories($"/proc/{pid}/task")
-                    .SelectMany(thread => File.ReadAllText(thread + "/children").Split(' '))
-                    .Where(word => word.Length > 0).Select(word => int.Parse(word, CultureInfo.InvariantCulture)),
-            ];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return [];
-        }
-    }
+    private static IEnumerable<int> ChildrenOf(int pid) => ProcFiles.Threads($"/proc/{pid}")
+        .SelectMany(thread => (ProcFiles.Text(thread + "/children") ?? "").Split(' '))
+        .Where(word => word.Length > 0).Select(word => int.Parse(word, CultureInfo.InvariantCulture));
 }

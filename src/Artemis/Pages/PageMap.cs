@@ -132,7 +132,7 @@ internal sealed class PageMap
     }
 
     /// <summary>The first line whose address is not below this one.</summary>
-    private static int IndexOf(ReadOnlySpan<PageEntry> table, ulong address)
+    internal static int IndexOf(ReadOnlySpan<PageEntry> table, ulong address)
     {
         int low = 0, high = table.Length;
         while (low < high)

@@ -19,6 +19,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private static readonly TimeSpan Breath = TimeSpan.FromMilliseconds(1);
     private readonly Slabs _slabs = new();
     private readonly RestlessFiles _restless = new();
+    private HashSet<int> _lastCut = []; // nothing was against these: that can wait until they stand
     private bool _hasSeveral; // a jacket has said so, and no cut has found the first process alone since
 
     /// <summary>How long the program has stood for nothing at the last checkpoint that failed.</summary>
@@ -125,14 +126,25 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private async Task CutAsync(MemberGate gate, Standing standing, TimeSpan patience, CancellationToken cancellation)
     {
         int init = options.Folder.Init ?? throw new CheckpointFailedException("The program has ended.");
-        foreach (int pid in ProcessTree.Below(init))
+        (HashSet<int> known, _lastCut) = (_lastCut, []);
+        foreach (int pid in ProcessTree.Below(init).Where(pid => !known.Contains(pid) || !Sandbox.IsReady(pid)))
         {
             await AwaitReachableAsync(() => Gathering.WhyNot(pid, init), cancellation).ConfigureAwait(false);
         }
 
         standing.Number = store.NextNumber();
         Gathering gathering = new(gate.All, init, standing.Number, patience, options.Time);
-        await new Cut(gathering, standing, _slabs, store, options).RunAsync(cancellation).ConfigureAwait(false);
+        Cut cut = new(gathering, standing, _slabs, store, options);
+        try
+        {
+            await cut.RunAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (CheckpointFailedException) when (Sandbox.Objection(ProcessTree.Below(init), init) is { } objection)
+        {
+            throw new CheckpointFailedException(objection); // a jacket has said what follows from that
+        }
+
+        _lastCut = [.. cut.Members.Select(member => member.Pid)];
         _hasSeveral = standing.Members.Any(member => member.Slot > MemberHead.InitSlot);
     }
 

@@ -11,6 +11,9 @@ internal sealed class Cut(
 {
     private MemberConnection[] _members = [];
 
+    /// <summary>Those that have stood.</summary>
+    internal IReadOnlyList<MemberConnection> Members => _members;
+
     /// <summary>From the first signal until all go on.</summary>
     internal async Task RunAsync(CancellationToken cancellation)
     {
@@ -22,6 +25,7 @@ internal sealed class Cut(
             MemberConnection init = await gathering.InitAsync(limit.Token).ConfigureAwait(false);
             await StandAsync(init, limit.Token).ConfigureAwait(false);
             RefuseWhatWouldComeApart();
+            standing.Head = GroupHead.Write(standing.Members, isFull: standing.Before is null);
             standing.InVain = TimeSpan.Zero;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -76,14 +80,13 @@ internal sealed class Cut(
         PrepareHead asked = new() { Number = (ulong)standing.Number };
         await init.SendAsync(Frame.Of(FrameType.Prepare, asked, slab.Path, said)).ConfigureAwait(false);
         init.Signal();
-        foreach (MemberConnection member in _members) // they have run since they were looked at, or are new
+        // They have run since they were looked at, or are new.
+        if (Sandbox.Objection(_members.Select(member => member.Pid), init.Pid) is { } objection)
         {
-            if (Sandbox.Objection(member.Pid, init.Pid) is { } objection)
-            {
-                throw new CheckpointFailedException(ProcessTree.About(member.Pid, objection));
-            }
+            throw new CheckpointFailedException(objection);
         }
 
+        standing.LookAtFolders(options);
         ProgressBody told = await ExpectAsync(init, FrameType.Tentative, cancellation).ConfigureAwait(false);
         standing.Slabs[MemberHead.InitSlot] = ((long)told.SlabLength, false);
         standing.Progress = told;
@@ -102,7 +105,7 @@ internal sealed class Cut(
         }
 
         standing.Members = [.. heads, common];
-        standing.Head = GroupHead.Write(standing.Members, isFull: standing.Before is null);
+        standing.Head = GroupHead.WriteCaptures(standing.Members);
         standing.LookAtFiles(init.Pid, options);
         ProgressBody sum = standing.Progress;
         foreach ((MemberConnection member, MemberHead head) in _members.Zip(heads))

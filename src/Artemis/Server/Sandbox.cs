@@ -20,20 +20,32 @@ internal static class Sandbox
     /// <summary>Why no checkpoint may be asked for, in a sentence; null: one may.</summary>
     /// <param name="pid">The program.</param>
     /// <param name="init">Process 1 of its namespace; null: its parent.</param>
-    internal static string? Objection(int pid, int? init = null)
+    internal static string? Objection(int pid, int? init = null) =>
+        ProcessStatus.Read($"/proc/{pid}") is { } program // else it has ended: others say so
+            ? Objection(pid, program, Launcher.Of(init ?? program.Parent))
+            : null;
+
+    /// <summary>The same for several: the first one that there is something against, with its name.</summary>
+    internal static string? Objection(IEnumerable<int> pids, int init)
     {
-        string path = $"/proc/{pid}";
-        if (ProcessStatus.Read(path) is not { } program)
+        Launcher? launcher = Launcher.Of(init);
+        foreach (int pid in pids)
         {
-            return null; // it has ended: others say so
+            if (ProcessStatus.Read($"/proc/{pid}") is { } program && Objection(pid, program, launcher) is { } why)
+            {
+                return ProcessTree.About(pid, why);
+            }
         }
 
-        string above = $"/proc/{init ?? program.Parent}";
-        return Threads(path).Select(OfThread).FirstOrDefault(why => why is not null)
-            ?? (ProcessStatus.Read(above) is { IsInit: true } launcher
-                ? OfRights(program, launcher) ?? OfPlaces(path, above)
-                : null);
+        return null;
     }
+
+    /// <summary>True for a process whose threads all take the signal, now and without harm.</summary>
+    internal static bool IsReady(int pid) =>
+        ProcessStatus.OfLiving(pid) is { } status && status.Catches(WireWords.JacketSignal)
+        && (status.Threads == 1 ? [status] : ProcFiles.Threads($"/proc/{pid}").Select(ProcessStatus.Read))
+            .All(thread => thread is { IsStopped: false, HasEnded: false } && thread.Filters <= OwnFilters
+                && (status.Threads == 1 || !thread.Blocks(WireWords.JacketSignal)));
 
     /// <summary>
     /// A thread that no signal reaches, in a sentence; null: there is none. Many block signals for a moment only.
@@ -52,7 +64,7 @@ internal static class Sandbox
             return $"The program is stopped (Ctrl-Z, SIGSTOP, a debugger): let it go on (kill -CONT {pid}).";
         }
 
-        string? thread = Threads(path).FirstOrDefault(
+        string? thread = ProcFiles.Threads(path).FirstOrDefault(
             one => ProcessStatus.Read(one)?.Blocks(WireWords.JacketSignal) ?? false);
         return thread is null
             ? null
@@ -60,20 +72,19 @@ internal static class Sandbox
                 + "makes for AIO, timers and message queues: it cannot be stopped. Ask again when it has ended.";
     }
 
-    private static string[] Threads(string path)
+    private static string? Objection(int pid, ProcessStatus program, Launcher? launcher)
     {
-        try
-        {
-            return Directory.GetDirectories(path + "/task");
-        }
-        catch (IOException)
-        {
-            return [];
-        }
+        string path = $"/proc/{pid}";
+        string? ofThreads = program.Threads == 1
+            ? OfThread(path, program)
+            : ProcFiles.Threads(path).Select(one => OfThread(one, ProcessStatus.Read(one))).FirstOrDefault(Is);
+        return ofThreads ?? (launcher is null ? null : OfRights(program, launcher.Status) ?? OfPlaces(path, launcher));
+
+        static bool Is(string? why) => why is not null;
     }
 
-    private static string? OfThread(string path) =>
-        ProcessStatus.Read(path) is { } thread && thread.Filters > OwnFilters
+    private static string? OfThread(string path, ProcessStatus? thread) =>
+        thread?.Filters > OwnFilters
             ? $"The program has locked itself in (seccomp; thread {Path.GetFileName(path)}): it might be killed for "
                 + "what a checkpoint does, and a restart would not be locked in. Run it without its sandbox."
             : null;
@@ -94,32 +105,30 @@ internal static class Sandbox
         return null;
     }
 
-    private static string? OfPlaces(string program, string launcher)
+    private static string? OfPlaces(string program, Launcher launcher)
     {
-        foreach (string name in Namespaces)
+        foreach ((string name, string? ours) in Namespaces.Zip(launcher.Places))
         {
-            if (LinkOf($"{program}/ns/{name}") is { } its && LinkOf($"{launcher}/ns/{name}") is { } ours && its != ours)
+            if (ours is not null && ProcFiles.Link($"{program}/ns/{name}") is { } its && its != ours)
             {
                 return $"The program has gone into a {name} namespace of its own (unshare, ip netns), where a restart "
                     + "could not bring it: go there first, and start 'artemis run' inside.";
             }
         }
 
-        return LinkOf(program + "/root") is { } root && LinkOf(launcher + "/root") is { } outer && root != outer
+        return ProcFiles.Link(program + "/root") is { } root && launcher.Root is { } outer && root != outer
             ? $"The program has gone into '{root}' as its root (chroot), where a restart could not bring it: start "
                 + "'artemis run' inside."
             : null;
     }
 
-    private static string? LinkOf(string path)
+    /// <summary>What process 1 has: a restart gives the same to all.</summary>
+    private sealed record Launcher(ProcessStatus Status, string?[] Places, string? Root)
     {
-        try
-        {
-            return new FileInfo(path).LinkTarget;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
+        internal static Launcher? Of(int pid) => ProcessStatus.Read($"/proc/{pid}") is { IsInit: true } status
+            ? new(
+                status, Array.ConvertAll(Namespaces, name => ProcFiles.Link($"/proc/{pid}/ns/{name}")),
+                ProcFiles.Link($"/proc/{pid}/root"))
+            : null;
     }
 }

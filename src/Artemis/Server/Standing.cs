@@ -4,6 +4,7 @@ namespace Ccr.Artemis;
 internal sealed class Standing : IDisposable
 {
     private List<CapturedFile> _files = [];
+    private List<(string Path, FileState State)>? _inFolders;
     private IOException? _failure;
 
     internal long Number { get; set; }
@@ -33,15 +34,29 @@ internal sealed class Standing : IDisposable
 
     internal long PauseNs { get; set; }
 
+    /// <summary>The part of <see cref="LookAtFiles"/> that needs no head: it may be done while that is made.</summary>
+    internal void LookAtFolders(CheckpointServerOptions options)
+    {
+        try
+        {
+            _inFolders ??= FolderCapture.Plain(options.Settings.Files, options.Folder.Root);
+        }
+        catch (IOException e)
+        {
+            (_failure, _inFolders) = (e, []);
+        }
+    }
+
     /// <summary>Looks at the program's files, and reads what has to be read while it stands.</summary>
     /// <param name="pid">The process that has their descriptors.</param>
     /// <param name="options">Names the folders that belong to it.</param>
     internal void LookAtFiles(int pid, CheckpointServerOptions options)
     {
+        LookAtFolders(options);
         try
         {
             _files = FileCapture.Read(pid, new SlabView(Head), Before, Reader);
-            FolderCapture.Read(options.Settings.Files, options.Folder.Root, Before, _files, Reader);
+            FolderCapture.Read(_inFolders!, Before, _files, Reader);
             Reader.EndPause();
         }
         catch (IOException e)

@@ -33,6 +33,7 @@ internal static class GroupHead
     {
         MemberHead[] all = [.. members.OrderBy(member => member.Slot)];
         MemoryStream[] sections = [.. Enumerable.Range(0, (int)Section.Count).Select(_ => new MemoryStream())];
+        sections[(int)Section.Start].Capacity = all.Sum(member => (3 * sizeof(int)) + member.Head.Length);
         using BinaryWriter heads = new(sections[(int)Section.Start]);
         SlabHead head = new SlabView(all[0].Head).Head with
         {
@@ -62,6 +63,17 @@ internal static class GroupHead
 
         void Add<T>(Section section, T[] lines)
             where T : struct => sections[(int)section].Write(MemoryMarshal.AsBytes(lines.AsSpan()));
+    }
+
+    /// <summary>Only its captures, in the same order: all that is needed while the processes stand.</summary>
+    internal static byte[] WriteCaptures(IEnumerable<MemberHead> members)
+    {
+        MemberHead[] all = [.. members.OrderBy(member => member.Slot)];
+        MemoryStream[] sections = [.. Enumerable.Range(0, (int)Section.Count).Select(_ => new MemoryStream())];
+        MemoryStream strings = sections[(int)Section.Strings];
+        strings.WriteByte(0);
+        sections[(int)Section.Captures].Write(MemoryMarshal.AsBytes(CapturesOf(all, strings).AsSpan()));
+        return Laid(new SlabView(all[0].Head).Head, sections);
     }
 
     /// <summary>The processes of a head, by ascending slot.</summary>
