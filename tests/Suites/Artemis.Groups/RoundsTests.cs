@@ -28,7 +28,10 @@ public sealed class RoundsTests
             }
 
             await Rounds.GoOnAsync(work);
-            await (kill % 2 == 0 ? program.KillAsync() : KillOneByOneAsync(program));
+            await (kill % 2 == 0
+                ? Task.WhenAll(CutSoonAsync(program, random.Next(50)), Rounds.KillAtOnceAsync(program.Folder, random))
+                : Rounds.KillOneByOneAsync(program.Folder, random));
+            await program.EndAsync();
             await program.RestartAsync();
         }
 
@@ -51,18 +54,10 @@ public sealed class RoundsTests
             }
         });
 
-    /// <summary>The youngest first: their parents see it, and act on it, before they are killed too.</summary>
-    private static async Task KillOneByOneAsync(Jacketed program)
+    /// <summary>Whatever becomes of it: the kill may come before, meanwhile, or after.</summary>
+    private static async Task CutSoonAsync(Jacketed program, int afterMs)
     {
-        while (program.Folder.Init is { } init)
-        {
-            foreach (int pid in ProcessTree.Below(init).AsEnumerable().Reverse())
-            {
-                _ = Signals.Send(pid, Signals.Kill);
-                await Moment.AfterAsync(1);
-            }
-        }
-
-        await program.EndAsync();
+        await Moment.AfterAsync(afterMs);
+        await program.CheckpointAsync();
     }
 }

@@ -25,15 +25,24 @@ public sealed class ServersTests
         Task<int> serving = CcrctlAsync(work, "run --group p", $"-- {Rounds.CommandOf($"{server} {FreePort()}")}");
         try
         {
-            await Rounds.GoOnAsync(work);
-            Assert.True(await CcrctlAsync(work, "checkpoint p", ">> output.again 2>&1") == 0, work.Said());
+            Random random = new(server.Length);
             for (int kill = 0; kill < Rounds.Kills; kill++)
             {
+                // Periodic checkpoints come later: one would keep a group that has lost some of its members.
+                bool isOneByOne = kill < Rounds.Kills / 2;
                 await Rounds.GoOnAsync(work);
-                await KillAsync(group, serving);
+                if (kill <= Rounds.Kills / 2)
+                {
+                    Assert.True(await CcrctlAsync(work, "checkpoint p", ">> output.again 2>&1") == 0, work.Said());
+                }
+
+                await (isOneByOne ? Rounds.KillOneByOneAsync(group, random) : Rounds.KillAtOnceAsync(group, random));
+                await serving.WaitAsync(TimeSpan.FromSeconds(60));
                 long last = Newest(group);
-                serving = CcrctlAsync(work, "restart p --every 500ms", ">> output.again 2>&1");
-                await Eventually.HoldsAsync(() => Newest(group) > last || serving.IsCompleted, "a new cut", 120);
+                string every = isOneByOne ? "" : "--every 500ms";
+                serving = CcrctlAsync(work, $"restart p {every}", ">> output.again 2>&1");
+                await Eventually.HoldsAsync(
+                    () => serving.IsCompleted || (isOneByOne ? group.Member > 0 : Newest(group) > last), "it runs", 120);
                 Assert.False(serving.IsCompleted, work.Said());
             }
 

@@ -30,6 +30,30 @@ internal static class Rounds
         return Eventually.HoldsAsync(() => Count(work) > done, $"round {done + 1} ends", PatienceSeconds);
     }
 
+    /// <summary>Kills all at once, at a random time: perhaps in the middle of a cut.</summary>
+    internal static async Task KillAtOnceAsync(GroupFolder group, Random random)
+    {
+        await Moment.AfterAsync(random.Next(50));
+        _ = Signals.Send(group.Member!.Value, Signals.Kill);
+        await Eventually.HoldsAsync(() => group.Member is null, "the killed group is gone");
+    }
+
+    /// <summary>In a random order: the others see it, and act on it, before they are killed too.</summary>
+    internal static async Task KillOneByOneAsync(GroupFolder group, Random random)
+    {
+        await Moment.AfterAsync(random.Next(50));
+        while (group.Init is { } init)
+        {
+            int[] members = [.. ProcessTree.Below(init)];
+            random.Shuffle(members);
+            foreach (int pid in members)
+            {
+                _ = Signals.Send(pid, Signals.Kill);
+                await Moment.AfterAsync(random.Next(5));
+            }
+        }
+    }
+
     /// <summary>Lets it end: it has printed each number once, and nothing else.</summary>
     internal static async Task EndWellAsync(Work work, Func<Task<int>> ended)
     {
