@@ -63,7 +63,8 @@ internal sealed class DbBenchmark : IBenchmark
     {
         report.Progress($"{Name}: the same with 1 ms a flush");
         await using DbParties parties = await DbParties.StartAsync();
-        IReadOnlyList<(int Clients, LoadComparison Run)> runs = await new LoadTurns(parties.Addresses, report).RunAsync(
+        LoadTurns turns = new(parties.Addresses, report) { CountsForces = true };
+        IReadOnlyList<(int Clients, LoadComparison Run)> runs = await turns.RunAsync(
             Name + ", 1 ms a flush", [1, 32, 64], Sets, [LoadKind.Raw, LoadKind.Service], cancellation);
         foreach ((int clients, LoadComparison run) in runs)
         {

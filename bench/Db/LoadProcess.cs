@@ -13,6 +13,9 @@ internal static class LoadProcess
 {
     internal const string Part = "load";
 
+    /// <summary>A third word of a line: the manager is asked before and afterwards what it has forced.</summary>
+    internal const string Counted = "counted";
+
     internal static async Task<int> RunAsync(LoadKind kind, DbAddresses addresses)
     {
         using LogScratch scratch = new();
@@ -69,7 +72,7 @@ internal static class LoadProcess
             }
 
             clientsBefore = clients;
-            ForcedCounts? before = node is null ? null : await node.CountsAsync();
+            ForcedCounts? before = node is not null && words is [_, _, Counted] ? await node.CountsAsync() : null;
             LoadResult result = await DbLoad.RunAsync(clients, time, transaction, CancellationToken.None);
             if (before is not null)
             {

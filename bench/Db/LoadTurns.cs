@@ -24,6 +24,12 @@ internal sealed class LoadTurns(DbAddresses databases, IReport report)
     /// <summary>The kinds warm up together, and share the processors.</summary>
     internal int WarmRoundsOfAKind { get; init; } = 4;
 
+    /// <summary>
+    /// True: managers are asked around each run what they have forced. The runtime then compiles the code of that
+    /// question in the run that follows, which what they are compared with is spared.
+    /// </summary>
+    internal bool CountsForces { get; init; }
+
     /// <summary>What was measured, for each number of Clients.</summary>
     /// <param name="what">What progress is told of.</param>
     /// <param name="clients">How many Clients each process has, one number after the other.</param>
@@ -99,11 +105,12 @@ internal sealed class LoadTurns(DbAddresses databases, IReport report)
         return [.. results.Select(LoadResult.Middle)];
     }
 
-    private static async Task<LoadResult> RunAsync(
+    private async Task<LoadResult> RunAsync(
         ChildProcess process, TimeSpan time, int clients, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
+        string counted = CountsForces ? $" {LoadProcess.Counted}" : "";
         return LoadResult.OfLine(await process.AskAsync(
-            string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds} {clients}")));
+            string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds} {clients}{counted}")));
     }
 }
