@@ -248,12 +248,13 @@ internal sealed class LaneHost : IDisposable
 
     /// <summary>
     /// The log is handed its records first, so that it forces them while the sockets are being written. Where one
-    /// action is alone nobody else would be kept waiting: then this thread writes the log itself, behind the sockets.
+    /// action is alone, or the log has little to do, two changes of threads cost more than others would wait: then this
+    /// thread writes the log itself, behind the sockets.
     /// </summary>
     private void EndTurn()
     {
-        bool isAlone = _core.Live <= 1;
-        if (!isAlone)
+        bool writes = _core.Live <= 1 || (_around.Log.HasLittleToDo && !_pace.IsFast);
+        if (!writes)
         {
             HandRecords(writes: false);
         }
@@ -276,7 +277,7 @@ internal sealed class LaneHost : IDisposable
         }
 
         _sentKinds.Clear();
-        if (isAlone)
+        if (writes)
         {
             HandRecords(writes: true);
         }
