@@ -40,6 +40,9 @@ internal sealed class AssistedDatabases : IDisposable
     /// <summary>The one that decides for all others; null: the manager's log does.</summary>
     public XaDatabase? Decider { get; }
 
+    /// <summary>True while so many scopes end that more threads would only be in their way.</summary>
+    public bool IsCrowded => _rounds.Company > 2 * Environment.ProcessorCount;
+
     public static string NameOf(IEnumerable<XaDatabase> databases) => string.Join(' ', databases.Select(d => d.Name));
 
     /// <summary>Returns when the databases were asked, and one has decided where it may.</summary>

@@ -90,7 +90,7 @@ internal sealed class AssistedWork
     {
         try
         {
-            return _owner.Options.DriversSideBySide && Action.Enlisted.All.Count == 0
+            return _owner.Options.DriversSideBySide && !Databases.IsCrowded && Action.Enlisted.All.Count == 0
                 && EnlistedDrivers.TrySeats(_transaction, seats => DriverPhase.Take(seats, then));
         }
         catch (ObjectDisposedException)

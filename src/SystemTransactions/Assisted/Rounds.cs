@@ -1,24 +1,22 @@
-using Ccr.Resources.Xa;
-
 namespace Ccr.SystemTransactions;
 
 /// <summary>
 /// What many threads want done at the same time, one of them does for all. Who comes while a round is under way waits
-/// for the next, which one of those who wait leads: no other thread has to be woken for it. After a round that took
-/// some milliseconds, as it does where the processors are busy, there is half as long a pause: the next serves the
-/// more.
+/// for the next, which one of those who wait leads: no other thread has to be woken for it. Where the processors are
+/// busy, he first waits a moment for others (<see cref="RoundPace"/>).
 /// </summary>
 /// <param name="serve">Does it for all of a round; throws nothing that its callers have to know of.</param>
-/// <param name="time">The clock of the pause.</param>
+/// <param name="time">The clock by which rounds are timed.</param>
 internal sealed class Rounds<T>(Action<IReadOnlyList<T>> serve, TimeProvider time)
 {
-    private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(1);
-    private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(20); // the database may be out of reach
-
-    private readonly Lock _lock = new();
+    private readonly object _lock = new();
+    private readonly RoundPace _pace = new();
     private List<Seat> _waiting = [];
     private bool _isUnderWay;
-    private TimeSpan _pause;
+    private long _lastEnded;
+
+    /// <summary>How many the last round served, or left waiting.</summary>
+    public int Company => _pace.Company;
 
     /// <summary>How many wait for the next round.</summary>
     internal int Waiting
@@ -42,27 +40,21 @@ internal sealed class Rounds<T>(Action<IReadOnlyList<T>> serve, TimeProvider tim
             _waiting.Add(seat);
             leads = !_isUnderWay;
             _isUnderWay = true;
+            if (!leads && _waiting.Count == _pace.Enough)
+            {
+                Monitor.Pulse(_lock);
+            }
         }
 
         if (leads || seat.WaitUntilServed() == Call.Lead)
         {
-            Lead(seat, pauses: !leads);
+            Lead(seat);
         }
     }
 
-    private void Lead(Seat own, bool pauses)
+    private void Lead(Seat own)
     {
-        if (pauses && _pause >= PauseMin)
-        {
-            Blocking.Run(PauseAsync());
-        }
-
-        List<Seat> round;
-        lock (_lock)
-        {
-            (round, _waiting) = (_waiting, []);
-        }
-
+        List<Seat> round = Gather();
         long began = time.GetTimestamp();
         try
         {
@@ -70,9 +62,7 @@ internal sealed class Rounds<T>(Action<IReadOnlyList<T>> serve, TimeProvider tim
         }
         finally
         {
-            TimeSpan half = time.GetElapsedTime(began) / 2;
-            _pause = half < PauseMax ? half : PauseMax;
-            HandOver();
+            HandOver(round.Count, began);
             foreach (Seat seat in round)
             {
                 if (seat != own)
@@ -83,17 +73,29 @@ internal sealed class Rounds<T>(Action<IReadOnlyList<T>> serve, TimeProvider tim
         }
     }
 
-    private async ValueTask<bool> PauseAsync()
+    private List<Seat> Gather()
     {
-        await Task.Delay(_pause, time).ConfigureAwait(false);
-        return true;
+        lock (_lock)
+        {
+            if (_waiting.Count < _pace.Enough
+                && _pace.Patience - time.GetElapsedTime(_lastEnded) is { Ticks: > 0 } left)
+            {
+                Monitor.Wait(_lock, (int)Math.Round(left.TotalMilliseconds));
+            }
+
+            List<Seat> round = _waiting;
+            _waiting = [];
+            return round;
+        }
     }
 
-    private void HandOver()
+    private void HandOver(int served, long began)
     {
         Seat? next;
         lock (_lock)
         {
+            _lastEnded = time.GetTimestamp();
+            _pace.Took(time.GetElapsedTime(began, _lastEnded), served + _waiting.Count);
             next = _waiting.FirstOrDefault();
             _isUnderWay = next is not null;
         }

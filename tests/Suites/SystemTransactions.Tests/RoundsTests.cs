@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Time.Testing;
+
 namespace Ccr.SystemTransactions.Tests;
 
 /// <summary>One does for many what all of them want done.</summary>
@@ -39,6 +41,34 @@ public sealed class RoundsTests
         Assert.Equal([0], served[0]);
         Assert.Equal(Enumerable.Range(1, Others), served[1].Order());
         Assert.Equal(2, served.Count);
+    }
+
+    [Fact]
+    public async Task Who_waits_for_others_that_have_left_is_served_all_the_same()
+    {
+        const int Others = 7;
+        FakeTimeProvider time = new();
+        List<int> sizes = [];
+        Task[] others = [];
+        Rounds<int> rounds = null!;
+        rounds = new(
+            round =>
+            {
+                sizes.Add(round.Count);
+                time.Advance(TimeSpan.FromMilliseconds(sizes.Count == 1 ? 1 : 20));
+                if (sizes.Count == 1)
+                {
+                    others = [.. Enumerable.Range(1, Others).Select(one => Start(rounds, one))];
+                    SpinWait.SpinUntil(() => rounds.Waiting == Others);
+                }
+            },
+            time);
+        rounds.Join(0);
+        await Task.WhenAll(others);
+        Assert.Equal(Others, rounds.Company);
+        rounds.Join(0);
+        Assert.Equal([1, Others, 1], sizes);
+        Assert.Equal(1, rounds.Company);
     }
 
     [Fact]
