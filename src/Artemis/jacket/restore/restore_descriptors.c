@@ -111,8 +111,8 @@ static long make(const struct descriptor *descriptor, const long *given)
         return make_lost_socket(descriptor);
     case DESCRIPTOR_OF_PROCESS:
         return make_with_other_end(descriptor, SOCK_DGRAM);
-    case DESCRIPTOR_SLAVE:
-        return make_slave(descriptor);
+    case DESCRIPTOR_TTY:
+        return make_tty(descriptor);
     case DESCRIPTOR_LOST_TERMINAL:
         return make_lost_terminal();
     default:

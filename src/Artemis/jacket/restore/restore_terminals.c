@@ -33,7 +33,7 @@ static long open_master(void)
     return master;
 }
 
-static long open_slave(long master, uint32_t flags)
+static long open_tty(long master, uint32_t flags)
 {
     return RAW(SYS_ioctl, master, TIOCGPTPEER, flags | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
 }
@@ -76,13 +76,13 @@ static void mount_own_folder(void)
 
 static void fill(long master, const struct saved_terminal *saved)
 {
-    long slave = open_slave(master, O_RDWR);
-    if (slave < 0 || !terminal_fill((struct terminal_ends){master, slave}, saved))
+    long tty = open_tty(master, O_RDWR);
+    if (tty < 0 || !terminal_fill((struct terminal_ends){master, tty}, saved))
         end_restart("a pseudo-terminal does not take back what waited in it", saved->number);
     RAW(SYS_ioctl, master, TIOCSWINSZ, &saved->size);
     RAW(SYS_ioctl, master, TIOCPKT, &saved->has_packets);
-    RAW(SYS_fchmod, slave, saved->rights);
-    RAW(SYS_close, slave);
+    RAW(SYS_fchmod, tty, saved->rights);
+    RAW(SYS_close, tty);
 }
 
 void restore_masters(void)
@@ -106,24 +106,24 @@ void restore_masters(void)
     give_numbers_back(count);
 }
 
-long make_slave(const struct descriptor *descriptor)
+long make_tty(const struct descriptor *descriptor)
 {
-    return open_slave(descriptor->peer, descriptor->flags & O_ACCMODE);
+    return open_tty(descriptor->peer, descriptor->flags & O_ACCMODE);
 }
 
 long make_lost_terminal(void)
 {
-    long master = open_master(), slave = open_slave(master, O_RDWR);
+    long master = open_master(), tty = open_tty(master, O_RDWR);
     RAW(SYS_close, master);
-    return slave;
+    return tty;
 }
 
 void lock_terminals(void)
 {
     FOR_EACH_MASTER(one)
         if (saved_of(one)->is_exclusive) {
-            long slave = open_slave(one->fd, O_RDWR);
-            RAW(SYS_ioctl, slave, TIOCEXCL, 0);
-            RAW(SYS_close, slave);
+            long tty = open_tty(one->fd, O_RDWR);
+            RAW(SYS_ioctl, tty, TIOCEXCL, 0);
+            RAW(SYS_close, tty);
         }
 }

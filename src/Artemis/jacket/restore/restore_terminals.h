@@ -6,10 +6,10 @@
 
 /* Before all other descriptors: the masters, with their old numbers in /dev/pts, and with what waited in them. */
 void restore_masters(void);
-long make_slave(const struct descriptor *descriptor);
+long make_tty(const struct descriptor *descriptor);
 /* One that is hung up. */
 long make_lost_terminal(void);
-/* When all slaves are open: shuts further ones out where the program had. */
+/* When all ttys are open: shuts further ones out where the program had. */
 void lock_terminals(void);
 
 #endif

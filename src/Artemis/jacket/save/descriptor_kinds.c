@@ -46,7 +46,7 @@ static bool is_inherited(struct descriptor *descriptor)
 /* Devices that keep nothing for who has them open: null, zero, full, random, urandom; terminals. */
 static bool device_is_plain(uint64_t device)
 {
-    return (major(device) == 1 && minor(device) >= 3) || device == CONTROLLING_TERMINAL || is_slave(device);
+    return (major(device) == 1 && minor(device) >= 3) || device == CONTROLLING_TERMINAL || is_tty(device);
 }
 
 /* What a restart opens by its name has to be there under it. */
@@ -141,7 +141,7 @@ static bool classify_anonymous(struct descriptor *descriptor, const char *link, 
 /* One that is hung up; and in a cut any but the launcher's, which alone is that of process 1. */
 static bool is_other_terminal(const struct descriptor *descriptor)
 {
-    return (is_slave(descriptor->raw_device) || descriptor->raw_device == CONTROLLING_TERMINAL) &&
+    return (is_tty(descriptor->raw_device) || descriptor->raw_device == CONTROLLING_TERMINAL) &&
            (!descriptor->address_length ||
             (ARENA->in_group && RAW(SYS_ioctl, descriptor->fd, TIOCGPGRP, &(int){0}) < 0));
 }

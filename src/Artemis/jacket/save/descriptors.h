@@ -22,7 +22,7 @@ enum descriptor_type {
     DESCRIPTOR_LOST_SOCKET,
     DESCRIPTOR_CONNECTION, /* TCP within this machine: the other end is here too, or has sent its last */
     DESCRIPTOR_MASTER,     /* of a pseudo-terminal */
-    DESCRIPTOR_SLAVE,      /* whose master is its peer */
+    DESCRIPTOR_TTY,      /* whose master is its peer */
     DESCRIPTOR_LOST_TERMINAL, /* its master is outside the group, or closed: it comes back hung up */
     DESCRIPTOR_QUEUE,      /* POSIX messages */
     DESCRIPTOR_OF_PROCESS, /* in a cut: a file of /proc/PID, which can be opened only when all are built */
@@ -58,7 +58,7 @@ struct descriptor {
     uint64_t channel_length;
     uint64_t values[4];    /* eventfd: count, semaphore. timerfd: clock, ticks, left, interval (ns). signalfd: mask.
                               pipe: capacity. terminal: the process group in the foreground.
-                              Slave: at [1], that it is not hung up. queue: most messages, most octets of one.
+                              Tty: at [1], that it is not hung up. queue: most messages, most octets of one.
                               UNIX: inode of its peer, descriptors on their way, whether a hook accepts */
     uint32_t domain, socket_type, protocol, address_length;
     uint32_t reuse_address, reuse_port, only_v6, padding;

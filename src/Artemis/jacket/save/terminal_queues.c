@@ -25,7 +25,7 @@ bool terminal_has_lines(const struct terminal_settings *settings)
 
 static void set(struct terminal_ends ends, const struct terminal_settings *settings)
 {
-    RAW(SYS_ioctl, ends.slave, TERMINAL_SET, settings);
+    RAW(SYS_ioctl, ends.tty, TERMINAL_SET, settings);
 }
 
 /* Nothing is echoed, changed or taken for a key. */
@@ -77,13 +77,13 @@ static uint32_t read_all(long fd, uint8_t *to)
 /* Leaves it running. Without IXON a stop by key is over, and one by tcflow is not. */
 static enum flow find_flow(struct terminal_ends ends, const struct saved_terminal *saved)
 {
-    if (can_write(ends.slave))
+    if (can_write(ends.tty))
         return FLOW_RUNS;
     struct terminal_settings settings = plain(saved);
     set(ends, &settings);
-    if (can_write(ends.slave))
+    if (can_write(ends.tty))
         return FLOW_STOPPED_BY_KEY;
-    RAW(SYS_ioctl, ends.slave, TCXONC, TCOON);
+    RAW(SYS_ioctl, ends.tty, TCXONC, TCOON);
     return FLOW_STOPPED_BY_CALL;
 }
 
@@ -92,7 +92,7 @@ void terminal_drain(struct terminal_ends ends, struct saved_terminal *saved)
     uint16_t *lines = (uint16_t *)(saved + 1);
     uint8_t *input = table(SCRATCH_SCAN)->data;
     while (terminal_has_lines(&saved->settings) && saved->lines < TERMINAL_LINES_MOST) {
-        long got = RAW(SYS_read, ends.slave, input + saved->input_length, LINE_ROOM + 1);
+        long got = RAW(SYS_read, ends.tty, input + saved->input_length, LINE_ROOM + 1);
         if (got < 0)
             break;
         lines[saved->lines++] = (uint16_t)got;
@@ -101,7 +101,7 @@ void terminal_drain(struct terminal_ends ends, struct saved_terminal *saved)
     struct terminal_settings without_lines = saved->settings;
     without_lines.local &= ~(uint32_t)ICANON; /* then a line that is not ended can be read */
     set(ends, &without_lines);
-    saved->input_length += read_all(ends.slave, input + saved->input_length);
+    saved->input_length += read_all(ends.tty, input + saved->input_length);
     copy_octets(lines + saved->lines, input, saved->input_length);
     saved->output_length = read_all(ends.master, (uint8_t *)(lines + saved->lines) + saved->input_length);
     saved->flow = find_flow(ends, saved);
@@ -137,7 +137,7 @@ static bool write_again(long from, long to, const uint8_t *octets, uint32_t leng
 
 static bool press(struct terminal_ends ends, uint8_t key)
 {
-    return RAW(SYS_write, ends.master, &key, 1) == 1 && await(can_write, ends.slave, key == KEY_START);
+    return RAW(SYS_write, ends.master, &key, 1) == 1 && await(can_write, ends.tty, key == KEY_START);
 }
 
 static uint8_t *quoted(uint8_t *to, const uint8_t *octets, uint32_t length)
@@ -173,7 +173,7 @@ static bool type_again(struct terminal_ends ends, const struct saved_terminal *s
 {
     const uint16_t *lines = (const uint16_t *)(saved + 1);
     uint32_t first = saved->lines && lines[0];
-    if (first && !write_again(ends.master, ends.slave, (const uint8_t *)(lines + saved->lines), lines[0]))
+    if (first && !write_again(ends.master, ends.tty, (const uint8_t *)(lines + saved->lines), lines[0]))
         return false;
     struct terminal_settings settings = plain(saved);
     settings.input = IXON;
@@ -191,7 +191,7 @@ static bool fill_input(struct terminal_ends ends, const struct saved_terminal *s
 {
     return terminal_has_lines(&saved->settings)
                ? type_again(ends, saved)
-               : write_again(ends.master, ends.slave, (const uint8_t *)(saved + 1), saved->input_length);
+               : write_again(ends.master, ends.tty, (const uint8_t *)(saved + 1), saved->input_length);
 }
 
 static bool stop_by_key(struct terminal_ends ends, const struct saved_terminal *saved)
@@ -200,7 +200,7 @@ static bool stop_by_key(struct terminal_ends ends, const struct saved_terminal *
     settings.input = IXON;
     settings.local = terminal_has_lines(&saved->settings) ? ICANON : 0;
     set(ends, &settings);
-    if (can_write(ends.slave))
+    if (can_write(ends.tty))
         return press(ends, KEY_STOP);
     set(ends, &saved->settings); /* a full output hides when the key is taken in: so it is the program's own */
     return RAW(SYS_write, ends.master, &saved->settings.keys[VSTOP], 1) == 1;
@@ -212,11 +212,11 @@ bool terminal_fill(struct terminal_ends ends, const struct saved_terminal *saved
     struct terminal_settings settings = plain(saved);
     set(ends, &settings);
     bool is_whole = fill_input(ends, saved);
-    is_whole &= write_again(ends.slave, ends.master, output, saved->output_length);
+    is_whole &= write_again(ends.tty, ends.master, output, saved->output_length);
     if (saved->flow == FLOW_STOPPED_BY_KEY)
         is_whole &= stop_by_key(ends, saved);
     if (saved->flow == FLOW_STOPPED_BY_CALL)
-        RAW(SYS_ioctl, ends.slave, TCXONC, TCOOFF);
+        RAW(SYS_ioctl, ends.tty, TCXONC, TCOOFF);
     set(ends, &saved->settings);
     return is_whole;
 }

@@ -36,7 +36,7 @@ struct saved_terminal {
 
 /* Both ends, which do not block. */
 struct terminal_ends {
-    long master, slave;
+    long master, tty;
 };
 
 static inline uint64_t terminal_octets(const struct saved_terminal *saved)

@@ -27,21 +27,21 @@ static int asked(int64_t fd, unsigned long question)
     return answer;
 }
 
-static bool is_side_of(const struct descriptor *one, const struct stat *slave)
+static bool is_side_of(const struct descriptor *one, const struct stat *tty)
 {
     if (one->type != DESCRIPTOR_LOST_TERMINAL)
         return false;
-    return one->raw_device == CONTROLLING_TERMINAL ? (uint32_t)asked(one->fd, TIOCGDEV) == slave->st_rdev
-                                                   : one->device == slave->st_dev && one->inode == slave->st_ino;
+    return one->raw_device == CONTROLLING_TERMINAL ? (uint32_t)asked(one->fd, TIOCGDEV) == tty->st_rdev
+                                                   : one->device == tty->st_dev && one->inode == tty->st_ino;
 }
 
 /* One of them, or -1. One that was hung up has no settings, and stays lost. */
-static int64_t find_slaves(const struct descriptor *master, const struct stat *slave)
+static int64_t find_ttys(const struct descriptor *master, const struct stat *tty)
 {
     int64_t found = -1;
     for (struct descriptor *one = DESCRIPTORS; one < DESCRIPTORS_END; one++)
-        if (one->values[1] && is_side_of(one, slave)) {
-            one->type = DESCRIPTOR_SLAVE;
+        if (one->values[1] && is_side_of(one, tty)) {
+            one->type = DESCRIPTOR_TTY;
             one->peer = (int32_t)master->fd;
             found = one->fd;
         }
@@ -60,20 +60,20 @@ static bool looks_at_input(const struct terminal_settings *settings)
     return (settings->local & (ICANON | ECHO | ISIG)) || (settings->input & (ICRNL | INLCR | IGNCR | IXON | PARMRK));
 }
 
-static bool may_be_drained(const struct descriptor *master, long slave, const struct saved_terminal *saved)
+static bool may_be_drained(const struct descriptor *master, long tty, const struct saved_terminal *saved)
 {
-    if (asked(slave, TIOCGETD) != N_TTY)
+    if (asked(tty, TIOCGETD) != N_TTY)
         return refuse(master, FAILURE_UNSUPPORTED, " has a line discipline of its own, which cannot be saved.");
-    state_of(slave); /* lets the kernel take in what is on its way */
-    if (looks_at_input(&saved->settings) && asked(slave, FIONREAD) > TYPED_AHEAD_MOST)
+    state_of(tty); /* lets the kernel take in what is on its way */
+    if (looks_at_input(&saved->settings) && asked(tty, FIONREAD) > TYPED_AHEAD_MOST)
         return refuse(master, FAILURE_PASSING, " has more than 3 KiB of input that nobody has read: ask again.");
     return !(state_of(master->fd) & POLLPRI) ||
            refuse(master, FAILURE_PASSING, " has news in packet mode that were not read yet: ask again.");
 }
 
-static bool save_queues(const struct descriptor *master, long slave, struct saved_terminal *saved)
+static bool save_queues(const struct descriptor *master, long tty, struct saved_terminal *saved)
 {
-    struct terminal_ends ends = {master->fd, slave};
+    struct terminal_ends ends = {master->fd, tty};
     RAW(SYS_fcntl, master->fd, F_SETFL, master->flags | O_NONBLOCK);
     RAW(SYS_ioctl, master->fd, TIOCPKT, &(int){0});
     terminal_drain(ends, saved);
@@ -84,46 +84,46 @@ static bool save_queues(const struct descriptor *master, long slave, struct save
                                                       "a process outside the group uses it, too.");
 }
 
-static bool save_through_slave(const struct descriptor *master, int64_t held, struct saved_terminal *saved)
+static bool save_through_tty(const struct descriptor *master, int64_t held, struct saved_terminal *saved)
 {
     saved->is_exclusive = held >= 0 && asked(held, TIOCGEXCL);
     if (saved->is_exclusive)
         RAW(SYS_ioctl, held, TIOCNXCL, 0);
-    long slave = RAW(SYS_ioctl, master->fd, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
+    long tty = RAW(SYS_ioctl, master->fd, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
     if (saved->is_exclusive)
         RAW(SYS_ioctl, held, TIOCEXCL, 0);
-    if (slave < 0)
-        return refuse(master, FAILURE_UNSUPPORTED, " has a slave that is locked, and cannot be looked at.");
-    bool is_saved = may_be_drained(master, slave, saved) && save_queues(master, slave, saved);
-    RAW(SYS_close, slave);
+    if (tty < 0)
+        return refuse(master, FAILURE_UNSUPPORTED, " has a tty that is locked, and cannot be looked at.");
+    bool is_saved = may_be_drained(master, tty, saved) && save_queues(master, tty, saved);
+    RAW(SYS_close, tty);
     return is_saved;
 }
 
-static bool find_name(const struct descriptor *master, struct stat *slave)
+static bool find_name(const struct descriptor *master, struct stat *tty)
 {
     long name = RAW(SYS_ioctl, master->fd, TIOCGPTPEER, O_PATH | O_CLOEXEC);
-    long error = name < 0 ? name : RAW(SYS_fstat, name, slave);
+    long error = name < 0 ? name : RAW(SYS_fstat, name, tty);
     RAW(SYS_close, name);
     return error == 0 || refuse(master, FAILURE_UNSUPPORTED, " is none of /dev/pts, and cannot be saved.");
 }
 
 static bool master_save(struct descriptor *master)
 {
-    struct stat slave;
-    if (!find_name(master, &slave))
+    struct stat tty;
+    if (!find_name(master, &tty))
         return false;
-    int64_t held = find_slaves(master, &slave);
-    if (held < 0 && !(state_of(master->fd) & POLLHUP)) /* after our look the master would find its slave closed */
-        return refuse(master, FAILURE_PASSING, " has a slave that was never opened, or only outside the group, "
+    int64_t held = find_ttys(master, &tty);
+    if (held < 0 && !(state_of(master->fd) & POLLHUP)) /* after our look the master would find its tty closed */
+        return refuse(master, FAILURE_PASSING, " has a tty that was never opened, or only outside the group, "
                                                "which cannot be saved: let the group keep it open.");
     struct saved_terminal *saved = TABLE_AT(SCRATCH_CHANNEL, struct saved_terminal);
     *saved = (struct saved_terminal){
-        .number = (uint32_t)asked(master->fd, TIOCGPTN), .rights = slave.st_mode & 07777,
+        .number = (uint32_t)asked(master->fd, TIOCGPTN), .rights = tty.st_mode & 07777,
         .session = (uint32_t)asked(master->fd, TIOCGSID), .foreground = (uint32_t)asked(master->fd, TIOCGPGRP),
         .has_packets = asked(master->fd, TIOCGPKT)};
     RAW(SYS_ioctl, master->fd, TERMINAL_GET, &saved->settings);
     RAW(SYS_ioctl, master->fd, TIOCGWINSZ, &saved->size);
-    if (!save_through_slave(master, held, saved))
+    if (!save_through_tty(master, held, saved))
         return false;
     master->channel = table(SECTION_CHANNELS)->used;
     master->channel_length = terminal_octets(saved);

@@ -6,14 +6,14 @@
 #include <sys/stat.h>
 #include <utmp.h>
 
-static int master, slave;
+static int master, tty;
 static struct termios settings;
 static volatile int resized;
 
 static void make(void)
 {
-    MUST(openpty(&master, &slave, NULL, NULL, &(struct winsize){.ws_row = 31, .ws_col = 97}) == 0);
-    MUST(tcgetattr(slave, &settings) == 0);
+    MUST(openpty(&master, &tty, NULL, NULL, &(struct winsize){.ws_row = 31, .ws_col = 97}) == 0);
+    MUST(tcgetattr(tty, &settings) == 0);
 }
 
 static int state_of(int fd)
@@ -38,23 +38,23 @@ static void lines(void)
     struct stat file;
     char name[32];
     make();
-    MUST(ptsname_r(master, name, sizeof name) == 0 && fchmod(slave, 0640) == 0);
+    MUST(ptsname_r(master, name, sizeof name) == 0 && fchmod(tty, 0640) == 0);
     settings.c_cc[VERASE] = '#';
-    MUST(tcsetattr(slave, TCSANOW, &settings) == 0);
+    MUST(tcsetattr(tty, TCSANOW, &settings) == 0);
     put(master, "one\rtwo\026\003\026\n\004\004\rthree");
     await_octets(master, sizeof echo - 1);
     hold();
-    MUST(!strcmp(ptsname(master), name) && !strcmp(ttyname(slave), name));
+    MUST(!strcmp(ptsname(master), name) && !strcmp(ttyname(tty), name));
     MUST(stat(name, &file) == 0 && (file.st_mode & 0777) == 0640);
-    MUST(tcgetattr(slave, &now) == 0 && now.c_lflag == settings.c_lflag && now.c_iflag == settings.c_iflag);
-    MUST(ioctl(slave, TIOCGWINSZ, &size) == 0 && size.ws_row == 31 && size.ws_col == 97);
+    MUST(tcgetattr(tty, &now) == 0 && now.c_lflag == settings.c_lflag && now.c_iflag == settings.c_iflag);
+    MUST(ioctl(tty, TIOCGWINSZ, &size) == 0 && size.ws_row == 31 && size.ws_col == 97);
     expect(master, echo);
-    expect(slave, "one\n");
-    expect(slave, "two\003\n");
-    expect(slave, "");
-    expect(slave, "\n");
+    expect(tty, "one\n");
+    expect(tty, "two\003\n");
+    expect(tty, "");
+    expect(tty, "\n");
     put(master, "##ow\r");
-    expect(slave, "throw\n");
+    expect(tty, "throw\n");
 }
 
 static size_t fill(int fd, size_t piece)
@@ -90,47 +90,47 @@ static void full(void)
     static const size_t pieces[] = {1, 100, 256, 1024, 1792, 4096};
     enum { COUNT = sizeof pieces / sizeof *pieces };
     struct {
-        int master, slave;
+        int master, tty;
         size_t in, out;
     } all[COUNT];
     for (int i = 0; i < COUNT; i++) {
         make();
         cfmakeraw(&settings);
-        MUST(tcsetattr(slave, TCSANOW, &settings) == 0);
-        all[i] = (typeof(*all)){master, slave, fill(master, pieces[i]), fill(slave, pieces[i])};
+        MUST(tcsetattr(tty, TCSANOW, &settings) == 0);
+        all[i] = (typeof(*all)){master, tty, fill(master, pieces[i]), fill(tty, pieces[i])};
     }
     hold();
     for (int i = 0; i < COUNT; i++) {
-        drain(all[i].slave, all[i].in);
+        drain(all[i].tty, all[i].in);
         drain(all[i].master, all[i].out);
     }
 }
 
-/* Packet mode, Ctrl-S, and no further slave. */
+/* Packet mode, Ctrl-S, and no further tty. */
 static void modes(void)
 {
     char got[16];
     int is_set = 0;
     make();
-    put(slave, "before");
+    put(tty, "before");
     put(master, "\023");
-    UNTIL(!(state_of(slave) & POLLOUT));
-    MUST(ioctl(master, TIOCPKT, &(int){1}) == 0 && ioctl(slave, TIOCEXCL) == 0);
+    UNTIL(!(state_of(tty) & POLLOUT));
+    MUST(ioctl(master, TIOCPKT, &(int){1}) == 0 && ioctl(tty, TIOCEXCL) == 0);
     hold();
-    MUST(ioctl(slave, TIOCGEXCL, &is_set) == 0 && is_set && !(state_of(slave) & POLLOUT));
+    MUST(ioctl(tty, TIOCGEXCL, &is_set) == 0 && is_set && !(state_of(tty) & POLLOUT));
     MUST(read(master, got, sizeof got) == 7 && !memcmp(got, "\0before", 7));
     put(master, "\021");
-    MUST(read(master, got, sizeof got) == 1 && got[0] == TIOCPKT_START && (state_of(slave) & POLLOUT));
+    MUST(read(master, got, sizeof got) == 1 && got[0] == TIOCPKT_START && (state_of(tty) & POLLOUT));
 }
 
-/* One whose slave is closed, and one whose master is. */
+/* One whose tty is closed, and one whose master is. */
 static void closed(void)
 {
     make();
-    int left = slave, gone = master;
+    int left = tty, gone = master;
     make();
-    put(slave, "last words");
-    MUST(close(slave) == 0 && close(gone) == 0);
+    put(tty, "last words");
+    MUST(close(tty) == 0 && close(gone) == 0);
     hold();
     expect(master, "last words");
     MUST(read(master, &gone, 1) == -1 && errno == EIO && (state_of(left) & POLLHUP));
@@ -162,7 +162,7 @@ static void session(void)
     pid_t leader = member();
     if (!leader) {
         signal(SIGTTOU, SIG_IGN);
-        MUST(close(master) == 0 && login_tty(slave) == 0);
+        MUST(close(master) == 0 && login_tty(tty) == 0);
         if (!member()) {
             MUST(ioctl(0, TIOCNOTTY) == 0);
             hold();
@@ -188,7 +188,7 @@ static void between(void)
     make();
     if (!member()) {
         signal(SIGTTOU, SIG_IGN);
-        MUST(login_tty(slave) == 0);
+        MUST(login_tty(tty) == 0);
         pid_t child = fork();
         if (!child)
             _exit(setpgid(0, 0) || tcsetpgrp(0, getpid()));
