@@ -75,7 +75,7 @@ static void forget_all(void)
     server = 0;
 }
 
-__attribute__((constructor)) static void ask_fork(void)
+__attribute__((constructor)) static void forget_at_fork(void)
 {
     pthread_atfork(NULL, NULL, forget_all);
 }

@@ -13,7 +13,6 @@
 #include "names.h"
 #include "plan.h"
 #include "process.h"
-#include "restore_messages.h"
 #include "restore_numbers.h"
 #include "syscalls.h"
 #include "text.h"
@@ -49,11 +48,6 @@ long make_lost_pipe(const struct descriptor *descriptor)
         refill(ends[1], descriptor);
     RAW(SYS_close, ends[reads(descriptor)]);
     return ends[!reads(descriptor)];
-}
-
-long make_lost_socket(const struct descriptor *descriptor)
-{
-    return make_with_other_end(descriptor, (int)descriptor->socket_type);
 }
 
 /* A dead socket's name may be given again. Whatever else has it by now is somebody's, and stays. */

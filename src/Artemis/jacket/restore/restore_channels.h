@@ -6,7 +6,6 @@
 #include "descriptors.h"
 
 long make_lost_pipe(const struct descriptor *descriptor);
-long make_lost_socket(const struct descriptor *descriptor);
 long make_socket(const struct descriptor *descriptor);
 /* All ends of the pipe that begins at this index; the index behind them. */
 uint64_t restore_pipe(uint64_t index);

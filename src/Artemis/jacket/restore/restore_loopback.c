@@ -6,6 +6,7 @@
 #include "endpoints.h"
 #include "plan.h"
 #include "restore_channels.h"
+#include "restore_messages.h"
 #include "restore_numbers.h"
 #include "syscalls.h"
 

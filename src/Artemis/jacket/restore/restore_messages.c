@@ -32,6 +32,11 @@ long make_with_other_end(const struct descriptor *descriptor, int type)
     return OTHER_END(descriptor) < 0 ? OTHER_END(descriptor) : ends[0];
 }
 
+long make_lost_socket(const struct descriptor *descriptor)
+{
+    return make_with_other_end(descriptor, (int)descriptor->socket_type);
+}
+
 static uint64_t add_control(uint8_t *control, uint64_t used, int type, const void *octets, uint64_t length)
 {
     struct cmsghdr head = {CMSG_LEN(length), SOL_SOCKET, type};

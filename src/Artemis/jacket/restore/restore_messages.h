@@ -6,6 +6,7 @@
 
 /* One end of a pair of sockets; the other is kept until restore_messages, which closes it. */
 long make_with_other_end(const struct descriptor *descriptor, int type);
+long make_lost_socket(const struct descriptor *descriptor);
 void restore_messages(void);
 
 #endif

@@ -7,8 +7,8 @@
 #include "signals.h"
 #include <fcntl.h>
 #include "arena.h"
+#include "held.h"
 #include "plan.h"
-#include "stopped.h"
 #include "syscalls.h"
 #include "text.h"
 
