@@ -46,13 +46,20 @@ programs() {
   sed 's/ *| */|/g; /^$/d' "$PWD/eng/dmtcp-programs.txt"
 }
 
-member() { cut -d' ' -f1 "$work/groups/$1/member" 2>/dev/null; }
+# member NAME: its first process; or, where that has left the work to its children, the one that stands for them.
+member() {
+  local file=member
+  [ -e "$work/$1/has-left" ] && file=init
+  cut -d' ' -f1 "$work/groups/$1/$file" 2>/dev/null
+}
 
 alive() { [ -n "$1" ] && [ -d "/proc/$1" ] && ! grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
 
 # pulse PID: a line for each thread, its id inside and how often it was scheduled and how long it ran.
 pulse() {
-  cat /proc/"$1"/task/*/stat{,us} 2>/dev/null | awk '
+  local pid all=$1
+  grep -qx jacket-init "/proc/$1/comm" 2>/dev/null && all=$(cat "/proc/$1/task/$1/children")
+  for pid in $all; do cat /proc/"$pid"/task/*/stat{,us}; done 2>/dev/null | awk '
     /^[0-9]+ \(/ { ran[$1] = $14 " " $15 }
     /^Pid:/ { outer = $2 }
     /^NSpid:/ { inner = $NF }
@@ -148,8 +155,11 @@ judge() {
   : >"$work/$name/out" && : >"$work/$name/err"
   say() { echo "$1|$2" >"$results/$name"; }
   eval "launch $name run --group $name --dir $work --keep 5 -- $2"
-  pid=$(await_member "$name") || { ended "$name" "$2"; return; }
-  sleep 1
+  pid=$(await_member "$name") && sleep 1
+  if ! alive "$pid"; then
+    : >"$work/$name/has-left"
+    pid=$(await_member "$name") || { ended "$name" "$2"; return; }
+  fi
   for round in 1 2; do
     pulse "$pid" >"$work/$name/first"
     printed=$(octets "$work/$name/out")
