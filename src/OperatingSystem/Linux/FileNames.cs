@@ -15,6 +15,11 @@ internal static unsafe class FileNames
 
     internal static string Read(ReadOnlySpan<byte> octets)
     {
+        if (System.Text.Unicode.Utf8.IsValid(octets))
+        {
+            return Encoding.UTF8.GetString(octets);
+        }
+
         StringBuilder name = new(octets.Length);
         while (octets.Length > 0)
         {
@@ -36,6 +41,11 @@ internal static unsafe class FileNames
 
     internal static byte[] Octets(string name)
     {
+        if (Ascii.IsValid(name))
+        {
+            return Encoding.ASCII.GetBytes(name);
+        }
+
         List<byte> octets = new(name.Length);
         Span<byte> encoded = stackalloc byte[4];
         for (int at = 0; at < name.Length;)
