@@ -99,6 +99,8 @@ await_member() {
   return 1
 }
 
+await_code() { for _ in $(seq 100); do [ -s "$work/$1/code" ] && break; sleep 0.1; done; }
+
 last_words() { cat "$work/$1/err" "$work/$1/out" | tr -d '\000' | grep -a . | tail -n 1 | cut -c1-200; }
 
 # checkpoint NAME: three tries, since a child may be there for a moment only.
@@ -121,6 +123,7 @@ goes_on() {
   for turn in $(seq 24); do
     sleep 0.5
     alive "$2" || {
+      await_code "$1"
       echo "it ended after the restart with $(cat "$work/$1/code" 2>/dev/null): $(last_words "$1")"
       return 1
     }
@@ -178,14 +181,14 @@ judge() {
       sleep 0.4
     done
     if ! alive "$pid"; then
-      sleep 1
+      await_code "$name"
       code=$(cat "$work/$name/code" 2>/dev/null)
       [ "$code" = 0 ] && [ "$round" = 2 ] && say passed "it ended by itself, with 0" && return
       ended "$name" "$2"
       return
     fi
     kill -9 "$pid"
-    for _ in $(seq 100); do [ -e "$work/$name/code" ] && break; sleep 0.1; done
+    await_code "$name"
     launch "$name" restart "$name" --dir "$work"
     local former=$pid
     pid=$(await_member "$name" "$former") || { say failed "no restart $round: $(last_words "$name")"; return; }
