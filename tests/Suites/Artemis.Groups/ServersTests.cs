@@ -42,7 +42,8 @@ public sealed class ServersTests
                 string every = isOneByOne ? "" : "--every 500ms";
                 serving = CcrctlAsync(work, $"restart p {every}", ">> output.again 2>&1");
                 await Eventually.HoldsAsync(
-                    () => serving.IsCompleted || (isOneByOne ? group.Member > 0 : Newest(group) > last), "it runs", 120);
+                    () => serving.IsCompleted || (isOneByOne ? group.Member > 0 : Newest(group) > last),
+                    "it runs", 120);
                 Assert.False(serving.IsCompleted, work.Said());
             }
 
