@@ -17,7 +17,7 @@ internal static class FileRestore
         CheckpointImage image, SegmentStore segments, string folder, IReadOnlyList<long>? writtenNs = null)
     {
         Dictionary<int, string> paths = [];
-        foreach (FileImage file in image.Files.Values.Where(file => !file.IsLibrary))
+        foreach (FileImage file in image.Files.Values.Where(file => file.IsOrdinary))
         {
             FileVersion version = file.Version;
             bool nameless = version.Flags.HasFlag(CaptureFlags.Unlinked);

@@ -7,20 +7,24 @@ namespace Ccr.Artemis;
 internal static class FolderCapture
 {
     /// <summary>Adds what lies in the folders to the files that the program itself has open.</summary>
-    /// <param name="plain">What lies there.</param>
+    /// <param name="inside">What lies there.</param>
     /// <param name="before">The checkpoint that this one builds on, or null.</param>
     /// <param name="files">Those that are captured already.</param>
     /// <param name="reader">Reads what may have changed.</param>
     internal static void Read(
-        List<(string Path, FileState State)> plain, CheckpointImage? before, List<CapturedFile> files,
+        List<(string Path, FileState State)> inside, CheckpointImage? before, List<CapturedFile> files,
         FileReader reader)
     {
         HashSet<FileKey> seen = [.. files.Select(file => file.Version.Key)];
-        foreach ((string path, FileState state) in plain)
+        foreach ((string path, FileState state) in inside.Where(one => seen.Add(one.State.Key)))
         {
-            if (seen.Add(state.Key))
+            if (state.IsPlain)
             {
                 files.Add(ReadOne(path, state, CaptureFlags.None, before, reader));
+            }
+            else if (FolderShape.Read(path, state) is { } shape)
+            {
+                files.Add(shape);
             }
         }
     }
@@ -29,7 +33,7 @@ internal static class FolderCapture
     internal static void MoveOthers(IReadOnlyList<string> folders, string own, CheckpointImage image, Aside aside)
     {
         HashSet<string> paths = [.. image.Files.Values.Select(file => file.Version.Path)];
-        foreach ((string path, FileState state) in Plain(folders, own))
+        foreach ((string path, FileState state) in Inside(folders, own).Where(one => one.State.IsPlain))
         {
             if (!paths.Contains(path) && !image.Files.ContainsKey(state.Key))
             {
@@ -38,14 +42,18 @@ internal static class FolderCapture
         }
     }
 
-    /// <summary>The plain files in some folders.</summary>
+    /// <summary>Some folders, and all that is in them.</summary>
     /// <param name="folders">Full paths.</param>
     /// <param name="own">The group's own folder, which is no part of them.</param>
-    internal static List<(string Path, FileState State)> Plain(IReadOnlyList<string> folders, string own)
+    internal static List<(string Path, FileState State)> Inside(IReadOnlyList<string> folders, string own)
     {
         string inOwn = own + Path.DirectorySeparatorChar;
-        return [.. folders.Where(Directory.Exists).SelectMany(NamedFiles.AllIn)
-            .Where(file => file.State.IsPlain && !file.Path.StartsWith(inOwn, StringComparison.Ordinal))];
+        return [.. folders.SelectMany(WithAllIn).Where(one => !one.Path.StartsWith(inOwn, StringComparison.Ordinal))];
+
+        static IEnumerable<(string Path, FileState State)> WithAllIn(string folder) =>
+            FileState.Behind(folder) is { IsFolder: true } state
+                ? NamedFiles.AllIn(folder).Append((Path.TrimEndingDirectorySeparator(folder), state))
+                : [];
     }
 
     /// <summary>Reads a file that the program itself has not open, unless it holds what it held.</summary>

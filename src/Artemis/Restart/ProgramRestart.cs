@@ -79,7 +79,7 @@ internal sealed class ProgramRestart(
             };
             Task<int> ended = await StartAsync(restore, launch, cancellation).ConfigureAwait(false);
             return new RestartReport(
-                number, pages.Length, image.Files.Values.Count(file => !file.IsLibrary), ended);
+                number, pages.Length, image.Files.Values.Count(file => file.IsOrdinary), ended);
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
@@ -235,10 +235,12 @@ internal sealed class ProgramRestart(
         Aside aside = new(options.Folder.Undone);
         new ChangesUndone(before, sinceNs, aside, request.Tell).PutBack();
         FolderCapture.MoveOthers(options.Settings.Files, options.Folder.Root, image, aside);
+        FolderShape.Make(image, aside);
         TellMoved(number, aside.Moved);
         Dictionary<int, string> files = FileRestore.All(
             image, store.Segments, options.Folder.Unlinked,
             [.. new SlabView(head).Captures.ToArray().Select(capture => capture.MtimeNs)]);
+        FolderShape.GiveRights(image);
         before.ForgetSince(sinceNs);
         return files;
     }

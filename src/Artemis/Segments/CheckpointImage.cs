@@ -5,6 +5,11 @@ internal sealed record FileImage(FileVersion Version, PageMap Blocks)
 {
     /// <summary>True for the jacket's library, which is no file of the program's.</summary>
     internal bool IsLibrary => Version.Flags.HasFlag(CaptureFlags.Library);
+
+    internal bool IsShape => Version.Flags.HasFlag(CaptureFlags.Shape);
+
+    /// <summary>One of the program's, with a content.</summary>
+    internal bool IsOrdinary => !IsLibrary && !IsShape;
 }
 
 /// <summary>

@@ -114,4 +114,7 @@ internal enum CaptureFlags : uint
     /// The jacket's library, which the program wears: the server itself has added it, and no jacket says so.
     /// </summary>
     Library = 0x10000,
+
+    /// <summary>A folder or a symbolic link, which the server has added too.</summary>
+    Shape = 0x20000,
 }

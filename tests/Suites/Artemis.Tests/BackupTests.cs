@@ -105,6 +105,35 @@ public sealed class BackupTests
     }
 
     [Fact]
+    public async Task Folders_with_their_rights_and_links_are_made_on_a_machine_that_has_none()
+    {
+        DirectoryInfo files = Directory.CreateTempSubdirectory("ccr-f");
+        try
+        {
+            await using BackupBench bench = await BackupBench.StartAsync(files: files.FullName);
+            using FakeJacket jacket = await bench.ProgramAsync();
+            string data = files.CreateSubdirectory("data").FullName, empty = Path.Combine(data, "empty");
+            Directory.CreateDirectory(empty);
+            File.CreateSymbolicLink(Path.Combine(data, "link"), "empty");
+            NamedFiles.SetRights(empty, 0x140);
+            NamedFiles.SetRights(data, 0x1C0);
+            await bench.TakeAsync(jacket);
+            files.Delete(recursive: true);
+
+            CheckpointImage image = bench.Backup.Store.Segments.ImageOf(1);
+            FolderShape.Make(image, new Aside(Path.Combine(bench.Kept.Root, "undone")));
+            FolderShape.GiveRights(image);
+
+            Assert.Equal((0x1C0, 0x140), (FileState.Under(data)?.Rights, FileState.Under(empty)?.Rights));
+            Assert.Equal("empty", NamedFiles.LinkTarget(Path.Combine(data, "link")));
+        }
+        finally
+        {
+            files.Delete(recursive: true);
+        }
+    }
+
+    [Fact]
     public async Task What_is_folded_here_comes_over_and_the_backup_removes_what_it_replaces()
     {
         await using BackupBench bench = await BackupBench.StartAsync(chainMax: 2);
