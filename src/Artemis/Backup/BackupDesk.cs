@@ -43,6 +43,10 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
                 ? await came.ConfigureAwait(false)
                 : throw new CheckpointFailedException($"{branch.Action} was rolled back before its checkpoint came.");
         }
+        catch (OperationCanceledException)
+        {
+            throw new CheckpointFailedException($"The backup {options.ServerName} ends.");
+        }
         catch (TimeoutException)
         {
             throw new CheckpointFailedException(

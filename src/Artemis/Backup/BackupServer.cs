@@ -22,7 +22,7 @@ public sealed class BackupServer : IAsyncDisposable
     private readonly Succession _succession;
     private readonly CancellationTokenSource _stopping = new();
     private Task _preparing = Task.CompletedTask;
-    private DoorLink? _door;
+    private Task? _keepingDoor;
     private Task _tidying = Task.CompletedTask;
     private int _disposed;
 
@@ -120,7 +120,7 @@ public sealed class BackupServer : IAsyncDisposable
         await _preparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _succession.DisposeAsync().ConfigureAwait(false);
         await _tidying.ConfigureAwait(false);
-        _door?.Dispose();
+        await (_keepingDoor ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopping.Dispose();
         _desk.Callers.LeaveAsLost(_options.Folder);
         _desk.Dispose();
@@ -133,7 +133,21 @@ public sealed class BackupServer : IAsyncDisposable
         await _succession.MeetAsync(_stopping.Token).ConfigureAwait(false);
         if (options.Settings.Doors.Count > 0)
         {
-            _door ??= await DoorLink.ReachAsync(options, static _ => { }, _stopping.Token).ConfigureAwait(false);
+            _keepingDoor ??= KeepDoorAsync(options);
+        }
+
+        Rehearsal.Compile(static _ => true, _stopping.Token);
+    }
+
+    /// <summary>A door that runs, and is not open. If none starts, a take-over tries again, and says why.</summary>
+    private async Task KeepDoorAsync(CheckpointServerOptions options)
+    {
+        while (true)
+        {
+            using DoorLink door =
+                await DoorLink.ReachAsync(options, static _ => { }, _stopping.Token).ConfigureAwait(false);
+            await door.Ended.WaitAsync(_stopping.Token).ConfigureAwait(false);
+            await Task.Delay(BackupLimits.TellEvery, options.Time, _stopping.Token).ConfigureAwait(false);
         }
     }
 

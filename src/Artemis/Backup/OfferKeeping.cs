@@ -64,8 +64,8 @@ internal sealed class OfferKeeping(CheckpointServerOptions options)
             return false;
         }
 
-        Settings.Write(options.Folder.Root);
         _written = Settings.ToOctets();
+        DurableFile.Replace(Path.Combine(options.Folder.Root, GroupSettings.FileName), [.. _written, (byte)'\n']);
         return true;
     }
 }

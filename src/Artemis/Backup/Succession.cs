@@ -23,7 +23,8 @@ internal sealed class Succession(CheckpointServerOptions options, GroupStore sto
             WitnessLine witness = new(options);
             await using (witness.ConfigureAwait(false))
             {
-                string? winner = await witness.AskAsync(pairing, cancellation).ConfigureAwait(false);
+                string? winner = await witness.InsistAsync(pairing, null, options.Log, cancellation)
+                    .ConfigureAwait(false);
                 pairing = winner is null ? pairing : pairing.WonBy(winner);
             }
         }

@@ -140,7 +140,7 @@ internal sealed class DoorConnections(Poller poller, Action<DoorWord> tell, Time
         }
 
         _hasAskedForCut = false;
-        AskForCut(_all.Count > 0);
+        AskForCut(_all.Any(one => one.Passage.NeedsCut || one.Passage.AwaitsCommit));
     }
 
     /// <summary>Reads what a program has written that is no more, whatever the limits.</summary>

@@ -23,6 +23,7 @@ internal sealed class DoorNetwork(GroupFolder folder, Poller poller, DoorConnect
     internal void GoBack(long number, bool isRestart)
     {
         Leave();
+        File.Delete(folder.NetworkSocket); // the next porter that answers is the new one
         HearRest();
         foreach (DoorConnection connection in connections.All.ToArray())
         {
@@ -144,7 +145,7 @@ internal sealed class DoorNetwork(GroupFolder folder, Poller poller, DoorConnect
             connections.Pump(connection);
         }
 
-        connections.TellAll(); // what the checkpoint covers may not have been committed on the backup
+        connections.TellAll();
     }
 
     private void Leave()

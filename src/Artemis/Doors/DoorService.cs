@@ -42,6 +42,7 @@ public sealed class DoorService : IDisposable
         _ = Libc.setsid(); // the keys of the terminal are for the program
         Directory.SetCurrentDirectory("/");
         using DoorService door = new(folder);
+        _ = Task.Run(() => Rehearsal.Compile(IsOfDoor, cancellation), cancellation);
         while (!cancellation.IsCancellationRequested && door.IsNeeded())
         {
             door.Turn();
@@ -56,6 +57,12 @@ public sealed class DoorService : IDisposable
         _line.Dispose();
         _poller.Dispose();
     }
+
+    private static bool IsOfDoor(string type) => new[]
+    {
+        "Door", "Call", nameof(Passage), nameof(OctetLog), nameof(Entrances), nameof(ServiceAddress), nameof(Porter),
+        nameof(PlainSocket), nameof(Poller),
+    }.Any(name => type.Contains(name, StringComparison.Ordinal));
 
     private bool IsNeeded()
     {

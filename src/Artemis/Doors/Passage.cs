@@ -72,6 +72,9 @@ internal sealed class Passage(bool leadsIn)
         _ => _said.End > Latest.Written || Ending != Ending.None,
     };
 
+    /// <summary>A cut has found something new, and is not known to be committed everywhere.</summary>
+    internal bool AwaitsCommit => _marks.Count > 0;
+
     private Mark Latest => _marks.Count > 0 ? _marks[^1] : _committed;
 
     /// <summary>Octets from the outside; none: its end.</summary>

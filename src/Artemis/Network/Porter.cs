@@ -29,14 +29,14 @@ internal readonly record struct EndState(EndKind Kind, long Read, long Written);
 
 /// <summary>
 /// The way to the process that stands in a group's own network (jacket/launcher/network.h). For one caller at a time.
-/// Every call throws a <see cref="NetworkGoneException"/> when the group has ended.
+/// Every call throws a <see cref="NetworkGoneException"/> when the group has ended. None has a time limit: a
+/// late answer would be taken for that to the next question.
 /// </summary>
 internal sealed class Porter : IDisposable
 {
     private const int EndsMost = 256;
     private const int HeadOctets = 8;
     private const int EndPointOctets = 20;
-    private const int PatienceMs = 5_000;
 
     private readonly Socket _socket;
 
@@ -61,7 +61,6 @@ internal sealed class Porter : IDisposable
         try
         {
             socket.Connect(new UnixDomainSocketEndPoint(folder.NetworkSocket));
-            socket.ReceiveTimeout = PatienceMs;
             return new Porter(socket);
         }
         catch (SocketException)
@@ -137,7 +136,7 @@ internal sealed class Porter : IDisposable
         nint* part = stackalloc nint[] { (nint)(&error), sizeof(int) };
         int* control = stackalloc int[6]; // struct cmsghdr, and the descriptor
         Libc.SocketMessage message = new(0, 0, (nint)part, 1, (nint)control, 6 * sizeof(int), 0);
-        if (!_socket.Poll(PatienceMs * 1_000, SelectMode.SelectRead)
+        if (!_socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectRead)
             || Libc.recvmsg(_socket.SafeHandle, ref message, CloseOnExec) != sizeof(int))
         {
             throw new NetworkGoneException();

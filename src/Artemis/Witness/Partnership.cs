@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -32,6 +33,11 @@ internal sealed class Partnership(CheckpointServerOptions options, GroupStore st
     /// <exception cref="CheckpointFailedException">It may not; the message says why.</exception>
     internal async Task SettleAsync(Action<string> tell, CancellationToken cancellation)
     {
+        if (options.Settings.Witness == options.Node)
+        {
+            throw new CheckpointFailedException("The witness is a third node: it would be lost with this one.");
+        }
+
         Pairing pairing = _term.Pairing ?? Pairing.Begin(options.Settings).Write(options.Folder);
         if (pairing.Lacks(store) is { } lack)
         {
@@ -41,7 +47,8 @@ internal sealed class Partnership(CheckpointServerOptions options, GroupStore st
         bool hasChanged = (pairing.Partner, pairing.Witness) != (options.Settings.Backup, options.Settings.Witness);
         string? winner = pairing.Role switch
         {
-            PairingRole.Primary when !hasChanged => await TryAskAsync(pairing, cancellation).ConfigureAwait(false),
+            PairingRole.Primary when !hasChanged =>
+                await AskAsync(pairing, isNew: _term.Pairing is null, tell, cancellation).ConfigureAwait(false),
             PairingRole.Primary or PairingRole.Backup =>
                 await _witness.ClaimAsync(pairing, tell, cancellation).ConfigureAwait(false),
             _ => null,
@@ -119,17 +126,49 @@ internal sealed class Partnership(CheckpointServerOptions options, GroupStore st
 
     public ValueTask DisposeAsync() => _witness.DisposeAsync();
 
-    /// <summary>A primary needs no witness as long as it has its backup.</summary>
-    private async Task<string?> TryAskAsync(Pairing pairing, CancellationToken cancellation)
+    /// <summary>
+    /// A primary needs no witness as long as it has its backup. With neither it waits: it could commit nothing, and
+    /// might draw the callers away from a backup that has taken over.
+    /// </summary>
+    private async Task<string?> AskAsync(
+        Pairing pairing, bool isNew, Action<string> tell, CancellationToken cancellation)
+    {
+        for (bool hasTold = false; ; hasTold = true)
+        {
+            try
+            {
+                return await _witness.AskAsync(pairing, cancellation).ConfigureAwait(false);
+            }
+            catch (IOException failed)
+            {
+                if (isNew || await HasBackupAsync(cancellation).ConfigureAwait(false))
+                {
+                    options.Log($"{Partner.NoWitness} {pairing.Witness}; nobody could go on alone: {failed.Message}");
+                    return null;
+                }
+
+                if (!hasTold)
+                {
+                    tell($"Waiting for the witness {pairing.Witness} or the backup {pairing.Partner}. If both are lost "
+                        + "for good, restart with --alone.");
+                }
+            }
+
+            await Task.Delay(FirstPause, options.Time, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<bool> HasBackupAsync(CancellationToken cancellation)
     {
         try
         {
-            return await _witness.AskAsync(pairing, cancellation).ConfigureAwait(false);
+            Place place = await ServerAddress.FindAsync(options.LocationSocket!, options.BackupName!, cancellation)
+                .ConfigureAwait(false);
+            return place.Kind == BackupServer.Kind;
         }
-        catch (IOException failed)
+        catch (Exception e) when (e is IOException or CcrRefusedException)
         {
-            options.Log($"{Partner.NoWitness} {pairing.Witness}, so that nobody could go on alone: {failed.Message}");
-            return null;
+            return false;
         }
     }
 

@@ -8,7 +8,7 @@ namespace Ccr.Artemis;
 /// <summary>Asks a group's witness. The connection is made when needed and kept: a take-over finds it open.</summary>
 internal sealed class WitnessLine(CheckpointServerOptions options) : IFrameSink, IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan Again = TimeSpan.FromMilliseconds(100);
 
     private readonly SemaphoreSlim _asking = new(1);
@@ -23,14 +23,18 @@ internal sealed class WitnessLine(CheckpointServerOptions options) : IFrameSink,
 
     /// <summary>Claims a pairing until the witness answers: a claim whose answer is lost may have won.</summary>
     /// <returns>The winner.</returns>
-    internal async Task<string> ClaimAsync(Pairing pairing, Action<string> tell, CancellationToken cancellation)
+    internal async Task<string> ClaimAsync(Pairing pairing, Action<string> tell, CancellationToken cancellation) =>
+        (await InsistAsync(pairing, NodeName.Parse(options.Node), tell, cancellation).ConfigureAwait(false))!;
+
+    /// <summary>Claims in the name of a node, or without one only asks, until the witness answers.</summary>
+    internal async Task<string?> InsistAsync(
+        Pairing pairing, NodeName? node, Action<string> tell, CancellationToken cancellation)
     {
         for (bool hasTold = false; ; hasTold = true)
         {
             try
             {
-                return await SendAsync(pairing, NodeName.Parse(options.Node), cancellation).ConfigureAwait(false)
-                    ?? throw new IOException("It has named no winner.");
+                return await SendAsync(pairing, node, cancellation).ConfigureAwait(false);
             }
             catch (IOException failed)
             {
@@ -82,7 +86,7 @@ internal sealed class WitnessLine(CheckpointServerOptions options) : IFrameSink,
             _connection!.Send<BackupMessage>(new BackupClaim(pairing.Id, node));
             _connection.Flush();
             BackupVerdict verdict = await _answer.Task.WaitAsync(limit.Token).ConfigureAwait(false);
-            return verdict.Pairing == pairing.Id
+            return verdict.Pairing == pairing.Id && (node is null || verdict.Winner is not null)
                 ? verdict.Winner?.Value
                 : throw new IOException("It has answered another question.");
         }

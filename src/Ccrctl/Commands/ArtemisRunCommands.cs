@@ -13,6 +13,7 @@ namespace Ccr.Ccrctl.Commands;
 internal static class ArtemisRunCommands
 {
     private const int KeepDefault = 3;
+    private const int ThreadsThatWait = 4;
 
     public static Command Run(ArtemisOptions options)
     {
@@ -203,6 +204,8 @@ internal static class ArtemisRunCommands
             throw new CommandFailedException(ExitCodes.Refused, complaint);
         }
 
+        // Storing, forcing and folding each hold a thread: the word to the backup must not wait for a further one.
+        ThreadPool.SetMinThreads(Environment.ProcessorCount + ThreadsThatWait, 1);
         Process? program = null;
         using ProgramSignals signals = new(() => program);
         try
