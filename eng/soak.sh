@@ -15,7 +15,7 @@ usage() {
   --minutes N   about how long all layers together take (60), on two processors. Sizes grow with it, up to the full
                 ones at 390, some six and a half hours; what does not shrink takes some 30 minutes
   --layer NAME  this layer alone, beside what other layers have left: model explorer simulator teeth log-damage
-                log-space processes databases histories hostile-bytes artemis groups kernel packages
+                log-space processes databases histories hostile-bytes artemis groups doors kernel packages
   --portion K/N part K of N of the kills of --layer databases or processes, with seeds of its own: what the other
                 portions left stays, so that a long run can be made piece by piece
   --tests WORDS only those tests of --layer whose names have the words, such as KillAtCall or 'victim: "osaka manager"'
@@ -78,6 +78,7 @@ layers=(
   "artemis Artemis.Processes CCR_ARTEMIS_KILLS=$(part 200 4)"
   "packages Packages -"
   "groups Artemis.Groups CCR_ARTEMIS_KILLS=$(part 200 4)"
+  "doors Artemis.Groups CCR_ARTEMIS_STEPS=$(part 81 3)"
   "kernel Artemis.Processes -"
   "processes Attack CCR_ATTACK_KILLS=$(piece 20000) CCR_ATTACK_PARTITIONS=$(part 240 12)"
   "databases DatabaseAttack CCR_DB_KILLS=$(piece 2000)"
@@ -126,6 +127,7 @@ for row in "${layers[@]}"; do
   filter=Category=Slow && [ "$layer" = explorer ] && filter=FullyQualifiedName~Core
   [ "$layer" = artemis ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~Killed_twice_it'
   [ "$layer" = groups ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~is_lost_or'
+  [ "$layer" = doors ] && filter='FullyQualifiedName~at_whichever_step'
   [ "$layer" = log-space ] && filter='FullyQualifiedName~in_doubt_for_ever'
   export CCR_EVIDENCE=$results/evidence/$layer
   if [ -n "$tests" ]; then

@@ -24,6 +24,7 @@ internal sealed class Failpoints
     public const string Variable = "CCR_FAILPOINT";
 
     private const int SigStop = 19;
+    private const int StopMs = 100;
 
     private readonly Dictionary<string, int> _remaining = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
@@ -41,7 +42,7 @@ internal sealed class Failpoints
     public static Failpoints FromEnvironment() => Parse(
         Environment.GetEnvironmentVariable(Variable),
         OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable(Variable + "_STOPS") == "1"
-            ? static () => _ = Libc.kill(Environment.ProcessId, SigStop)
+            ? Stop
             : static () => Process.GetCurrentProcess().Kill());
 
     /// <summary>Reads a list of points.</summary>
@@ -96,6 +97,13 @@ internal sealed class Failpoints
             ForgetBranch => "forget",
             _ => Hyphenated(message.GetType().Name),
         };
+    }
+
+    /// <summary>Another thread may take the signal, and stop this one a moment later: it must not go on.</summary>
+    private static void Stop()
+    {
+        _ = Libc.kill(Environment.ProcessId, SigStop);
+        Thread.Sleep(StopMs);
     }
 
     private static string Hyphenated(string name)

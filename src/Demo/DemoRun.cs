@@ -21,7 +21,7 @@ internal static class DemoRun
             ShopDemo.CheckMachine();
         }
 
-        using Scratch scratch = Scratch.Create(options.IsArtemis ? ShopDemo.LongestName : null);
+        using Scratch scratch = Scratch.Create(options.IsArtemis ? Cluster.LongestName : null);
         try
         {
             return await (options.IsArtemis

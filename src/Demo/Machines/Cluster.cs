@@ -16,6 +16,9 @@ internal sealed class Cluster : IDisposable
 
     internal const int Port = 8443;
 
+    /// <summary>Of the sockets in its folder.</summary>
+    internal const string LongestName = "/tokyo/groups/shop/manager/manager.sock";
+
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<WorldMachine, Task<int>> _serving = [];
@@ -118,7 +121,7 @@ internal sealed class Cluster : IDisposable
     /// <summary>The backup has taken over.</summary>
     internal void ChangePlaces() => (Primary, Backup) = (Backup, Primary);
 
-    /// <summary>Waits until the backup could take over: both are paired, and it has a checkpoint of that time.</summary>
+    /// <summary>Until the backup could take over: both are paired, and it has a checkpoint of that time.</summary>
     internal Task PairedAsync()
     {
         long? seen = null;

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Ccr.Demo;
 
-/// <summary>Load from outside (samples/shop/customers.py), and its ledger of every order that was acknowledged.</summary>
+/// <summary>Load from outside (samples/shop/customers.py), and its ledger of acknowledged orders.</summary>
 internal sealed class Customers : IDisposable
 {
     private readonly Process _process;

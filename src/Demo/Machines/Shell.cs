@@ -14,7 +14,8 @@ internal sealed class Shell : IDisposable
     private readonly Process _process;
     private readonly ConcurrentDictionary<int, TaskCompletionSource<int>> _running = new();
     private readonly string _log;
-    private readonly Task _reading;
+    private readonly TaskCompletionSource<int> _gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Thread _reader;
     private int _last;
 
     /// <param name="through">Commands that make the namespaces, each of which becomes the next.</param>
@@ -23,7 +24,8 @@ internal sealed class Shell : IDisposable
     {
         _log = log;
         _process = Start([.. through, "bash", "--norc"]);
-        _reading = Task.Run(ReadAsync);
+        _reader = new Thread(Read) { IsBackground = true };
+        _reader.Start();
     }
 
     /// <summary>A process in its network.</summary>
@@ -60,8 +62,7 @@ internal sealed class Shell : IDisposable
             _running[id].TrySetResult(-1);
         }
 
-        return Task.WhenAny(ended, _reading).ContinueWith(
-            _ => ended.IsCompleted ? ended.Result : -1, TaskScheduler.Default);
+        return Task.WhenAny(ended, _gone.Task).Unwrap();
     }
 
     /// <exception cref="DemoFailedException">It has not ended with 0.</exception>
@@ -81,13 +82,13 @@ internal sealed class Shell : IDisposable
     {
         _process.Kill();
         _process.WaitForExit();
-        _reading.Wait();
+        _reader.Join();
         _process.Dispose();
     }
 
-    private async Task ReadAsync()
+    private void Read()
     {
-        while (await _process.StandardOutput.ReadLineAsync().ConfigureAwait(false) is { } line)
+        while (_process.StandardOutput.ReadLine() is { } line)
         {
             int[] words = [.. line.Split(' ').Select(word => int.Parse(word, CultureInfo.InvariantCulture))];
             if (_running.TryRemove(words[0], out TaskCompletionSource<int>? ended))
@@ -95,5 +96,7 @@ internal sealed class Shell : IDisposable
                 ended.TrySetResult(words[1]);
             }
         }
+
+        _gone.SetResult(-1);
     }
 }

@@ -94,15 +94,18 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
         return CcrctlAsync(["artemis", verb, "--dir", Mounted, .. group, .. words]);
     }
 
-    /// <summary>Sends a signal to a process that has left its id in a file of the disk, such as "manager.pid".</summary>
+    /// <summary>Signals a process that has left its id in a file of the disk, such as "manager.pid".</summary>
     internal Task SignalAsync(string signal, string file) =>
         RunAsync($"read -r id _ <{Shell.Line(Path.Combine(Mounted, file))} && kill -{signal} $id");
 
-    /// <summary>Waits, for a minute at most, until such a process is "stopped", or "gone".</summary>
+    /// <summary>Waits, for a minute at most, until such a process is "there", "stopped", or "gone".</summary>
     internal Task AwaitAsync(string file, string state) => RunAsync(
-        $"read -r id _ <{Shell.Line(Path.Combine(Mounted, file))}; for _ in {{1..3000}}; do "
-        + (state == "gone" ? "[ ! -e /proc/$id ]" : "grep -q '^State:.T' /proc/$id/status")
-        + " && exit; sleep 0.02; done; exit 1");
+        $"for _ in {{1..1200}}; do read -r id _ <{Shell.Line(Path.Combine(Mounted, file))} && " + state switch
+        {
+            "there" => "[ -e /proc/$id ]",
+            "stopped" => "grep -q '^State:.T' /proc/$id/status",
+            _ => "[ ! -e /proc/$id ]",
+        } + " && exit; sleep 0.05; done; exit 1");
 
     /// <inheritdoc cref="Shell.RunAsync"/>
     internal Task RunAsync(string command) => _shell!.RunAsync(command);

@@ -7,9 +7,6 @@ namespace Ccr.Demo;
 /// <summary>./ccr demo artemis: a shop of three tiers loses one machine after the other, and no order.</summary>
 internal static class ShopDemo
 {
-    /// <summary>Of the sockets in its folder.</summary>
-    public const string LongestName = "/tokyo/groups/shop/manager/manager.sock";
-
     private const int CustomerCount = 4;
     private const int OrdersLeast = 20; // between two losses, and up to three times as many
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1);

@@ -8,7 +8,7 @@ internal static class Page
     private static readonly string[] Layers =
         [
             "model", "explorer", "simulator", "teeth", "log-damage", "log-space", "processes", "databases",
-            "histories", "hostile-bytes", "artemis", "groups",
+            "histories", "hostile-bytes", "artemis", "groups", "doors",
         ];
 
     /// <summary>The page.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
@@ -49,13 +50,16 @@ public sealed class DoorTests
     public async Task A_door_tells_who_calls_lets_nothing_past_is_replaced_and_lets_the_last_answer_go()
     {
         await using Doored doored = new();
-        await doored.StartAsync();
+        bool hasSix = NetworkInterface.GetAllNetworkInterfaces().Any(
+            one => one.GetIPProperties().UnicastAddresses.Any(its => its.Address.Equals(IPAddress.IPv6Loopback)));
+        await doored.StartAsync(hasSix ? ["--door", $"[::1]:{doored.Port}=80"] : []);
         Assert.Equal("127.0.0.9", await doored.AskAsync("who", from: "127.0.0.9"));
+        Assert.Equal(hasSix ? "192.0.0.8" : "127.0.0.1", await doored.AskAsync("who", hasSix ? "::1" : "127.0.0.1"));
         Assert.Equal("Connection refused", await doored.AskAsync($"call {doored.Port}"));
 
-        await doored.UntilAsync(() => GroupReport.Read(doored.Group).DoorFigures is { Answers: 2 }, "it has figures");
+        await doored.UntilAsync(() => GroupReport.Read(doored.Group).DoorFigures is { Answers: 3 }, "it has figures");
         Assert.Equal(0, await doored.CcrctlAsync("list"));
-        Assert.Matches($@"p: door 127.0.0.1:{doored.Port}=p:80: .* an answer waits \d+\.\d\d ms", doored.Said);
+        Assert.Matches($@"p: door 127.0.0.1:{doored.Port}=p:80.* an answer waits \d+\.\d\d ms", doored.Said);
 
         using StreamReader cut = new(await doored.CallAsync("echo\nhello"));
         Assert.Equal("hello", await cut.ReadLineAsync().WaitAsync(Doored.Patience));

@@ -103,9 +103,10 @@ internal sealed class Doored : IAsyncDisposable
     /// <summary>Connects to the door, and says the first line.</summary>
     internal async Task<NetworkStream> CallAsync(string verb, string from = "127.0.0.1")
     {
-        Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        socket.Bind(new IPEndPoint(IPAddress.Parse(from), 0));
-        await socket.ConnectAsync(IPAddress.Loopback, Port);
+        IPAddress own = IPAddress.Parse(from);
+        Socket socket = new(own.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        socket.Bind(new IPEndPoint(own, 0));
+        await socket.ConnectAsync(own.Equals(IPAddress.IPv6Loopback) ? own : IPAddress.Loopback, Port);
         await socket.SendAsync(Encoding.ASCII.GetBytes(verb + "\n"));
         return new NetworkStream(socket, ownsSocket: true);
     }
