@@ -30,6 +30,7 @@ internal static class Registry
         new PauseBenchmark(),
         new RuntimeBenchmark(),
         new BackupBenchmark(),
+        new TakeOverBenchmark(),
         new LargeFileBenchmark(),
         new GroupBenchmark(),
         new RateBenchmark(),

@@ -1,0 +1,54 @@
+using System.Globalization;
+using Ccr.Demo;
+
+namespace Ccr.Bench.Artemis;
+
+/// <summary>
+/// How soon a small service answers again when its machine is lost, and what its door costs: three machines of
+/// namespaces under TLS, as in ./ccr demo artemis, with samples/shop/app.py alone and one customer.
+/// </summary>
+internal sealed class TakeOverBenchmark : IBenchmark
+{
+    private const int Losses = 5;
+    private const int Orders = 150; // before each loss
+    private const double ReachMs = 300;
+    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(500);
+
+    public string Name => "artemis-take-over";
+
+    public string Group => "artemis";
+
+    public string Summary => "From the loss of a machine to the first answer through the door of its backup";
+
+    public async Task RunAsync(IReport report, CancellationToken cancellation)
+    {
+        using Scratch scratch = Scratch.Create(Cluster.LongestName);
+        scratch.Keep = false;
+        using Cluster cluster = await Cluster.MakeAsync(scratch.Folder, Silence);
+        await cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080");
+        using Customers customers = new(cluster.World.Entry, Cluster.Address, Cluster.Port, 1);
+        List<double> times = [];
+        while (times.Count < Losses)
+        {
+            report.Progress($"{Name}: loss {times.Count + 1} of {Losses}");
+            await (times.Count == 0 ? cluster.PairedAsync() : MachineLoss.RepairAsync(cluster)).WaitAsync(cancellation);
+            int enough = customers.Answered + Orders;
+            await cluster.UntilAsync(() => customers.Answered >= enough, "more is ordered").WaitAsync(cancellation);
+            times.Add((await MachineLoss.OfPrimaryAsync(cluster, customers)).TakeOver.TotalMilliseconds);
+        }
+
+        if (await customers.SettleAsync(cancellation) is [var wrong, ..])
+        {
+            throw new InvalidOperationException($"The ledger does not hold: {wrong}.");
+        }
+
+        times.Sort();
+        double middle = Math.Round(times[Losses / 2]);
+        report.Add(new Figure(
+            "machine lost to the first answer, without the detector's limit", middle, "ms",
+            string.Create(CultureInfo.InvariantCulture, $"{Losses} losses: {times[0]:0} to {times[^1]:0}"), null,
+            $"{ReachMs} ms or less", middle <= ReachMs));
+        report.Add(new Figure(
+            "an answer through the door, committed on both", customers.MedianMs, "ms", null, null, null, true));
+    }
+}
