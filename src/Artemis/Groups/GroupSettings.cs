@@ -45,11 +45,28 @@ public sealed record GroupSettings
     /// <summary>With a witness: how long the backup may keep a checkpoint waiting; 0: two seconds.</summary>
     public int AloneAfterMs { get; init; }
 
+    /// <summary>Where other nodes join the group with parts of their own, "ADDRESS:PORT"; null: none can.</summary>
+    public string? Listen { get; init; }
+
+    /// <summary>What they connect to; null: the address that is listened on.</summary>
+    public string? ListenHost { get; init; }
+
+    /// <summary>The node that has the group, where this is only a part of it.</summary>
+    public string? Home { get; init; }
+
+    /// <summary>The last number of that part's address in the group's network.</summary>
+    public int PartHost { get; init; }
+
     /// <summary>Why a group cannot be kept so, in a sentence; null: it can.</summary>
     internal string? Contradiction => this switch
     {
         { Backup: not null, Node: null } =>
             "A backup on another node is reached through this one: name this node's data folder with --data.",
+        { Listen: not null, Node: null } =>
+            "Other nodes join a group through this one: name this node's data folder with --data.",
+        { Listen: not null, Backup: not null } =>
+            "A group that other nodes join cannot have a backup, which would keep one part only: leave one out.",
+        { Listen: null, ListenHost: not null } => "--host tells other nodes where to join: it needs --listen.",
         { Witness: not null, Backup: null } => "A witness decides between this node and a backup: name that, too.",
         { Witness: not null } when Witness == Backup => "The witness is a third node: it cannot keep the backup.",
         { AloneAfterMs: > 0, Witness: null } => "Only a witness can allow a program to go on alone: name one.",
@@ -60,7 +77,10 @@ public sealed record GroupSettings
         _ => null,
     };
 
-    internal bool HasOwnNetwork => Doors.Count > 0;
+    /// <summary>The same for the home too; 0: the group is on one node.</summary>
+    internal int OwnHost => Listen is null ? PartHost : PartsNetwork.HomeHost;
+
+    internal bool HasOwnNetwork => Doors.Count > 0 || OwnHost > 0;
 
     /// <summary>What the group's Server is called on a node, be it its checkpoint server or its backup.</summary>
     internal static string ServerNameOf(string node, GroupFolder folder)

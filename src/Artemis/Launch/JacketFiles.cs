@@ -68,7 +68,9 @@ public static class JacketFiles
     ];
 
     private static string[] NetworkOf(GroupSettings? settings) =>
-        settings is { HasOwnNetwork: true } ? ["--network", settings.Doors.Count > 0 ? "doors" : "own"] : [];
+        settings is { HasOwnNetwork: true }
+            ? ["--network", settings.Doors.Count > 0 ? "doors" : "own", "--part", $"{settings.OwnHost}"]
+            : [];
 
     internal static Process Start(string[] arguments)
     {

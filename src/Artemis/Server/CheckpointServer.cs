@@ -20,6 +20,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     private readonly GroupBranches _branches;
     private readonly Partner? _backup;
     private readonly DoorKeeper? _doors;
+    private readonly IParts? _parts;
     private readonly OwnCheckpoints _own;
     private readonly Bell _wanted = new();
     private readonly CcrServer _server;
@@ -33,6 +34,8 @@ public sealed class CheckpointServer : IAsyncDisposable
 
     private CheckpointServer(CheckpointServerOptions options, IDisposable claim, GroupStore store)
     {
+        _parts = options.Settings.Listen is null ? options.Part : new GroupHome(options, store);
+        options = _parts is null ? options : options with { Parties = [.. options.Parties, _parts] };
         _doors = options.Settings.Doors.Count > 0 ? new DoorKeeper(options, _wanted) : null;
         _options = options = _doors is null ? options : options with { Parties = [.. options.Parties, _doors] };
         _claim = claim;
@@ -41,7 +44,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         _gate = new MemberGate(options, store);
         _backup = options.BackupName is null ? null : new Partner(options, store, EndProgram);
         Turn turn = new(options.TurnPatience, options.Time);
-        _branches = new GroupBranches(store, turn, TakeAsync, HasEnded) { Backup = _backup };
+        _branches = new GroupBranches(store, turn, TakeAsync, HasEnded) { Backup = _backup, Parts = _parts };
         _own = new OwnCheckpoints(options, _gate, _taker, turn)
         {
             Wanted = _wanted,
@@ -49,7 +52,7 @@ public sealed class CheckpointServer : IAsyncDisposable
             Backup = _backup,
             Doors = _doors,
         };
-        _server = GroupServer.Start(options, store, "artemis", [], _branches);
+        _server = GroupServer.Start(options, store, "artemis", _parts?.Addresses ?? [], _branches);
         _gate.CallSurvivor();
         _periodic = Task.Run(() => _own.RunAsync(_stopping.Token));
         _backup?.StartTelling(() => _gate.Runs, options.Settings.Address is null ? null : _doors?.Callers);
@@ -92,8 +95,9 @@ public sealed class CheckpointServer : IAsyncDisposable
     }
 
     /// <summary>Whether the user has to see a line of the log at once: the program is not as safe as asked.</summary>
-    public static bool IsUrgent(string line) => new[] { NoCheckpoint, Partner.GoesOnAlone, Partner.NoWitness }
-        .Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal));
+    public static bool IsUrgent(string line) =>
+        new[] { NoCheckpoint, Partner.GoesOnAlone, Partner.NoWitness, GroupHome.EndsWithPart, GroupHome.WaitsForPart }
+            .Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal));
 
     /// <summary>Before a program is started from its beginning: asks the witness, and opens the doors.</summary>
     /// <param name="tell">Told what is waited for.</param>
@@ -120,6 +124,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <summary>The program has ended: its backup need not go on with it, and its doors are told how.</summary>
     public async Task TellEndedAsync(int exitCode)
     {
+        await (_parts?.EndAsync(exitCode) ?? Task.CompletedTask).ConfigureAwait(false);
         bool isKnown = _backup is null || await _backup.TellEndedAsync(exitCode).ConfigureAwait(false);
         await (_doors?.EndAsync(exitCode, isKnown) ?? Task.CompletedTask).ConfigureAwait(false);
     }
@@ -156,6 +161,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         _doors?.Dispose();
         await _server.DisposeAsync().ConfigureAwait(false);
         await _gate.DisposeAsync().ConfigureAwait(false);
+        await (_parts?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         if (_backup is not null)
         {
             await _backup.DisposeAsync().ConfigureAwait(false);
@@ -187,7 +193,8 @@ public sealed class CheckpointServer : IAsyncDisposable
         {
             Interlocked.Increment(ref _begun);
             _backup?.Takes(true);
-            Taken taken = await _taker.TakeAsync(_gate, cancellation).ConfigureAwait(false);
+            Task<Taken> Take() => _taker.TakeAsync(_gate, cancellation);
+            Taken taken = await (_parts?.TakeAsync(branch, Take, cancellation) ?? Take()).ConfigureAwait(false);
             _backup?.Takes(false);
             _own.Note(branch.Action, taken);
             if (branch.Tag is Partner.Part part)

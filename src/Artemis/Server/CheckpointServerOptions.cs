@@ -38,6 +38,9 @@ public sealed record CheckpointServerOptions
     /// <summary>Who belongs to each checkpoint beside the processes; with any, one alone stands in a cut too.</summary>
     internal IReadOnlyList<ICutParty> Parties { get; init; } = [];
 
+    /// <summary>Where this is a part of a group whose home is another node: its way there.</summary>
+    internal IParts? Part { get; init; }
+
     /// <summary>Ends the program at once; a test's program is the test itself.</summary>
     internal Action<int> Kill { get; init; } = static pid => _ = Libc.kill(pid, Libc.SigKill);
 

@@ -38,7 +38,8 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             try
             {
                 MemberConnection? alone = _hasSeveral || options.Parties.Count > 0 ? null : first;
-                return await TakeOnceAsync(gate, alone, patience, cancellation).ConfigureAwait(false);
+                return await WithPartiesAsync(TakeOnceAsync(gate, alone, patience, cancellation), cancellation)
+                    .ConfigureAwait(false);
             }
             catch (AskAgainException again) when (again.Why == Failure.NotAlone)
             {
@@ -79,6 +80,29 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             }
 
             await Task.Delay(Look, options.Time, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>An attempt counts only if all get through it. One that is stored stays a link of the chain.</summary>
+    private async Task<Taken> WithPartiesAsync(Task<Taken> attempt, CancellationToken cancellation)
+    {
+        Taken? taken = null;
+        try
+        {
+            taken = await attempt.ConfigureAwait(false);
+            await Task.WhenAll(options.Parties.Select(party => party.StoredAsync(taken.Number, cancellation)))
+                .ConfigureAwait(false);
+            return taken;
+        }
+        catch (Exception failed)
+        {
+            options.Parties.ToList().ForEach(party => party.GiveUp(failed.Message));
+            if (taken is not null)
+            {
+                store.Note(taken);
+            }
+
+            throw;
         }
     }
 
@@ -132,6 +156,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             await AwaitReachableAsync(() => Gathering.WhyNot(pid, init), cancellation).ConfigureAwait(false);
         }
 
+        await Task.WhenAll(options.Parties.Select(party => party.WillingAsync(cancellation))).ConfigureAwait(false);
         standing.Number = store.NextNumber();
         Gathering gathering = new(gate.All, init, standing.Number, patience, options.Time);
         Cut cut = new(gathering, standing, _slabs, store, options);

@@ -59,6 +59,7 @@ internal sealed class Cut(
 
             byte[] said = [.. all.SelectMany(one => one.Said.Rest.ToArray())];
             MemberHead common = await CommonAsync(init, said, cancellation).ConfigureAwait(false);
+            await Task.WhenAll(options.Parties.Select(party => party.SavedAsync(cancellation))).ConfigureAwait(false);
             await LookAsync(init, common, cancellation).ConfigureAwait(false);
         }
         catch (IOException e) when (_members.Append(init).Any(member => member.IsLost))

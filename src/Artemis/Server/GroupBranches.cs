@@ -20,6 +20,9 @@ internal sealed class GroupBranches(
     /// <summary>Makes the group's backup a branch of each action; null: it has none.</summary>
     internal Partner? Backup { get; init; }
 
+    /// <summary>Does the same with its parts on other nodes.</summary>
+    internal IParts? Parts { get; init; }
+
     /// <inheritdoc/>
     public async ValueTask<Refusal?> BeginAsync(BranchContext branch, CancellationToken cancellation)
     {
@@ -34,6 +37,12 @@ internal sealed class GroupBranches(
             if (Backup is not null)
             {
                 await Backup.BeginAsync(branch, cancellation).ConfigureAwait(false);
+            }
+
+            if (Parts is not null && await Parts.BeginAsync(branch, cancellation).ConfigureAwait(false) is { } refusal)
+            {
+                turn.Leave(branch);
+                return refusal;
             }
 
             return null;

@@ -42,8 +42,16 @@ public sealed class GroupHost : IAsyncDisposable
     /// <param name="cancellation">Ends the start.</param>
     /// <exception cref="IOException">It cannot start; the message is a sentence.</exception>
     /// <exception cref="CcrManagerLostException">The node's manager is out of reach.</exception>
-    public static async Task<GroupHost> StartAsync(
+    public static Task<GroupHost> StartAsync(
         GroupFolder folder, GroupSettings settings, Action<string> log, IReadOnlyList<string> doorCommand,
+        CancellationToken cancellation) =>
+        settings is { Home: { } home }
+            ? Task.FromException<GroupHost>(new IOException($"This is only a part of a group on {home}."))
+            : StartAsync(folder, settings, log, doorCommand, null, cancellation);
+
+    /// <summary>The same, also for a part of a group whose home is another node.</summary>
+    internal static async Task<GroupHost> StartAsync(
+        GroupFolder folder, GroupSettings settings, Action<string> log, IReadOnlyList<string> doorCommand, IParts? part,
         CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(folder);
@@ -84,6 +92,7 @@ public sealed class GroupHost : IAsyncDisposable
                 LocationSocket = manager is null ? layout.LocationSocket : null,
                 Log = log,
                 DoorCommand = doorCommand,
+                Part = part,
             };
             return new GroupHost(manager, CheckpointServer.Start(options, await opening.ConfigureAwait(false)));
         }

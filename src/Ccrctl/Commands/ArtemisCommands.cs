@@ -15,7 +15,7 @@ internal static class ArtemisCommands
         ArtemisOptions options = new(context);
         Command command = new("artemis", "Unmodified programs that go on from their last checkpoint")
         {
-            ArtemisRunCommands.Run(options), ArtemisJoinCommand.Create(options), Checkpoint(options),
+            ArtemisRunCommands.Run(options), new ArtemisJoinCommand(options).Create(), Checkpoint(options),
             ArtemisRunCommands.Restart(options), ArtemisBackupCommand.Create(options), List(options), Verify(options),
             Remove(options),
             ArtemisDoorCommand.Create(options),
@@ -36,6 +36,12 @@ internal static class ArtemisCommands
         command.SetAction(async (parse, cancellation) =>
         {
             GroupFolder folder = options.ExistingOf(parse, parse.GetRequiredValue(name));
+            if (ArtemisRunCommands.SettingsOf(folder).Home is { } home)
+            {
+                throw new CommandFailedException(
+                    ExitCodes.Refused, $"This is a part of '{folder.Name}': ask for checkpoints on {home}.");
+            }
+
             if (folder.Server is null || folder.LastManagerSocket is not { } socket)
             {
                 throw new CommandFailedException(

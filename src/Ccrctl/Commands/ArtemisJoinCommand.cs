@@ -1,30 +1,117 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Ccr.Artemis;
+using Ccr.Client;
+using Ccr.Protocol.Names;
 
 namespace Ccr.Ccrctl.Commands;
 
-/// <summary>ccrctl artemis join: one more program for a group that runs.</summary>
-internal static class ArtemisJoinCommand
+/// <summary>
+/// ccrctl artemis join: one more program for a group that runs. The first one on another node founds that node's part
+/// of the group, and serves it.
+/// </summary>
+internal sealed class ArtemisJoinCommand(ArtemisOptions options)
 {
-    public static Command Create(ArtemisOptions options)
+    private readonly Argument<string> _name = ArtemisOptions.GroupArgument();
+
+    private readonly Option<string?> _at = new("--at")
     {
-        Argument<string> name = ArtemisOptions.GroupArgument();
-        Argument<string[]> program = new("COMMAND")
-        {
-            Description = "the program and its arguments, behind --",
-            Arity = ArgumentArity.OneOrMore,
-        };
+        Description = "the node where the group was started with --listen, if that is not this one (--data)",
+        HelpName = "NODE",
+    };
+
+    private readonly Option<string?> _as = new("--as")
+    {
+        Description = "with --at: this node's address in the group's network, 198.18.0.2 to 254; else the lowest free",
+        HelpName = "ADDRESS",
+    };
+
+    private readonly Option<string[]> _files = new("--files")
+    {
+        Description = "with --at: the files in this folder belong to each checkpoint; may be repeated",
+        HelpName = "DIR",
+    };
+
+    private readonly Option<bool> _anew = new("--anew")
+    {
+        Description = "with --at: forget the checkpoints that this node has of the group",
+    };
+
+    private readonly Argument<string[]> _program = new("COMMAND")
+    {
+        Description = "the program and its arguments, behind --",
+        Arity = ArgumentArity.OneOrMore,
+    };
+
+    public Command Create()
+    {
         Command command = new("join", "Adds a program to a group that runs; its exit code is passed on")
         {
-            name, program,
+            _name, _at, _as, _files, _anew, _program,
         };
-        command.SetAction((parse, cancellation) => JoinHereAsync(
-            options.ExistingOf(parse, parse.GetRequiredValue(name)), parse.GetRequiredValue(program), cancellation));
+        command.SetAction(JoinAsync);
         return command;
     }
 
-    private static async Task<int> JoinHereAsync(GroupFolder folder, string[] words, CancellationToken cancellation)
+    /// <summary>Serves this node's part of a group; without a program, from the home's restart on.</summary>
+    public static Task<int> ServePartAsync(
+        ArtemisOptions options, GroupFolder folder, GroupSettings settings, string[] words,
+        CancellationToken cancellation)
+    {
+        ArtemisServerLines lines = new(folder, options.Terminal);
+        PartRequest request = new()
+        {
+            Folder = folder,
+            Settings = settings,
+            Command = words,
+            Log = line => (folder.Exists ? lines : null)?.Take(line),
+            Tell = line => options.Terminal.Error.WriteLine($"ccrctl: {line}"),
+        };
+        return InWordsAsync(() => GroupPart.ServeAsync(request, cancellation));
+    }
+
+    private Task<int> JoinAsync(ParseResult parse, CancellationToken cancellation)
+    {
+        GroupFolder folder = options.FolderOf(parse, parse.GetRequiredValue(_name));
+        string[] words = parse.GetRequiredValue(_program);
+        if (parse.GetValue(_at) is { } home && folder.Member is null)
+        {
+            GroupSettings settings = SettingsOfPart(parse, home);
+            ArtemisRunCommands.RefuseOccupied(folder, parse.GetValue(_anew));
+            return ServePartAsync(options, folder, settings, words, cancellation);
+        }
+
+        if (new Option[] { _as, _files, _anew }.FirstOrDefault(one => parse.GetResult(one) is { Implicit: false })
+            is { } option)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Usage, $"{option.Name} is for the first program that joins from another node, with --at.");
+        }
+
+        folder = options.ExistingOf(parse, folder.Name);
+        return InWordsAsync(async () =>
+        {
+            using Process process = await GroupJoin.StartAsync(folder, words, cancellation);
+            using ProgramSignals signals = new(() => process);
+            await process.WaitForExitAsync(CancellationToken.None);
+            return process.ExitCode;
+        });
+    }
+
+    private GroupSettings SettingsOfPart(ParseResult parse, string home) => new()
+    {
+        Node = options.NodeOf(parse) ?? throw new CommandFailedException(
+            ExitCodes.Usage, "Another node is reached through this one: name this node's data folder with --data."),
+        Home = NodeName.TryParse(home.Trim().ToLowerInvariant(), out NodeName node)
+            ? node.Value
+            : throw new CommandFailedException(ExitCodes.Usage, $"--at takes a node's name, and '{home}' is none."),
+        PartHost = parse.GetValue(_as) is not { } address ? 0 : PartsNetwork.HostOf(address)
+            ?? throw new CommandFailedException(
+                ExitCodes.Usage, $"--as takes an address from 198.18.0.2 to 198.18.0.254, and '{address}' is none."),
+        Files = [.. (parse.GetValue(_files) ?? []).Select(Path.GetFullPath)],
+    };
+
+    private static async Task<int> InWordsAsync(Func<Task<int>> run)
     {
         if (JacketFiles.Complaint() is { } complaint)
         {
@@ -33,14 +120,13 @@ internal static class ArtemisJoinCommand
 
         try
         {
-            using Process process = await GroupJoin.StartAsync(folder, words, cancellation);
-            using ProgramSignals signals = new(() => process);
-            await process.WaitForExitAsync(CancellationToken.None);
-            return process.ExitCode;
+            return await run();
         }
-        catch (IOException failed)
+        catch (Exception failed) when (failed is IOException or InvalidDataException or CcrManagerLostException
+            or CcrRefusedException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCodes.Refused, failed.Message, failed);
+            throw new CommandFailedException(
+                failed is CcrManagerLostException ? ExitCodes.Unreachable : ExitCodes.Refused, failed.Message, failed);
         }
     }
 }

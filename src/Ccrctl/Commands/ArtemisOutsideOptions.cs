@@ -4,7 +4,7 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Ccrctl.Commands;
 
-/// <summary>What run and restart are told of the world outside a group: backup, witness, doors, address.</summary>
+/// <summary>What run and restart are told of what is around a group: backup, witness, doors, address, parts.</summary>
 internal sealed class ArtemisOutsideOptions
 {
     private readonly Option<string?> _backup = new("--backup")
@@ -38,9 +38,21 @@ internal sealed class ArtemisOutsideOptions
         HelpName = "ADDRESS",
     };
 
+    private readonly Option<string?> _listen = new("--listen")
+    {
+        Description = "other nodes may join here; the group gets a network of its own, with this node at 198.18.0.1",
+        HelpName = "ADDRESS:PORT",
+    };
+
+    private readonly Option<string?> _host = new("--host")
+    {
+        Description = "the name or address they reach this machine by, if not that of --listen",
+        HelpName = "HOST",
+    };
+
     public void AddTo(Command command)
     {
-        foreach (Option option in new Option[] { _backup, _witness, _aloneAfter, _doors, _address })
+        foreach (Option option in new Option[] { _backup, _witness, _aloneAfter, _doors, _address, _listen, _host })
         {
             command.Options.Add(option);
         }
@@ -65,6 +77,8 @@ internal sealed class ArtemisOutsideOptions
                 Address = parse.GetValue(_address) is { } address
                     ? ServiceAddress.Parse(address).ToString()
                     : settings.Address,
+                Listen = parse.GetValue(_listen) ?? settings.Listen,
+                ListenHost = parse.GetValue(_host) ?? settings.ListenHost,
             };
         }
         catch (FormatException wrong)
@@ -75,11 +89,16 @@ internal sealed class ArtemisOutsideOptions
 
     /// <inheritdoc cref="Over"/>
     public GroupSettings AtRestart(GroupSettings settings, ParseResult parse, GroupFolder folder) =>
-        Over(settings, parse, folder) is var now && (now.Doors.Count == 0 || settings.Doors.Count > 0)
-            ? now
-            : throw new CommandFailedException(
+        Over(settings, parse, folder) switch
+        {
+            { Doors.Count: > 0 } when settings.Doors.Count == 0 => throw new CommandFailedException(
                 ExitCodes.Usage,
-                $"The checkpoints of '{folder.Name}' were taken without a door: give the first one to 'artemis run'.");
+                $"The checkpoints of '{folder.Name}' were taken without a door: give the first one to 'artemis run'."),
+            { Listen: not null } when settings.Listen is null => throw new CommandFailedException(
+                ExitCodes.Usage,
+                $"The checkpoints of '{folder.Name}' were taken without --listen: give it to 'artemis run'."),
+            var now => now,
+        };
 
     private static string? NodeOf(ParseResult parse, Option<string?> option) =>
         parse.GetValue(option) is not { } typed ? null

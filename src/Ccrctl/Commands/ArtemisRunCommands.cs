@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Ccr.Artemis;
@@ -105,6 +106,15 @@ internal static class ArtemisRunCommands
         {
             GroupFolder folder = options.ExistingOf(parse, parse.GetRequiredValue(name));
             GroupSettings settings = SettingsOf(folder);
+            if (settings.Home is { } home)
+            {
+                return parse.CommandResult.Children.OfType<OptionResult>().Any(
+                    one => !one.Implicit && one.Option != options.Directory && command.Options.Contains(one.Option))
+                    ? throw new CommandFailedException(
+                        ExitCodes.Usage, $"This is only a part: give the options to the restart on {home}.")
+                    : ArtemisJoinCommand.ServePartAsync(options, folder, settings, [], cancellation);
+            }
+
             if (parse.GetValue(every) is { } often)
             {
                 settings = settings with { EveryMs = ArtemisOptions.MillisecondsOf(often) };
@@ -254,7 +264,7 @@ internal static class ArtemisRunCommands
         }
     }
 
-    private static void RefuseOccupied(GroupFolder folder, bool anew)
+    internal static void RefuseOccupied(GroupFolder folder, bool anew)
     {
         if (!folder.Exists)
         {

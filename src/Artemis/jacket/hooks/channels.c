@@ -140,9 +140,20 @@ HOOK int accept(int descriptor, struct sockaddr *address, socklen_t *octets)
 }
 
 /* A connect that was interrupted goes on in the kernel; the second waits for it. */
-HOOK int connect(int descriptor, const struct sockaddr *address, socklen_t octets)
+static int connect_patiently(int descriptor, const struct sockaddr *address, socklen_t octets)
 {
     TRANSFER(int, SO_SNDTIMEO, connect(descriptor, address, octets));
+}
+
+/* If it has come about while the program stood, a restart makes the socket connected, with no call that waits. */
+HOOK int connect(int descriptor, const struct sockaddr *address, socklen_t octets)
+{
+    struct watch watch = watch_begin();
+    int result = connect_patiently(descriptor, address, octets);
+    if (result == 0 || errno != EISCONN || jacket_generation() == watch.generation)
+        return result;
+    errno = watch.error;
+    return 0;
 }
 
 /* Whether a part is transferred because of a checkpoint only, and the rest may be waited for. */

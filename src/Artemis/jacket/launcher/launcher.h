@@ -54,6 +54,7 @@ struct options {
     int64_t monotonic_ns; /* what the clock shall show when the program begins, no offset; without either of both there
                              is no time namespace, and reading the clock costs what it did */
     int64_t boottime_ns;
+    int part_host; /* the last number of its address, where the group spans nodes; else 0 */
     char **command;
 };
 

@@ -2,7 +2,7 @@
  * jacket-run run     --socket PATH --member NAME --library PATH [--library-at PATH] [--launch FILE] -- COMMAND ARGS
  * jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE
  *                    [--monotonic-ns N] [--boottime-ns N] [--processes several]
- * both:              [--network own|doors]
+ * both:              [--network own|doors [--part HOST]]
  *
  * run: resolves COMMAND, refuses in words what the jacket cannot support, writes the launch record, and starts the
  * program under the jacket. restart: starts the recorded program the same way, told to the jacket as a restart.
@@ -23,7 +23,7 @@ static const char usage[] =
     " -- COMMAND ARGS\n"
     "  or: jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE"
     " [--monotonic-ns N] [--boottime-ns N] [--processes several]\n"
-    "both: [--network own|doors]";
+    "both: [--network own|doors [--part HOST]]";
 
 static int64_t number_of(const char *name, const char *text)
 {
@@ -51,6 +51,8 @@ static void take_option(struct options *options, const char *name, char *value)
         options->is_group = options->restart && !strcmp(value, "several");
     else if (!strcmp(name, "--network") && (!strcmp(value, "own") || !strcmp(value, "doors")))
         options->network = !strcmp(value, "own") ? NETWORK_OWN : NETWORK_DOORS;
+    else if (!strcmp(name, "--part"))
+        options->part_host = atoi(value);
     else if (!strcmp(name, "--monotonic-ns")) {
         options->monotonic_ns = number_of(name, value);
         options->has_monotonic = 1;

@@ -137,6 +137,8 @@ static void mount_common(const struct options *options)
 static void enter_network(const struct options *options)
 {
     set_up_network(options);
+    if (options->part_host)
+        link_to_parts(options);
     start_porter(options);
     if (unshare(CLONE_NEWPID) != 0)
         fail(EXIT_KERNEL, "the kernel makes no pid namespace: %s.", strerror(errno));

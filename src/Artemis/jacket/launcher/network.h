@@ -49,6 +49,9 @@ struct end_state {
 /* network.c: inside the new namespace. Ends in words where it cannot be set up. */
 void set_up_network(const struct options *options);
 
+/* parts_link.c: the same for the way to the parts of the group on other nodes. */
+void link_to_parts(const struct options *options);
+
 /* porter.c: it is started before the pid namespace is made, and ends with process 1 of that. */
 void start_porter(const struct options *options);
 void porter_follows(pid_t init);

@@ -6,6 +6,7 @@
 #include "endpoints.h"
 #include "plan.h"
 #include "restore_channels.h"
+#include "restore_far.h"
 #include "restore_messages.h"
 #include "restore_numbers.h"
 #include "syscalls.h"
@@ -131,8 +132,10 @@ void restore_connections(void)
     FOR_EACH(one) /* first, for they cannot take other ports */
         if (one->type == DESCRIPTOR_CONNECTION && one->peer == PEER_DOOR && !call_door(one))
             place_descriptor(make_lost_socket(one), one);
+        else if (one->type == DESCRIPTOR_CONNECTION && one->peer == PEER_FAR)
+            restore_far_connection(one);
     FOR_EACH(one)
-        if (one->type == DESCRIPTOR_CONNECTION && one->peer != PEER_DOOR && one->fd > one->peer)
+        if (one->type == DESCRIPTOR_CONNECTION && one->peer >= -1 && one->fd > one->peer)
             restore_connection(one);
 }
 
@@ -157,6 +160,8 @@ static long sender_at(union ip_address address)
 /* A socket of either family sends to an address of IPv4. */
 static void send_datagram(const struct datagram *datagram, struct endpoint to)
 {
+    if (is_of_parts(endpoint_of(&datagram->sender)))
+        return restore_far_datagram(datagram, to);
     if (is_any_host(to))
         to.host = endpoint_of(&datagram->sender).host;
     union ip_address target = {.six = {.sin6_family = AF_INET6, .sin6_port = to.port, .sin6_addr = to.host}};

@@ -1,9 +1,12 @@
-/* The network may lose a datagram, and so may a restart. But programs count on those that they send on the loopback. */
+/*
+ * The network may lose a datagram, and so may a restart. But programs count on those that they send on the loopback,
+ * and those from other parts of the group are kept too.
+ */
 #define _GNU_SOURCE
 #include <poll.h>
 #include "arena.h"
 #include "descriptor_kinds.h"
-#include "endpoints.h"
+#include "far_connections.h"
 #include "syscalls.h"
 
 #define DATAGRAM_BYTES 65536
@@ -15,6 +18,7 @@ bool datagrams_save(struct descriptor *descriptor)
     if (RAW(SYS_poll, &ready, 1, 0) != 1 || ready.revents != POLLIN)
         return true; /* a look would take an error away that waits for the program */
     struct datagram *one = TABLE_AT(SCRATCH_CHANNEL, struct datagram);
+    bool has_parts = has_parts_network();
     int32_t before = -1, from_first = 0;
     descriptor->channel = table(SECTION_CHANNELS)->used;
     RAW(SYS_getsockopt, ready.fd, SOL_SOCKET, SO_PEEK_OFF, &before, &(uint32_t){sizeof before});
@@ -26,7 +30,9 @@ bool datagrams_save(struct descriptor *descriptor)
             break;
         one->length = (uint32_t)got;
         uint64_t octets = sizeof *one + one->length;
-        void *room = is_loopback(endpoint_of(&one->sender)) ? table_add(SECTION_CHANNELS, (octets + 7) & ~7ull) : 0;
+        struct endpoint sender = endpoint_of(&one->sender);
+        void *room = is_loopback(sender) || (has_parts && is_of_parts(sender))
+                         ? table_add(SECTION_CHANNELS, (octets + 7) & ~7ull) : 0;
         if (room)
             copy_octets(room, one, octets);
     }

@@ -13,6 +13,7 @@
 #include "common.h"
 #include "descriptor_kinds.h"
 #include "endpoints.h"
+#include "far_connections.h"
 #include "holdings.h"
 #include "syscalls.h"
 #include "wire.h"
@@ -208,6 +209,8 @@ static bool tcp_socket_save(struct descriptor *socket, long lookups)
 {
     if (socket->type == DESCRIPTOR_LISTENER)
         return listener_may_be_saved(socket, lookups);
+    if (leads_to_other_part(socket))
+        return far_connection_save(socket);
     if (!is_doors(lookups, endpoint_of(socket->peer_address), endpoint_of(socket->address)))
         return connection_save(socket);
     door_connection_save(socket);
@@ -227,7 +230,7 @@ bool own_connections_save(void)
     table(SCRATCH_SORT)->used = count * sizeof *all;
     sort_by_keys(all, count, sizeof *all, 1);
     long lookups = count ? open_lookups() : -1;
-    bool is_saved = true;
+    bool is_saved = far_ends_are_held();
     for (uint64_t i = 0; is_saved && i < count; i++)
         is_saved = tcp_socket_save(all[i].socket, lookups);
     RAW(SYS_close, lookups);

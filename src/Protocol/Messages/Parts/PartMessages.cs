@@ -40,8 +40,8 @@ public enum PartVerb
 }
 
 /// <summary>
-/// What a part says first, and at each change. Each run and each restart of a group is another life; the host is the
-/// last number of its address in the group's network.
+/// What a part says first, and at each change. Each welcome begins another life of it; the host is the last
+/// number of its address in the group's network.
 /// </summary>
 public sealed record PartState(NodeName Node, long Life, PartCondition Condition, int Host, string Reason)
     : PartsMessage

@@ -11,7 +11,7 @@ namespace Ccr.Artemis.Groups.Support;
 /// A node that is lost as a whole: its manager, its Location Server, what runs or keeps a group on it, and its disk. It
 /// speaks TLS with the others, as nodes of several machines do.
 /// </summary>
-internal sealed class Machine : IAsyncDisposable
+internal sealed partial class Machine : IAsyncDisposable
 {
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(60);
 

@@ -1,0 +1,199 @@
+using System.Threading.Channels;
+using Ccr.Client;
+using Ccr.Protocol.Ber;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+using Ccr.Transport;
+
+namespace Ccr.Artemis;
+
+/// <summary>A part's connection to its home: made again whenever it is lost, and begun with the part's state.</summary>
+internal sealed class HomeLine(NodeLayout node, string server, PartState state, TimeProvider time)
+    : IFrameSink, IAsyncDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly Channel<PartsMessage?> _words = Channel.CreateUnbounded<PartsMessage?>();
+    private readonly CancellationTokenSource _stopping = new();
+    private PartState _state = state;
+    private PartLink? _link;
+    private volatile Meeting? _meeting; // of the action that the home has announced last
+    private Task _calling = Task.CompletedTask;
+
+    /// <summary>Welcomes and orders, and null where a connection has ended.</summary>
+    internal ChannelReader<PartsMessage?> Words => _words.Reader;
+
+    internal bool IsLinked => Volatile.Read(ref _link) is { IsClosed: false };
+
+    /// <summary>Takes the packets that come; null: they are dropped.</summary>
+    internal PacketCarrier? Carrier { get; set; }
+
+    /// <summary>Setting it tells the home, now or as soon as it is reached.</summary>
+    internal PartState State
+    {
+        get => _state;
+        set
+        {
+            lock (_lock)
+            {
+                _state = value;
+                _link?.Say(value);
+            }
+        }
+    }
+
+    /// <summary>Calls for some seconds: the group may have been started a moment ago.</summary>
+    /// <exception cref="IOException">The home is not reached; the message says why.</exception>
+    internal async Task<FramedConnection> FindAsync(CancellationToken cancellation)
+    {
+        for (long began = time.GetTimestamp(); ;)
+        {
+            try
+            {
+                return await CallAsync(cancellation).ConfigureAwait(false);
+            }
+            catch (IOException) when (time.GetElapsedTime(began) < PartLimits.Standing)
+            {
+                await Task.Delay(PartLimits.CallAgain, time, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task<FramedConnection> CallAsync(CancellationToken cancellation)
+    {
+        using CancellationTokenSource late = new(PartLimits.Standing, time);
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, late.Token);
+        try
+        {
+            Place place = await ServerAddress.FindAsync(node.LocationSocket, server, limit.Token).ConfigureAwait(false);
+            if (place is not { Kind: "artemis", Addresses: [var address, ..] })
+            {
+                throw new IOException($"{server} takes no parts: name the node where the group runs with --listen.");
+            }
+
+            NodeCredentials? own = NodeCredentials.OfApplication(node.Tls);
+            Carrier carrier =
+                await FrameDialer.ConnectToNodeAsync(address, place.Node, own, limit.Token).ConfigureAwait(false);
+            return FramedConnection.Start(carrier, this);
+        }
+        catch (CcrRefusedException refused)
+        {
+            throw new IOException($"The group is not found: {refused.Refusal.Text}", refused);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw new IOException($"{server} has not answered within {PartLimits.Standing.TotalSeconds:F0} s.");
+        }
+    }
+
+    /// <summary>Keeps a connection from now on.</summary>
+    /// <param name="first">One that is there.</param>
+    /// <param name="log">Is told why there is none.</param>
+    internal void Keep(FramedConnection? first, Action<string> log) => _calling = Task.Run(async () =>
+    {
+        string told = "";
+        for (FramedConnection? connection = first; ; connection = null)
+        {
+            try
+            {
+                connection ??= await CallAsync(_stopping.Token).ConfigureAwait(false);
+                await using (connection.ConfigureAwait(false))
+                {
+                    await connection.Ended.WaitAsync(_stopping.Token).ConfigureAwait(false);
+                }
+            }
+            catch (IOException failed) when (failed.Message != told)
+            {
+                log($"The group's home is not reached: {told = failed.Message}");
+            }
+            catch (IOException)
+            {
+                // The log has it.
+            }
+
+            await Task.Delay(PartLimits.CallAgain, time, _stopping.Token).ConfigureAwait(false);
+        }
+    });
+
+    /// <summary>Whether a welcome or an order waits; ends of connections before it are passed over.</summary>
+    internal bool HasWord()
+    {
+        while (Words.TryPeek(out PartsMessage? word))
+        {
+            if (word is not null)
+            {
+                return true;
+            }
+
+            Words.TryRead(out _);
+        }
+
+        return false;
+    }
+
+    internal void Carry(ReadOnlyMemory<byte> packet) => Volatile.Read(ref _link)?.Carry(packet);
+
+    internal void Flush() => Volatile.Read(ref _link)?.Flush();
+
+    /// <inheritdoc/>
+    public void OnOpened(FramedConnection connection)
+    {
+        lock (_lock)
+        {
+            PartLink link = new(connection);
+            link.Say(_state);
+            connection.Tag = _link = link;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
+    {
+        PartsMessage? message = PartsMessage.Decode(frame, out BerStatus status);
+        var link = (PartLink)connection.Tag!;
+        link.Count(message);
+        switch (message)
+        {
+            case PartPacket packet:
+                Carrier?.Deliver(packet.Content.Span);
+                break;
+            case PartWelcome or PartOrder { Verb: PartVerb.Go }:
+                _words.Writer.TryWrite(message);
+                break;
+            case PartOrder last:
+                _words.Writer.TryWrite(last);
+                connection.Close(last.Reason);
+                break;
+            case CutBegun begun:
+                _meeting = new Meeting(begun.Action, _state.Node.Value, [Home], link.Say, time);
+                break;
+            case CutReached reached:
+                MeetingOf(reached.Action)?.Heard(Home, reached);
+                break;
+            case CutGivenUp givenUp:
+                MeetingOf(givenUp.Action)?.Announce(givenUp);
+                break;
+            case not PacketsTaken:
+                connection.Close($"The group's home has sent a message that it may not send ({status}).");
+                break;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void OnClosed(FramedConnection connection, string reason)
+    {
+        _meeting?.Refuse($"The link between {_state.Node} and {Home} is lost: {reason}");
+        _words.Writer.TryWrite(null);
+    }
+
+    internal Meeting? MeetingOf(AtomicActionId action) => _meeting is { } one && one.Action.Equals(action) ? one : null;
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _calling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Carrier?.Dispose();
+    }
+
+    private string Home => server[..server.IndexOf('.', StringComparison.Ordinal)];
+}
