@@ -159,7 +159,7 @@ internal sealed class Cluster : IDisposable
     {
         try
         {
-            return GroupReport.Read(machine.Group);
+            return machine.Group.Exists ? GroupReport.Read(machine.Group) : null; // else it would be made, as ours
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
