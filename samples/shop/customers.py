@@ -6,6 +6,7 @@
 """
 import http.client
 import itertools
+import socket
 import sys
 import threading
 import time
@@ -14,6 +15,7 @@ PATIENCE_S = 120  # a customer waits: whoever goes on has to answer him, or to r
 AGAIN_S = 0.01
 
 host, port, customers = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
+probe_s = int(sys.argv[4]) if len(sys.argv) > 4 else 0  # of TCP keep-alive, as browsers have it; 0: none
 closing = threading.Event()
 
 
@@ -28,6 +30,10 @@ def connect() -> http.client.HTTPConnection:
         try:
             connection.connect()
             connection.sock.settimeout(PATIENCE_S)
+            if probe_s:
+                connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+                connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, probe_s)
+                connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, probe_s)
             return connection
         except OSError:
             time.sleep(AGAIN_S)

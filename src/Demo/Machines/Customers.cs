@@ -17,10 +17,11 @@ internal sealed class Customers : IDisposable
     /// <param name="host">The shop's.</param>
     /// <param name="port">The shop's.</param>
     /// <param name="count">So many order at a time.</param>
-    internal Customers(string[] through, string host, int port, int count)
+    /// <param name="probeSeconds">Between two keep-alive probes; 0: who waits sends nothing.</param>
+    internal Customers(string[] through, string host, int port, int count, int probeSeconds = 0)
     {
         string script = InShop("customers.py");
-        _process = Shell.Start([.. through, "/usr/bin/python3", script, host, $"{port}", $"{count}"]);
+        _process = Shell.Start([.. through, "/usr/bin/python3", script, host, $"{port}", $"{count}", $"{probeSeconds}"]);
         _reading = new Thread(Read) { IsBackground = true }; // it notes times, and must not wait for the pool
         _reading.Start();
     }

@@ -13,6 +13,7 @@ public sealed class PartitionTests
     {
         using Shopping shop = await Shopping.OpenAsync();
         Cluster cluster = shop.Cluster;
+        int broken = shop.Customers.Unknown.Length; // while the program started
 
         // Nobody needs the witness while the two have each other.
         await CutAsync(true, (cluster.Witness, cluster.Primary), (cluster.Witness, cluster.Backup));
@@ -32,7 +33,7 @@ public sealed class PartitionTests
         await HasSaidAsync(cluster, cluster.Backup, "has gone on alone");
         await CutAsync(false, (cluster.Primary, cluster.Backup));
         await cluster.PairedAsync();
-        Assert.Empty(shop.Customers.Unknown.Except(["ConnectionResetError"]));
+        Assert.Equal(broken, shop.Customers.Unknown.Length);
 
         // The primary is cut off from both, and still has its program, its door and the address.
         WorldMachine old = cluster.Primary;

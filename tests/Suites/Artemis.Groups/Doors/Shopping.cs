@@ -16,7 +16,8 @@ internal sealed class Shopping : IDisposable
     internal Customers Customers { get; private set; } = null!;
 
     /// <summary>Waits until it answers, and its backup could take over.</summary>
-    internal static async Task<Shopping> OpenAsync()
+    /// <param name="probeSeconds">For customers who find out by themselves that a machine was started anew.</param>
+    internal static async Task<Shopping> OpenAsync(int probeSeconds = 0)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-w");
         NamedFiles.SetRights(folder.FullName, 0x1ED);
@@ -25,7 +26,7 @@ internal sealed class Shopping : IDisposable
         {
             await shopping.Cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080");
             shopping.Customers = new Customers(
-                shopping.Cluster.World.Entry, Cluster.Address, Cluster.Port, CustomerCount);
+                shopping.Cluster.World.Entry, Cluster.Address, Cluster.Port, CustomerCount, probeSeconds);
             await shopping.GoesOnAsync();
             await shopping.Cluster.PairedAsync();
             return shopping;
@@ -44,12 +45,11 @@ internal sealed class Shopping : IDisposable
         return Cluster.UntilAsync(() => Customers.Answered > answered + (3 * CustomerCount), "the shop goes on");
     }
 
-    /// <summary>No answer was undone, no order taken twice, and nobody was left waiting.</summary>
+    /// <summary>No answer was undone, and no order taken twice; a customer who is left waiting fails it too.</summary>
     internal async Task SettleAsync()
     {
         List<string> findings = await Customers.SettleAsync(CancellationToken.None).WaitAsync(Doored.Patience);
         Assert.True(findings.Count == 0, string.Join('\n', findings) + "\n" + Cluster.Said);
-        Assert.DoesNotContain("TimeoutError", Customers.Unknown);
     }
 
     public void Dispose()

@@ -44,7 +44,7 @@ public sealed class StepKillTests
         int count = int.TryParse(Environment.GetEnvironmentVariable("CCR_ARTEMIS_STEPS"), out int asked)
             ? asked
             : CasesDefault;
-        using Shopping shop = await Shopping.OpenAsync();
+        using Shopping shop = await Shopping.OpenAsync(probeSeconds: 3);
         foreach ((Victim victim, bool isPrimary, string point) in count > 0 ? cases.Take(count) : cases)
         {
             try
