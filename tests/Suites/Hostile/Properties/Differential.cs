@@ -19,6 +19,8 @@ internal static class Differential
         ("end-of-contents as an element", "Tag 0 where an element is due is BadTag for us at once; the other passes a "
             + "universal tag 0 of no content as an element of its own."),
         ("tag number", "Numbers above 2^23 - 1 are one unknown number to us, above 2^31 - 1 the other refuses them."),
+        ("large object identifier", "We keep its octets, whatever they say; the other makes a text of it, and refuses "
+            + "more than 64 arcs, or one above 128 bits."),
     ];
 
     /// <summary>What the two make of the same octets: null where they agree.</summary>
@@ -46,6 +48,7 @@ internal static class Differential
         ({ Good: false, Why: "long integer" }, _) => 1,
         ({ HasZeroTag: true }, _) => 2,
         ({ HasHugeTag: true }, _) => 3,
+        ({ Good: true }, { Good: false }) when theirs.Why.Contains("(OID) exceeds", StringComparison.Ordinal) => 4,
         _ => -1,
     };
 

@@ -15,6 +15,9 @@ public sealed class DifferentialTests(ITestOutputHelper output)
     private static readonly byte[] Deep =
         [.. Enumerable.Range(0, 30).SelectMany(i => new byte[] { 0x30, (byte)(2 * (29 - i)) })];
 
+    /// <summary>An object identifier of a hundred arcs.</summary>
+    private static readonly byte[] ManyArcs = [0x06, 99, .. Enumerable.Repeat<byte>(1, 99)];
+
     private static int Inputs =>
         int.TryParse(
             Environment.GetEnvironmentVariable("CCR_DIFFERENTIAL_INPUTS"), CultureInfo.InvariantCulture, out int set)
@@ -39,7 +42,7 @@ public sealed class DifferentialTests(ITestOutputHelper output)
         {
             Entry entry = corpus[random.Below(corpus.Length)];
             int length = mutator.Mutate(entry, corpus[random.Below(corpus.Length)], buffer);
-            ReadOnlyMemory<byte> octets = i == 0 ? Deep : buffer.AsMemory(0, length);
+            ReadOnlyMemory<byte> octets = i == 0 ? Deep : i == 1 ? ManyArcs : buffer.AsMemory(0, length);
             string? disagreement = Differential.Disagreement(octets, out int reason);
             if (disagreement is not null)
             {
