@@ -24,16 +24,17 @@ struct kill_word {
     uint32_t is_body; /* what follows */
 };
 
-static inline __attribute__((unused)) void kill_step(uint32_t kind, const uint32_t *head)
+/* True: the step was a head. */
+static inline __attribute__((unused)) bool kill_step(uint32_t kind, const uint32_t *head)
 {
     char path[sizeof ARENA->socket_path + 8];
-    struct kill_word word;
+    struct kill_word word = {0};
     struct writer writer = write_to(path, sizeof path);
     write_text(&writer, ARENA->socket_path);
     write_text(&writer, ".kill");
     long fd = RAW(SYS_openat, AT_FDCWD, path, O_RDWR | O_CLOEXEC, 0);
     if (fd < 0)
-        return;
+        return false;
     if (RAW(SYS_pread64, fd, &word, sizeof word, 0) == sizeof word) {
         if (!word.is_body)
             word.type = head[1];
@@ -49,12 +50,13 @@ static inline __attribute__((unused)) void kill_step(uint32_t kind, const uint32
             RAW(SYS_kill, RAW(SYS_getpid), 9);
     }
     RAW(SYS_close, fd);
+    return word.is_body;
 }
 
 static inline __attribute__((unused)) long kill_at_step(long number, long a, long b, long c, long d, long e, long f)
 {
-    if (number == SYS_sendto && d == MSG_NOSIGNAL)
-        kill_step(0, (const uint32_t *)b);
+    if (number == SYS_sendto && d == MSG_NOSIGNAL && kill_step(0, (const uint32_t *)b))
+        c = 2 * sizeof(uint32_t); /* a short frame would leave in one piece */
     long result = raw_syscall(number, a, b, c, d, e, f);
     if (number == SYS_recvfrom && d == 0 && result > 0)
         kill_step(1000, (const uint32_t *)b);
