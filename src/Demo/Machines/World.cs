@@ -37,9 +37,10 @@ internal sealed class World : IDisposable
         World world = new(folder, await UserForAsync(folder).ConfigureAwait(false));
         try
         {
+            // Without a hardware address of its own it would take another one whenever a machine comes or goes.
             await world.RunAsync(
-                $"ip link set lo up && ip link add switch up type bridge && ip address add {Network}.1/24 dev switch")
-                .ConfigureAwait(false);
+                "ip link set lo up && ip link add switch up address 02:00:00:00:00:01 type bridge "
+                + $"&& ip address add {Network}.1/24 dev switch").ConfigureAwait(false);
             return world;
         }
         catch
