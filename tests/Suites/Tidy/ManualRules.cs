@@ -10,7 +10,7 @@ namespace Ccr.Tidy;
 internal static partial class ManualRules
 {
     public const int PageKilobytesMax = 18;
-    public const int AllKilobytesMax = 140;
+    public const int AllKilobytesMax = 134;
 
     private const int Kilobyte = 1_000;
 
