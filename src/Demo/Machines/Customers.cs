@@ -21,7 +21,8 @@ internal sealed class Customers : IDisposable
     internal Customers(string[] through, string host, int port, int count, int probeSeconds = 0)
     {
         string script = InShop("customers.py");
-        _process = Shell.Start([.. through, "/usr/bin/python3", script, host, $"{port}", $"{count}", $"{probeSeconds}"]);
+        _process = Shell.Start(
+            [.. through, "/usr/bin/python3", script, host, $"{port}", $"{count}", $"{probeSeconds}"]);
         _reading = new Thread(Read) { IsBackground = true }; // it notes times, and must not wait for the pool
         _reading.Start();
     }
