@@ -10,7 +10,8 @@ namespace Ccr.Artemis;
 /// Takes checkpoints that come over from the node where the program runs. Segments that are there already are not asked
 /// for again; what came is kept, whatever becomes of the checkpoint, for the next one builds on it.
 /// </summary>
-internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore store, Turn turn) : IFrameSink, IDisposable
+internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore store, Turn turn, OfferKeeping keeping)
+    : IDisposable
 {
     private readonly Lock _lock = new();
     private BackupOffer? _offer; // null: the segments come ahead of any
@@ -18,7 +19,6 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
     private FramedConnection? _from;
     private SegmentCopy? _copy;
     private long _asked; // octets of it
-    private readonly OfferKeeping _keeping = new(options);
     private readonly ProgramWatch _watch = new(options.Time);
     private (AtomicActionId Action, TaskCompletionSource<Taken> Came)? _awaited;
 
@@ -55,15 +55,14 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
         }
     }
 
-    /// <inheritdoc/>
-    public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
+    /// <summary>A frame has come; null: it is no message, and the status says why.</summary>
+    internal void Take(FramedConnection connection, BackupMessage? message, BerStatus status)
     {
-        BackupMessage? message = BackupMessage.Decode(frame, out BerStatus status);
         lock (_lock)
         {
             try
             {
-                Take(connection, message, status);
+                Follow(connection, message, status);
             }
             catch (Exception e) when (e is IOException or InvalidDataException)
             {
@@ -73,8 +72,7 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
         }
     }
 
-    /// <inheritdoc/>
-    public void OnClosed(FramedConnection connection, string reason)
+    internal void Closed(FramedConnection connection)
     {
         lock (_lock)
         {
@@ -95,7 +93,7 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
     }
 
     /// <summary>Under the lock, as all that follows.</summary>
-    private void Take(FramedConnection connection, BackupMessage? message, BerStatus status)
+    private void Follow(FramedConnection connection, BackupMessage? message, BerStatus status)
     {
         if (message is not null)
         {
@@ -182,7 +180,7 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
 
         if (_offer is { } offer)
         {
-            _keeping.Keep(offer, Learnt);
+            keeping.Keep(offer, Learnt);
             CompletionOf(offer)?.TrySetResult((Taken)JournalCodec.Read(offer.Record.ToArray()));
         }
 
@@ -242,7 +240,7 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
     /// <summary>The program's last answers leave when this is said back: nobody goes back behind them then.</summary>
     private void KeepEnd(FramedConnection connection, BackupEnded ended)
     {
-        if (_keeping.Settings is { Doors.Count: > 0 } && DoorKeeper.IsOwnEnd(ended.ExitCode))
+        if (keeping.Settings is { Doors.Count: > 0 } && DoorKeeper.IsOwnEnd(ended.ExitCode))
         {
             options.Folder.NoteEnded(true);
             Say(connection, ended);

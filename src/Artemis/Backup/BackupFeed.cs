@@ -17,7 +17,7 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
     private readonly TaskCompletionSource _hasNotedEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private FramedConnection? _connection;
     private (long Number, TaskCompletionSource<Refusal?> Answer)? _offered;
-    private bool _hasBrought;
+    private (FramedConnection? Connection, IReadOnlyList<PartName> Parts) _room = (null, []);
 
     /// <summary>
     /// Told once the node that kept the backup runs the program itself: it was taken over, and must not run here too.
@@ -27,12 +27,16 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
     /// <summary>Told whenever the backup has said something.</summary>
     internal Action? Heard { get; init; }
 
+    /// <summary>Whether that node is known to keep the backup: only then it counts what it serves instead.</summary>
+    internal bool HasBrought { get; set; }
+
     private string Server => options.BackupName!;
 
     /// <summary>Ends when all that the checkpoint needs is durable at the backup.</summary>
     /// <exception cref="CheckpointFailedException">It is not there; the message says why.</exception>
     internal Task BringAsync(
-        AtomicActionId action, bool isAlone, Taken taken, BackupPairing? pairing, CancellationToken cancellation) =>
+        AtomicActionId action, bool isAlone, Taken taken, BackupPairing? pairing, IReadOnlyList<PartName> parts,
+        CancellationToken cancellation) =>
         BringAsync(taken.Number, segments =>
         {
             string launch = options.Folder.LaunchRecord;
@@ -41,6 +45,7 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
                 File.Exists(launch) ? File.ReadAllBytes(launch) : [], options.Settings.ToOctets(), segments)
             {
                 Pairing = pairing,
+                Parts = parts.Count > 0 ? parts : null,
             };
         }, cancellation);
 
@@ -49,10 +54,21 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
     internal Task BringAheadAsync(long number, CancellationToken cancellation) =>
         BringAsync(number, segments => new BackupAhead(number, segments), cancellation);
 
+    /// <summary>Ends when each of the group's other parts has a Server at the backup.</summary>
+    /// <exception cref="CheckpointFailedException">One has not; the message says why.</exception>
+    internal async Task AskForRoomAsync(IReadOnlyList<PartName> parts, CancellationToken cancellation)
+    {
+        if (!parts.SequenceEqual(_room.Parts) || (parts.Count > 0 && _room.Connection != Open))
+        {
+            _room = (await AskAsync(0, new BackupRoom(parts), cancellation).ConfigureAwait(false), parts);
+        }
+    }
+
     /// <summary>Tells that the program has ended; true when the backup has said that it has noted that.</summary>
     internal async Task<bool> TellEndedAsync(int exitCode, bool awaitsAnswer)
     {
-        await TryTellAsync(_ => [new BackupEnded(exitCode & 0xFF)], CancellationToken.None).ConfigureAwait(false);
+        await TryTellAsync(_ => [new BackupEnded(exitCode & 0xFF)], BackupLimits.TellEvery, CancellationToken.None)
+            .ConfigureAwait(false);
         if (awaitsAnswer && Open is not null)
         {
             await _hasNotedEnd.Task.WaitAsync(BackupLimits.Patience, options.Time)
@@ -66,13 +82,21 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
         long number, Func<SegmentName[], BackupMessage> messageOf, CancellationToken cancellation)
     {
         using IDisposable still = store.HoldFolding(); // what is offered stays until it is over there
+        Retention.Needs needed = Retention.Needed([number], store.Segments)
+            ?? throw new CheckpointFailedException("A segment that the checkpoint needs is damaged here.");
+        BackupMessage offer = messageOf([.. needed.Ids.Order().Select(id => store.Segments.ById(id)!.ToName())]);
+        await AskAsync(number, offer, cancellation).ConfigureAwait(false);
+        HasBrought = true;
+    }
+
+    /// <summary>The result is the connection on which the backup has said yes.</summary>
+    private async Task<FramedConnection> AskAsync(long number, BackupMessage message, CancellationToken cancellation)
+    {
         using CancellationTokenSource patience = new(BackupLimits.Patience, options.Time);
         using CancellationTokenSource limit =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, patience.Token);
         try
         {
-            Retention.Needs needed = Retention.Needed([number], store.Segments)
-                ?? throw new CheckpointFailedException("A segment that the checkpoint needs is damaged here.");
             FramedConnection connection = await ConnectAsync(limit.Token).ConfigureAwait(false);
             TaskCompletionSource<Refusal?> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
             lock (_lock)
@@ -80,7 +104,7 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
                 _offered = (number, answer);
             }
 
-            connection.Send(messageOf([.. needed.Ids.Order().Select(id => store.Segments.ById(id)!.ToName())]));
+            connection.Send(message);
             connection.Flush();
             if (connection.IsClosed)
             {
@@ -92,7 +116,7 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
                 throw new CheckpointFailedException($"The backup {Server} refused the checkpoint: {refusal.Text}");
             }
 
-            _hasBrought = true;
+            return connection;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -108,9 +132,11 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
 
     /// <summary>Tells the backup every so often that the program runs, until it is cancelled.</summary>
     /// <param name="runs">Whether it does.</param>
+    /// <param name="isWhole">Whether all its parts do. If not, the backup is only kept in touch with.</param>
     /// <param name="callers">Told at once when they change; null: the backup need not know them.</param>
     /// <param name="cancellation">Ends it.</param>
-    internal async Task TellRunningAsync(Func<bool> runs, Callers? callers, CancellationToken cancellation)
+    internal async Task TellRunningAsync(
+        Func<bool> runs, Func<bool> isWhole, Callers? callers, CancellationToken cancellation)
     {
         TimeSpan every = options.Settings is { Witness: null, Doors.Count: 0 }
             ? BackupLimits.TellEvery
@@ -124,7 +150,8 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
                     ?? Task.Delay(every, options.Time, cancellation)).ConfigureAwait(false);
                 if (runs())
                 {
-                    await TryTellAsync(Running, cancellation).ConfigureAwait(false);
+                    await TryTellAsync(isWhole() ? Running : _ => [], BackupLimits.Dialing, cancellation)
+                        .ConfigureAwait(false);
                 }
 
                 if (Open is null)
@@ -148,9 +175,9 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
 
     /// <summary>Tells the backup something, if it can be reached.</summary>
     private async Task TryTellAsync(
-        Func<FramedConnection, IEnumerable<BackupMessage>> messages, CancellationToken cancellation)
+        Func<FramedConnection, IEnumerable<BackupMessage>> messages, TimeSpan within, CancellationToken cancellation)
     {
-        using CancellationTokenSource patience = new(BackupLimits.TellEvery, options.Time);
+        using CancellationTokenSource patience = new(within, options.Time);
         using CancellationTokenSource limit =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, patience.Token);
         try
@@ -252,7 +279,7 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
             .ConfigureAwait(false);
         if (place.Kind != BackupServer.Kind)
         {
-            if (_hasBrought)
+            if (HasBrought)
             {
                 TakenOver?.Invoke(place.Node.Value);
             }
@@ -262,6 +289,11 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
 
         FramedConnection connection =
             await PlaceDialer.DialAsync(options, place, this, cancellation).ConfigureAwait(false);
+        if (options.Settings.Part is { } part)
+        {
+            connection.Send<BackupMessage>(new BackupAbout(part));
+        }
+
         lock (_lock)
         {
             return _connection = connection;

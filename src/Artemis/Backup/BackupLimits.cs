@@ -17,6 +17,9 @@ internal static class BackupLimits
     /// <summary>The same where somebody waits for a take-over: the group has doors, or a witness.</summary>
     internal static readonly TimeSpan TellOften = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>For finding and calling the backup: more than a look-up takes while any node is silent.</summary>
+    internal static readonly TimeSpan Dialing = TimeSpan.FromSeconds(4);
+
     /// <summary>
     /// How long a checkpoint may take to come over: less than a manager waits for a vote. What came until then is kept,
     /// so that a large program is there after some tries.

@@ -1,6 +1,4 @@
 using Ccr.Client;
-using Ccr.Protocol.Messages;
-using Ccr.Protocol.Names;
 using Ccr.Transport;
 
 namespace Ccr.Artemis;
@@ -15,30 +13,24 @@ public sealed class BackupServer : IAsyncDisposable
     internal const string Kind = "artemis-backup";
 
     private readonly CheckpointServerOptions _options;
-    private readonly OpenedGroup _group;
+    private readonly BackupKeeper _keeper;
     private readonly BackupDesk _desk;
+    private readonly BackupReception _reception;
     private readonly FrameListener _listener;
-    private readonly CcrServer _server;
     private readonly Succession _succession;
     private readonly CancellationTokenSource _stopping = new();
     private Task _preparing = Task.CompletedTask;
     private Task? _keepingDoor;
-    private Task _tidying = Task.CompletedTask;
     private int _disposed;
 
     private BackupServer(
-        CheckpointServerOptions options, OpenedGroup group, string listen, FrameListenerOptions listening)
+        CheckpointServerOptions options, BackupKeeper keeper, string listen, FrameListenerOptions listening)
     {
-        _options = options;
-        _group = group;
-        GroupStore store = group.Store;
-        Turn turn = new(options.TurnPatience, options.Time);
-        _desk = new BackupDesk(options, store, turn);
-        _succession = new Succession(options, store);
-        _listener = FrameListener.Start("tcp:" + listen, _desk, listening);
-        _server = GroupServer.Start(
-            options, store, Kind, [_listener.Address],
-            new GroupBranches(store, turn, _desk.AwaitAsync, HasEnded));
+        (_options, _keeper, _desk) = (options, keeper, keeper.Desk);
+        _succession = new Succession(options, keeper.Store);
+        _reception = new BackupReception(options, keeper);
+        _listener = FrameListener.Start("tcp:" + listen, _reception, listening);
+        _reception.Serve(_listener.Address);
     }
 
     /// <summary>The Server's name.</summary>
@@ -48,9 +40,9 @@ public sealed class BackupServer : IAsyncDisposable
     public string Address => _listener.Address;
 
     /// <summary>Ends when the manager knows the Server and all that it found.</summary>
-    public Task Registered => _server.Registered;
+    public Task Registered => _keeper.Registered;
 
-    internal GroupStore Store => _group.Store;
+    internal GroupStore Store => _keeper.Store;
 
     /// <inheritdoc cref="ProgramWatch.LostAsync"/>
     public Task<int?> LostAsync(TimeSpan silence, CancellationToken cancellation = default) =>
@@ -93,15 +85,16 @@ public sealed class BackupServer : IAsyncDisposable
             Time = options.Time,
         };
 
-        // Nothing is folded here: that would give segments numbers that the other node gives too.
-        OpenedGroup group = OpenedGroup.Open(options.Folder, options.Settings with { ChainMax = int.MaxValue });
+        // Parts join a group that has gone on here where its checkpoints were brought to.
+        options = options with { Settings = options.Settings with { Listen = listen, ListenHost = host } };
+        BackupKeeper keeper = new(options);
         try
         {
-            return new BackupServer(options, group, listen, listening);
+            return new BackupServer(options, keeper, listen, listening);
         }
         catch
         {
-            group.Dispose();
+            keeper.Close();
             throw;
         }
     }
@@ -114,17 +107,15 @@ public sealed class BackupServer : IAsyncDisposable
             return;
         }
 
-        await _server.DisposeAsync().ConfigureAwait(false);
+        await _reception.StopAsync().ConfigureAwait(false);
         await _listener.DisposeAsync().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _preparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _succession.DisposeAsync().ConfigureAwait(false);
-        await _tidying.ConfigureAwait(false);
         await (_keepingDoor ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopping.Dispose();
         _desk.Callers.LeaveAsLost(_options.Folder);
-        _desk.Dispose();
-        _group.Dispose();
+        await _reception.DisposeAsync().ConfigureAwait(false);
     }
 
     private async Task PrepareAsync(Task before, CheckpointServerOptions options)
@@ -148,26 +139,6 @@ public sealed class BackupServer : IAsyncDisposable
                 await DoorLink.ReachAsync(options, static _ => { }, _stopping.Token).ConfigureAwait(false);
             await door.Ended.WaitAsync(_stopping.Token).ConfigureAwait(false);
             await Task.Delay(BackupLimits.TellEvery, options.Time, _stopping.Token).ConfigureAwait(false);
-        }
-    }
-
-    private void HasEnded()
-    {
-        if (_tidying.IsCompleted)
-        {
-            _tidying = Task.Run(Tidy);
-        }
-    }
-
-    private void Tidy()
-    {
-        try
-        {
-            _group.Store.Compact();
-        }
-        catch (Exception e) when (e is IOException or InvalidDataException)
-        {
-            _options.Log($"Data that no checkpoint needs could not be removed; nothing is lost: {e.Message}");
         }
     }
 }

@@ -3,7 +3,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Artemis;
 
 /// <summary>Keeps what a restart on the backup needs beside a checkpoint's segments.</summary>
-internal sealed class OfferKeeping(CheckpointServerOptions options)
+internal sealed class OfferKeeping(CheckpointServerOptions options, GroupStore store, Roster roster)
 {
     private byte[] _written = [];
 
@@ -15,6 +15,9 @@ internal sealed class OfferKeeping(CheckpointServerOptions options)
     {
         KeepLaunchRecord(offer.Launch.Span);
         bool isNew = KeepSettings(offer);
+        roster.Note(
+            offer.Checkpoint, (offer.Parts ?? []).ToDictionary(one => Roster.KeyOf(options.Node, one), one => one.Host),
+            store);
         if (offer.Pairing is { } pairing && Pairing.Read(options.Folder)?.Id != pairing.Id)
         {
             new Pairing(pairing.Id, PairingRole.Backup, pairing.Primary.Value, Settings!.Witness!, offer.Checkpoint)
@@ -58,6 +61,8 @@ internal sealed class OfferKeeping(CheckpointServerOptions options)
                 Keep = options.Settings.Keep,
                 Node = options.Settings.Node,
                 Backup = offer.Pairing?.Primary.Value,
+                Listen = told.Listen is null ? null : options.Settings.Listen,
+                ListenHost = told.Listen is null ? null : options.Settings.ListenHost,
             };
         if (Settings.ToOctets().AsSpan().SequenceEqual(_written))
         {

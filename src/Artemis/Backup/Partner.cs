@@ -21,6 +21,7 @@ internal sealed class Partner : IAsyncDisposable
     private readonly CheckpointServerOptions _options;
     private readonly Action<string> _takenOver;
     private readonly BackupFeed _feed;
+    private readonly GroupHome? _home;
     private readonly Partnership? _partnership;
     private readonly CancellationTokenSource _stopping = new();
     private Task _telling = Task.CompletedTask;
@@ -31,10 +32,12 @@ internal sealed class Partner : IAsyncDisposable
     /// <param name="options">The group.</param>
     /// <param name="store">What it keeps.</param>
     /// <param name="takenOver">Told the node that runs the program now: it must not run here too.</param>
-    internal Partner(CheckpointServerOptions options, GroupStore store, Action<string> takenOver)
+    /// <param name="home">Null: the group is on one node.</param>
+    internal Partner(CheckpointServerOptions options, GroupStore store, Action<string> takenOver, GroupHome? home)
     {
-        (_options, _takenOver) = (options, takenOver);
-        _partnership = options.Settings.Witness is null ? null : new Partnership(options, store);
+        (_options, _takenOver, _home) = (options, takenOver, home);
+        home?.Pulse.Brings = Heard;
+        _partnership = options.Settings.Witness is null ? null : new Partnership(options, store, home);
         _feed = new BackupFeed(options, store)
         {
             TakenOver = _partnership is null ? takenOver : node => Fail(Now, $"{node} serves the group itself."),
@@ -53,7 +56,7 @@ internal sealed class Partner : IAsyncDisposable
 
     /// <inheritdoc cref="BackupFeed.TellRunningAsync"/>
     internal void StartTelling(Func<bool> runs, Callers? callers) =>
-        _telling = _feed.TellRunningAsync(runs, callers, _stopping.Token);
+        _telling = _feed.TellRunningAsync(runs, () => _home?.Pulse.IsWhole ?? true, callers, _stopping.Token);
 
     /// <inheritdoc cref="Partnership.SettleAsync"/>
     internal async Task SettleAsync(Bell wanted, Action<string> tell, CancellationToken cancellation)
@@ -81,6 +84,25 @@ internal sealed class Partner : IAsyncDisposable
         }
     }
 
+    /// <summary>The same for the backups of the parts, once the home knows who takes part.</summary>
+    /// <exception cref="CcrRefusedException">One takes no part.</exception>
+    /// <exception cref="CheckpointFailedException">The backup has no room for one, or is given up.</exception>
+    internal async Task BeginPartsAsync(BranchContext branch, CancellationToken cancellation)
+    {
+        if (branch.Tag is not Part part || _home?.PartsOfCut is not { } parts)
+        {
+            return;
+        }
+
+        await WithinAsync(part, async limit =>
+        {
+            await _feed.AskForRoomAsync(parts, limit).ConfigureAwait(false);
+            await Task.WhenAll(parts.Select(one => branch.TransOpenSubAsync(
+                GroupSettings.ServerNameOf(_options.Settings.Backup!, _options.Folder, one), limit)))
+                .ConfigureAwait(false);
+        }, why => new CheckpointFailedException(why), cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>While the server takes a checkpoint, it is not the backup that keeps it waiting.</summary>
     internal void Takes(bool isTaking)
     {
@@ -88,10 +110,11 @@ internal sealed class Partner : IAsyncDisposable
         _isTaking = isTaking;
     }
 
-    /// <inheritdoc cref="BackupFeed.BringAsync(AtomicActionId, bool, Taken, BackupPairing, CancellationToken)"/>
+    /// <summary>Ends when all that the checkpoint needs is durable at the backup.</summary>
+    /// <exception cref="CheckpointFailedException">It is not there; the message says why.</exception>
     internal Task BringAsync(Part part, AtomicActionId action, bool isAlone, Taken taken, CancellationToken cancel) =>
         WithinAsync(
-            part, limit => _feed.BringAsync(action, isAlone, taken, part.Pairing, limit),
+            part, limit => _feed.BringAsync(action, isAlone, taken, part.Pairing, _home?.PartsOfCut ?? [], limit),
             why => new CheckpointFailedException(why), cancel);
 
     /// <summary>Until the result is disposed of, a backup that makes no headway is given up.</summary>

@@ -29,9 +29,9 @@ internal sealed class Succession(CheckpointServerOptions options, GroupStore sto
             }
         }
 
-        if (pairing.Role != PairingRole.Outdated || folder.Member is not null)
+        if (pairing.Role != PairingRole.Outdated || folder.AnyMember is not null)
         {
-            throw new IOException(folder.Member is { } pid
+            throw new IOException(folder.AnyMember is { } pid
                 ? $"The program of '{folder.Name}' is alive here as process {pid}: end it first."
                 : $"{pairing.Partner} has not taken '{folder.Name}' over, and the checkpoints here may be the newest: "
                     + $"go on with 'ccrctl artemis restart {folder.InShell}', or remove the group.");

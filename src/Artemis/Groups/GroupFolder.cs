@@ -26,11 +26,9 @@ public sealed partial class GroupFolder
         Name = name;
         _directory = Path.GetFullPath(directory);
         Root = Path.Combine(Path.GetFullPath(directory), "groups", name);
-        if (System.Text.Encoding.UTF8.GetByteCount(ManagerSocket) > SocketOctetsMax)
+        if (TooLong(ManagerSocket) is { } why)
         {
-            throw new ArgumentException(
-                $"'{ManagerSocket}' is longer than the {SocketOctetsMax} bytes that a socket's path may have: "
-                + "choose a shorter --dir.");
+            throw new ArgumentException(why);
         }
     }
 
@@ -144,6 +142,7 @@ public sealed partial class GroupFolder
             store.Note(new Dropped(store.Read(state => state.Checkpoints.Select(c => c.Number).ToArray())));
             store.Compact();
             Before.Clear();
+            Array.ForEach(Lodgings, lodging => lodging.Remove());
             NoteEnded(false);
         }
     }
@@ -217,6 +216,11 @@ public sealed partial class GroupFolder
     internal string PlanOf(int innerPid) => Path.Combine(Plans, innerPid.ToString(CultureInfo.InvariantCulture));
 
     internal void NoMember() => File.Delete(MemberFile);
+
+    private static string? TooLong(string socket) => System.Text.Encoding.UTF8.GetByteCount(socket) > SocketOctetsMax
+        ? $"'{socket}' is longer than the {SocketOctetsMax} bytes that a socket's path may have: "
+            + "choose a shorter --dir."
+        : null;
 
     /// <summary>What may not be looked at is not the same as what is not there.</summary>
     private static string? ForbiddenAt(string path)

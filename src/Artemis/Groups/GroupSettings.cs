@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Artemis;
 
@@ -57,6 +58,12 @@ public sealed record GroupSettings
     /// <summary>The last number of that part's address in the group's network.</summary>
     public int PartHost { get; init; }
 
+    /// <summary>Tells that part from others that have had its address.</summary>
+    public int PartTag { get; init; }
+
+    /// <summary>Null: this is no part.</summary>
+    internal PartName? Part => Home is null ? null : new PartName(PartHost, PartTag);
+
     /// <summary>Why a group cannot be kept so, in a sentence; null: it can.</summary>
     internal string? Contradiction => this switch
     {
@@ -64,8 +71,6 @@ public sealed record GroupSettings
             "A backup on another node is reached through this one: name this node's data folder with --data.",
         { Listen: not null, Node: null } =>
             "Other nodes join a group through this one: name this node's data folder with --data.",
-        { Listen: not null, Backup: not null } =>
-            "A group that other nodes join cannot have a backup, which would keep one part only: leave one out.",
         { Listen: null, ListenHost: not null } => "--host tells other nodes where to join: it needs --listen.",
         { Witness: not null, Backup: null } => "A witness decides between this node and a backup: name that, too.",
         { Witness: not null } when Witness == Backup => "The witness is a third node: it cannot keep the backup.",
@@ -83,10 +88,13 @@ public sealed record GroupSettings
     internal bool HasOwnNetwork => Doors.Count > 0 || OwnHost > 0;
 
     /// <summary>What the group's Server is called on a node, be it its checkpoint server or its backup.</summary>
-    internal static string ServerNameOf(string node, GroupFolder folder)
+    /// <param name="node">The node.</param>
+    /// <param name="folder">The group's.</param>
+    /// <param name="lodger">For the Server of a part that the node keeps beside the home's checkpoints.</param>
+    internal static string ServerNameOf(string node, GroupFolder folder, PartName? lodger = null)
     {
         ArgumentNullException.ThrowIfNull(folder);
-        return $"{node}.artemis-{folder.Name}";
+        return lodger is null ? $"{node}.artemis-{folder.Name}" : $"{node}.artemis-{folder.Name}.{lodger}";
     }
 
     /// <summary>The settings of a group, or null when it has none.</summary>

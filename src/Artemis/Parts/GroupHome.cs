@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 using Ccr.Transport;
 
 namespace Ccr.Artemis;
@@ -20,18 +21,22 @@ internal sealed class GroupHome : IParts
     private readonly GroupStore _store;
     private readonly Roster _roster;
     private readonly GroupLife _life;
+    private readonly Lodgers _lodgers;
     private readonly FrameListener _listener;
     private readonly ITimer _looking;
-    private (Meeting Meeting, Dictionary<string, int> Parts) _cut;
+    private (Meeting Meeting, Dictionary<string, PartName> Parts) _cut;
+    private bool _hasEndedByItself;
 
     /// <exception cref="IOException">It cannot listen.</exception>
     internal GroupHome(CheckpointServerOptions options, GroupStore store)
     {
         (_options, _store, _roster) = (options, store, new Roster(options.Folder));
-        _life = new GroupLife(options);
+        (_life, _lodgers) = (new GroupLife(options), new Lodgers(options));
+        Pulse = new PartsPulse(_life.Parts, options.Time);
+        HomeDesk desk = new(_life, Pulse, options.Node);
         try
         {
-            _listener = FrameListener.Start("tcp:" + options.Settings.Listen, new HomeDesk(_life), new()
+            _listener = FrameListener.Start("tcp:" + options.Settings.Listen, desk, new()
             {
                 Credentials = NodeCredentials.OfNode(new NodeLayout(options.Settings.Node!).Tls),
                 ApplicationsToo = true,
@@ -51,6 +56,30 @@ internal sealed class GroupHome : IParts
 
     public IReadOnlyList<string> Addresses => [_listener.Address];
 
+    internal PartsPulse Pulse { get; }
+
+    /// <summary>Who takes part in the action that was begun last.</summary>
+    internal PartName[] PartsOfCut => [.. _cut.Parts.Values.OrderBy(part => part.Host)];
+
+    /// <summary>Lets all parts bring their last checkpoints to the backup, outside any action.</summary>
+    /// <exception cref="CheckpointFailedException">One has not; the message says why.</exception>
+    internal async Task BringAheadAsync(BackupFeed feed, CancellationToken cancellation)
+    {
+        Guest[] parts = [.. _life.Parts().Select(
+            part => part ?? throw new CheckpointFailedException("No pairing while a part is not reached."))];
+        await feed.AskForRoomAsync([.. parts.Select(part => part.Name).OrderBy(name => name.Host)], cancellation)
+            .ConfigureAwait(false);
+        Task<string[]> all = Task.WhenAll(parts.Select(part => part.BringAheadAsync()));
+        await ((Task)all).WaitAsync(BackupLimits.Patience + PartLimits.Standing, _options.Time, cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+        string[] failures = all.IsCompleted ? await all.ConfigureAwait(false) : ["One of them does not answer."];
+        if (Array.Find(failures, why => why.Length > 0) is { } failure)
+        {
+            throw new CheckpointFailedException($"The backup is not up to date with the parts: {failure}");
+        }
+    }
+
     public async Task<Refusal?> BeginAsync(BranchContext branch, CancellationToken cancellation)
     {
         if (_life.MeetingOf(branch.Action) is not null)
@@ -61,8 +90,8 @@ internal sealed class GroupHome : IParts
         try
         {
             _cut = _life.Open(branch);
-            await Task.WhenAll(_cut.Parts.Keys.Select(node => branch.TransOpenSubAsync(
-                GroupSettings.ServerNameOf(node, _options.Folder), cancellation))).ConfigureAwait(false);
+            await Task.WhenAll(_cut.Parts.Keys.Select(part => branch.TransOpenSubAsync(ServerOf(part), cancellation)))
+                .ConfigureAwait(false);
             return null;
         }
         catch (CheckpointFailedException failed)
@@ -77,6 +106,8 @@ internal sealed class GroupHome : IParts
             };
         }
     }
+
+    public void Refuse(AtomicActionId action, string why) => _life.MeetingOf(action)?.Refuse(why);
 
     public Task<Taken> TakeAsync(BranchContext branch, Func<Task<Taken>> take, CancellationToken cancellation) =>
         _cut.Meeting?.Action.Equals(branch.Action) == true
@@ -103,7 +134,7 @@ internal sealed class GroupHome : IParts
     {
         try
         {
-            _roster.Note(number, _cut.Parts, _store.Read(state => state.Checkpoints.FirstOrDefault()?.Number ?? 0));
+            _roster.Note(number, _cut.Parts.ToDictionary(part => part.Key, part => part.Value.Host), _store);
         }
         catch (IOException failed)
         {
@@ -121,15 +152,24 @@ internal sealed class GroupHome : IParts
 
     public async Task RestartAsync(long number, bool isChosen, CancellationToken cancellation)
     {
-        _life.BeginRestart(_store.Read(state => state[number]?.Action), _roster.Of(number));
+        Dictionary<string, int> parts = _roster.Of(number);
+        _life.BeginRestart(_store.Read(state => state[number]?.Action), parts);
+        _lodgers.KeepOnly(_roster.LodgersOf(_store));
+        _lodgers.Serve(parts.Keys.Select(Roster.LodgerOf).OfType<PartName>());
         long began = _options.Time.GetTimestamp();
         HashSet<string> told = [];
         while (_life.Absent is { Length: > 0 } absent)
         {
-            bool isLate = _options.Time.GetElapsedTime(began) >= PartLimits.TellAfter;
-            foreach (string node in isLate ? absent.Where(told.Add) : [])
+            if (_lodgers.Failure is { } failure)
             {
-                _options.Log($"{WaitsForPart} on {node}: run 'ccrctl artemis restart {_options.Folder.Name}' there.");
+                throw new CheckpointFailedException(failure);
+            }
+
+            bool isLate = _options.Time.GetElapsedTime(began) >= PartLimits.TellAfter;
+            foreach (string node in isLate ? absent.Where(one => Roster.LodgerOf(one) is null && told.Add(one)) : [])
+            {
+                _options.Log($"{WaitsForPart} on {node}: run 'ccrctl artemis restart {_options.Folder.Name}' there."
+                    + (_options.Settings.Backup is { } backup ? $" If it is lost, restart on {backup} instead." : ""));
             }
 
             await Task.Delay(PartLimits.Look, _options.Time, cancellation).ConfigureAwait(false);
@@ -154,6 +194,7 @@ internal sealed class GroupHome : IParts
         }
 
         await _life.Packets.Own.LingerAsync().ConfigureAwait(false);
+        _hasEndedByItself = true;
         _life.End(PartVerb.Leave, $"The group has ended on {_options.Node}.");
     }
 
@@ -165,10 +206,16 @@ internal sealed class GroupHome : IParts
             await Task.Delay(PartLimits.Look, _options.Time).ConfigureAwait(false); // until they have their last orders
         }
 
+        await (_hasEndedByItself ? _lodgers.Ended : Task.CompletedTask).ConfigureAwait(false); // they run on alone
+        await _lodgers.DisposeAsync().ConfigureAwait(false);
         await _looking.DisposeAsync().ConfigureAwait(false);
         await _listener.DisposeAsync().ConfigureAwait(false);
         _life.Dispose();
     }
+
+    private string ServerOf(string part) => Roster.LodgerOf(part) is { } lodger
+        ? GroupSettings.ServerNameOf(_options.Node, _options.Folder, lodger)
+        : GroupSettings.ServerNameOf(part, _options.Folder);
 
     private async Task PassAsync(CutStep step, CancellationToken cancellation)
     {

@@ -44,6 +44,15 @@ internal sealed partial class GroupLife(CheckpointServerOptions options) : IDisp
         }
     }
 
+    /// <summary>Each part of this life; null for one that has no link.</summary>
+    internal Guest?[] Parts()
+    {
+        lock (_lock)
+        {
+            return [.. _parts.Keys.Select(Linked)];
+        }
+    }
+
     /// <summary>A part that joined between the beginning of an action and its checkpoint would be missed.</summary>
     private bool IsCutting => _cut is ({ IsOver: false }, { } branch)
         && !branch.RollbackOrdered.IsCompleted && !branch.Stopped.IsCancellationRequested;
@@ -109,7 +118,7 @@ internal sealed partial class GroupLife(CheckpointServerOptions options) : IDisp
 
     /// <summary>The parts that an action's checkpoint has to have, and how it is agreed with them.</summary>
     /// <exception cref="CheckpointFailedException">Not all are there.</exception>
-    internal (Meeting Meeting, Dictionary<string, int> Parts) Open(BranchContext branch)
+    internal (Meeting Meeting, Dictionary<string, PartName> Parts) Open(BranchContext branch)
     {
         lock (_lock)
         {
@@ -121,13 +130,20 @@ internal sealed partial class GroupLife(CheckpointServerOptions options) : IDisp
                     $"No program of the group '{options.Folder.Name}' runs: start one with run, or restart it.");
             }
 
-            PartLink[] links = [.. _parts.Keys.Select(LinkOf)];
+            Guest[] guests = [.. _parts.Keys.Select(Reached)];
+            if (guests.Select(guest => BackupRules.Against(options, guest, guests)).OfType<string>().FirstOrDefault()
+                is { } why)
+            {
+                throw new CheckpointFailedException(why);
+            }
+
+            PartLink[] links = [.. guests.Select(guest => guest.Link)];
             Meeting meeting = new(
                 branch.Action, options.Node, [.. _parts.Keys], said => Array.ForEach(links, link => link.Say(said)),
                 options.Time);
             _cut = (meeting, branch);
-            Array.ForEach(links, link => link.Say(new CutBegun(branch.Action)));
-            return (meeting, new Dictionary<string, int>(_parts));
+            Array.ForEach(links, link => link.Say(new CutBegun(branch.Action, branch.Tag is Partner.Part)));
+            return (meeting, guests.ToDictionary(guest => guest.Node, guest => guest.Name));
         }
     }
 
@@ -153,11 +169,12 @@ internal sealed partial class GroupLife(CheckpointServerOptions options) : IDisp
         guest.Link.Say(new PartWelcome(_lives[guest.Node], host, options.Settings.ToOctets(), cut));
     }
 
-    private PartLink LinkOf(string node) => _guests.GetValueOrDefault(node) is { Host: > 0, Link.IsClosed: false } guest
-        ? guest.Link
-        : throw new CheckpointFailedException(
-            $"The part on {node} is not reached. If its node or its ccrctl was killed, restart the group there, then "
-            + "here.");
+    private Guest? Linked(string node) =>
+        _guests.GetValueOrDefault(node) is { Host: > 0, Link.IsClosed: false } guest ? guest : null;
+
+    private Guest Reached(string node) => Linked(node) ?? throw new CheckpointFailedException(
+        $"The part on {node} is not reached. If its node or its ccrctl was killed, restart the group there, then "
+        + "here.");
 
     /// <summary>The same part may know that its link is dead before the home does. Anybody else has to wait.</summary>
     private bool TakesOver(Guest guest, Guest known)
@@ -243,7 +260,7 @@ internal sealed partial class GroupLife(CheckpointServerOptions options) : IDisp
     {
         if (guest.Host == 0)
         {
-            guest.Host = host;
+            (guest.Host, guest.HeardAt) = (host, options.Time.GetTimestamp());
             Packets.Plug(host, guest.Link);
         }
     }
@@ -263,7 +280,7 @@ internal sealed partial class GroupLife(CheckpointServerOptions options) : IDisp
             : _parts.ContainsKey(guest.Node) ? $"The group misses its part on {guest.Node}: restart it there first."
             : host == 0 ? "The group's network has no address left."
             : taken.Contains(host) ? $"Another part has the address {PartsNetwork.AddressOf(host)}."
-            : null;
+            : BackupRules.Against(options, guest, _guests.Values.Where(one => one.Offered + one.Host > 0));
         if (why is not null)
         {
             guest.Dismiss(PartVerb.Refuse, why);

@@ -5,25 +5,6 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Artemis;
 
-/// <summary>How a node serves its part of a group that was started on another one.</summary>
-public sealed record PartRequest
-{
-    /// <summary>Where the part keeps its things.</summary>
-    public required GroupFolder Folder { get; init; }
-
-    /// <summary>With this node's data folder, the home, and the host, which may be left to the home at first.</summary>
-    public required GroupSettings Settings { get; init; }
-
-    /// <summary>The program of a new part; empty: there was one, which comes back when the home restarts.</summary>
-    public IReadOnlyList<string> Command { get; init; } = [];
-
-    /// <summary>Takes lines for the log.</summary>
-    public Action<string> Log { get; init; } = static _ => { };
-
-    /// <summary>Takes those that the user has to see.</summary>
-    public Action<string> Tell { get; init; } = static _ => { };
-}
-
 /// <summary>
 /// Serves one node's part of a group. It outlives a kill of its processes, or of the group, and builds them again when
 /// the home restarts.
@@ -57,16 +38,26 @@ public sealed class GroupPart
             throw new IOException("A part needs this node's data folder, and the name of the group's node.");
         }
 
-        if (request.Folder.Member is { } pid)
+        if (request.Folder is { Part: null, Member: { } pid }) // what is left of a lodger is killed by the restart
         {
             throw new IOException($"The part of '{request.Folder.Name}' is alive as process {pid}: end it first.");
+        }
+
+        if (request.Command.Count > 0)
+        {
+            int tag = Random.Shared.Next(PartName.TagMax + 1);
+            request = request with { Settings = request.Settings with { PartTag = tag } };
         }
 
         NodeLayout node = new(data);
         string server = GroupSettings.ServerNameOf(home, request.Folder);
         PartState state = new(
             NodeName.Parse(await GroupHost.NodeOfAsync(node, cancellation).ConfigureAwait(false)), 0,
-            request.Command.Count > 0 ? PartCondition.Joining : PartCondition.Lost, request.Settings.PartHost, "");
+            request.Command.Count > 0 ? PartCondition.Joining : PartCondition.Lost, request.Settings.PartHost, "")
+        {
+            Tag = request.Settings.PartTag,
+            Files = request.Settings.Files,
+        };
         HomeLine line = new(node, server, state, TimeProvider.System);
         await using (line.ConfigureAwait(false))
         {
@@ -83,19 +74,41 @@ public sealed class GroupPart
         await using (host.ConfigureAwait(false))
         {
             _server = host.Server;
-            await _server.Registered.WaitAsync(cancellation).ConfigureAwait(false);
-            if (isNew)
+            _line.Abandoned = _server.Turn.Abandon;
+            try
             {
-                await BeginAsync(cancellation).ConfigureAwait(false);
-            }
-            else
-            {
-                _line.Keep(null, _request.Log);
-                TellWaiting("");
-            }
+                await _server.Registered.WaitAsync(cancellation).ConfigureAwait(false);
+                await UseBackupAsync(settings.Backup, isWaiting: !isNew).ConfigureAwait(false);
+                if (isNew)
+                {
+                    await BeginAsync(cancellation).ConfigureAwait(false);
+                }
+                else
+                {
+                    _line.Keep(null, _request.Log);
+                    TellWaiting("");
+                }
 
-            return await FollowAsync(cancellation).ConfigureAwait(false);
+                return await FollowAsync(cancellation).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (Folder.Part is not null)
+            {
+                await KillAsync().ConfigureAwait(false); // a lodger ends with its home
+                throw;
+            }
+            finally
+            {
+                await UseBackupAsync(null, isWaiting: false).ConfigureAwait(false);
+            }
         }
+    }
+
+    /// <summary>A restart of the home may name another one, or none.</summary>
+    private async Task UseBackupAsync(string? node, bool isWaiting)
+    {
+        PartBackup? before = _line.Backup;
+        _line.Backup = node is null ? null : new PartBackup(_server, node, _line, isWaiting);
+        await (before?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     /// <summary>A part keeps as many checkpoints as the home: each cut that can be chosen there is here too.</summary>
@@ -115,6 +128,7 @@ public sealed class GroupPart
             Keep = homes.Keep,
             ChainMax = homes.ChainMax,
             SpaceLimitOctets = homes.SpaceLimitOctets,
+            Backup = homes.Backup,
             PartHost = welcome.Host,
         };
     }
@@ -156,6 +170,9 @@ public sealed class GroupPart
             {
                 case PartWelcome { Cut: { } cut } welcome:
                     await KillAsync().ConfigureAwait(false);
+                    string? backup = GroupSettings.Of(welcome.Settings.Span).Backup;
+                    (_server.Options.Settings with { Backup = backup }).Write(Folder.Root);
+                    await UseBackupAsync(backup, isWaiting: false).ConfigureAwait(false);
                     await RestartAsync(welcome.Life, cut, cancellation).ConfigureAwait(false);
                     break;
                 case PartOrder when _line.State.Condition == PartCondition.Ended:
@@ -176,6 +193,7 @@ public sealed class GroupPart
     /// <summary>Most programs end by themselves when those that they talk to have.</summary>
     private async Task<int> RunOnAloneAsync(string why)
     {
+        await UseBackupAsync(null, isWaiting: false).ConfigureAwait(false);
         await _line.DisposeAsync().ConfigureAwait(false);
         Task<int> program = _program ?? Task.FromResult(_exitCode);
         if (await Task.WhenAny(program, Task.Delay(PartLimits.TellAfter, _time)).ConfigureAwait(false) != program)
@@ -265,8 +283,13 @@ public sealed class GroupPart
         _line.State = _line.State with { Condition = PartCondition.Lost, Reason = why };
     }
 
-    private void TellWaiting(string why) =>
-        _request.Tell($"{why}This part waits for a restart of '{Folder.Name}' on {_request.Settings.Home}.");
+    private void TellWaiting(string why)
+    {
+        if (Folder.Part is null)
+        {
+            _request.Tell($"{why}This part waits for a restart of '{Folder.Name}' on {_request.Settings.Home}.");
+        }
+    }
 
     /// <summary>Signals are the program's while there is one; else they end this process.</summary>
     private static async Task<int> WatchAsync(Process launcher)

@@ -5,7 +5,7 @@ using Ccr.Transport;
 namespace Ccr.Artemis;
 
 /// <summary>Takes the calls of other nodes at a group's home, and hands on what they say.</summary>
-internal sealed class HomeDesk(GroupLife life) : IFrameSink
+internal sealed class HomeDesk(GroupLife life, PartsPulse pulse, string node) : IFrameSink
 {
     /// <inheritdoc/>
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
@@ -19,7 +19,7 @@ internal sealed class HomeDesk(GroupLife life) : IFrameSink
                 connection.Close($"Nobody may speak for another node, here {state.Node}.");
                 break;
             case PartState state:
-                connection.Tag = guest ??= new Guest(new PartLink(connection), state);
+                connection.Tag = guest ??= new Guest(new PartLink(connection), state, node);
                 life.Heard(guest, state);
                 break;
             case PartPacket packet when guest is { Host: > 0 }:
@@ -30,6 +30,12 @@ internal sealed class HomeDesk(GroupLife life) : IFrameSink
                 break;
             case CutGivenUp givenUp when guest is { Host: > 0 }:
                 life.MeetingOf(givenUp.Action)?.Announce(givenUp);
+                break;
+            case PartAlive alive when guest is not null:
+                pulse.Heard(guest, alive);
+                break;
+            case PartAhead ahead when guest is not null:
+                guest.Brought(ahead.Failure);
                 break;
             case PartPacket or PacketsTaken or CutReached or CutGivenUp when guest is not null:
                 break; // of an earlier life
@@ -49,6 +55,7 @@ internal sealed class HomeDesk(GroupLife life) : IFrameSink
     {
         if (connection.Tag is Guest guest)
         {
+            guest.Brought(reason);
             life.Lost(guest, reason);
         }
     }

@@ -27,6 +27,12 @@ internal sealed class HomeLine(NodeLayout node, string server, PartState state, 
     /// <summary>Takes the packets that come; null: they are dropped.</summary>
     internal PacketCarrier? Carrier { get; set; }
 
+    /// <summary>Null: the group has no backup.</summary>
+    internal PartBackup? Backup { get; set; }
+
+    /// <summary>Told an action that may wait long for a backup which the home has given up.</summary>
+    internal Action<AtomicActionId>? Abandoned { get; set; }
+
     /// <summary>Setting it tells the home, now or as soon as it is reached.</summary>
     internal PartState State
     {
@@ -65,14 +71,14 @@ internal sealed class HomeLine(NodeLayout node, string server, PartState state, 
         try
         {
             Place place = await ServerAddress.FindAsync(node.LocationSocket, server, limit.Token).ConfigureAwait(false);
-            if (place is not { Kind: "artemis", Addresses: [var address, ..] })
+            if (!HomeSearch.IsHome(place))
             {
                 throw new IOException($"{server} takes no parts: name the node where the group runs with --listen.");
             }
 
             NodeCredentials? own = NodeCredentials.OfApplication(node.Tls);
-            Carrier carrier =
-                await FrameDialer.ConnectToNodeAsync(address, place.Node, own, limit.Token).ConfigureAwait(false);
+            Carrier carrier = await FrameDialer.ConnectToNodeAsync(place.Addresses[0], place.Node, own, limit.Token)
+                .ConfigureAwait(false);
             return FramedConnection.Start(carrier, this);
         }
         catch (CcrRefusedException refused)
@@ -130,6 +136,12 @@ internal sealed class HomeLine(NodeLayout node, string server, PartState state, 
         return false;
     }
 
+    /// <summary>Lost if there is no connection.</summary>
+    internal void Say(PartsMessage message) => Volatile.Read(ref _link)?.Say(message);
+
+    /// <summary>As if the home had refused the part.</summary>
+    internal void Dismiss(string why) => _words.Writer.TryWrite(new PartOrder(PartVerb.Refuse, why));
+
     internal void Carry(ReadOnlyMemory<byte> packet) => Volatile.Read(ref _link)?.Carry(packet);
 
     internal void Flush() => Volatile.Read(ref _link)?.Flush();
@@ -164,7 +176,10 @@ internal sealed class HomeLine(NodeLayout node, string server, PartState state, 
                 connection.Close(last.Reason);
                 break;
             case CutBegun begun:
-                _meeting = new Meeting(begun.Action, _state.Node.Value, [Home], link.Say, time);
+                Begin(begun, link);
+                break;
+            case PartAhead when Backup is { } backup:
+                backup.BringAhead();
                 break;
             case CutReached reached:
                 MeetingOf(reached.Action)?.Heard(Home, reached);
@@ -193,6 +208,17 @@ internal sealed class HomeLine(NodeLayout node, string server, PartState state, 
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _calling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Carrier?.Dispose();
+    }
+
+    private void Begin(CutBegun begun, PartLink link)
+    {
+        if (!begun.Backed && _meeting is { IsBacked: true } before)
+        {
+            before.Refuse("The group goes on without its backup.");
+            Abandoned?.Invoke(before.Action);
+        }
+
+        _meeting = new Meeting(begun.Action, _state.Node.Value, [Home], link.Say, time) { IsBacked = begun.Backed };
     }
 
     private string Home => server[..server.IndexOf('.', StringComparison.Ordinal)];

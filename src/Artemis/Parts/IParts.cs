@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 
 namespace Ccr.Artemis;
 
@@ -11,6 +12,9 @@ internal interface IParts : ICutParty, IAsyncDisposable
 
     /// <summary>Makes the other parts branches of the action; null: they are.</summary>
     Task<Refusal?> BeginAsync(BranchContext branch, CancellationToken cancellation);
+
+    /// <summary>Nothing comes of an action for which the others may have been made branches.</summary>
+    void Refuse(AtomicActionId action, string why);
 
     /// <summary>Takes this node's checkpoint in step with the others.</summary>
     /// <exception cref="CheckpointFailedException">One of them cannot.</exception>

@@ -19,6 +19,7 @@ internal sealed class Meeting(
     private readonly Lock _lock = new();
     private readonly Dictionary<string, CutReached> _reached = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _attempt = 1;
     private CutGivenUp? _givenUp; // the last attempt that is
     private string? _refusal;
@@ -26,6 +27,12 @@ internal sealed class Meeting(
     internal AtomicActionId Action => action;
 
     internal IReadOnlyList<string> Others => others;
+
+    /// <summary>In a part: whether the backup has a branch for it.</summary>
+    internal bool IsBacked { get; init; }
+
+    /// <summary>Ends, with the reason, when it is known that nothing comes of the action.</summary>
+    internal Task<string> Refused => _refused.Task;
 
     /// <summary>True once the checkpoint is taken here, or refused.</summary>
     internal bool IsOver { get; private set; }
@@ -116,6 +123,11 @@ internal sealed class Meeting(
 
             (_givenUp, _refusal) = givenUp.Again ? (givenUp, null) : (_givenUp, givenUp.Reason);
             tell(givenUp);
+            if (_refusal is not null)
+            {
+                _refused.SetResult(_refusal);
+            }
+
             Wake();
         }
     }

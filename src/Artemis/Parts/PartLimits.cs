@@ -20,6 +20,12 @@ internal static class PartLimits
 
     internal static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>How often a part says that it is there, where the group has a backup.</summary>
+    internal static readonly TimeSpan AliveEvery = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>After so long without that word the silence begins for which a take-over waits.</summary>
+    internal static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(500);
+
     /// <summary>Between two calls of a home that does not answer.</summary>
     internal static readonly TimeSpan CallAgain = TimeSpan.FromMilliseconds(200);
 

@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 
 namespace Ccr.Artemis;
 
@@ -33,16 +34,25 @@ internal sealed class PartParty(HomeLine line, string homeServer, TimeProvider t
         return null;
     }
 
-    public Task<Taken> TakeAsync(BranchContext branch, Func<Task<Taken>> take, CancellationToken cancellation)
+    public void Refuse(AtomicActionId action, string why) => line.MeetingOf(action)?.Refuse(why);
+
+    public async Task<Taken> TakeAsync(BranchContext branch, Func<Task<Taken>> take, CancellationToken cancellation)
     {
-        _meeting = line.MeetingOf(branch.Action)
+        Meeting meeting = _meeting = line.MeetingOf(branch.Action)
             ?? throw new CheckpointFailedException($"The group has gone on without {branch.Action}.");
-        return _meeting.HoldAsync(branch, async () =>
+        Taken taken = await meeting.HoldAsync(branch, async () =>
         {
             await IsUp.WaitAsync(PartLimits.Patience, time, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return await take().ConfigureAwait(false);
-        });
+        }).ConfigureAwait(false);
+        if (meeting.IsBacked)
+        {
+            PartBackup backup = line.Backup ?? throw new CheckpointFailedException("The part knows of no backup.");
+            await backup.BringAsync(branch, meeting, taken, cancellation).ConfigureAwait(false);
+        }
+
+        return taken;
     }
 
     public Task WillingAsync(CancellationToken cancellation) => PassAsync(CutStep.Willing, cancellation);

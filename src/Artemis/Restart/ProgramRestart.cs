@@ -234,7 +234,7 @@ internal sealed class ProgramRestart(
 
         Aside aside = new(options.Folder.Undone);
         new ChangesUndone(before, sinceNs, aside, request.Tell).PutBack();
-        FolderCapture.MoveOthers(options.Settings.Files, options.Folder.Root, image, aside);
+        FolderCapture.MoveOthers(options.Settings.Files, options.Folder.GroupRoot, image, aside);
         FolderShape.Make(image, aside);
         TellMoved(number, aside.Moved);
         Dictionary<int, string> files = FileRestore.All(

@@ -34,7 +34,8 @@ public sealed class CheckpointServer : IAsyncDisposable
 
     private CheckpointServer(CheckpointServerOptions options, IDisposable claim, GroupStore store)
     {
-        _parts = options.Settings.Listen is null ? options.Part : new GroupHome(options, store);
+        GroupHome? home = options.Settings.Listen is null ? null : new GroupHome(options, store);
+        _parts = home ?? options.Part;
         options = _parts is null ? options : options with { Parties = [.. options.Parties, _parts] };
         _doors = options.Settings.Doors.Count > 0 ? new DoorKeeper(options, _wanted) : null;
         _options = options = _doors is null ? options : options with { Parties = [.. options.Parties, _doors] };
@@ -42,10 +43,12 @@ public sealed class CheckpointServer : IAsyncDisposable
         _store = store;
         _taker = new CheckpointTaker(store, options);
         _gate = new MemberGate(options, store);
-        _backup = options.BackupName is null ? null : new Partner(options, store, EndProgram);
-        Turn turn = new(options.TurnPatience, options.Time);
-        _branches = new GroupBranches(store, turn, TakeAsync, HasEnded) { Backup = _backup, Parts = _parts };
-        _own = new OwnCheckpoints(options, _gate, _taker, turn)
+        _backup = options is { BackupName: not null, Part: null } // a part's backup is its home's choice
+            ? new Partner(options, store, EndProgram, home)
+            : null;
+        Turn = new Turn(options.TurnPatience, options.Time);
+        _branches = new GroupBranches(store, Turn, TakeAsync, HasEnded) { Backup = _backup, Parts = _parts };
+        _own = new OwnCheckpoints(options, _gate, _taker, Turn)
         {
             Wanted = _wanted,
             Actions = _branches.Periodic,
@@ -70,6 +73,12 @@ public sealed class CheckpointServer : IAsyncDisposable
     internal GroupStore Store => _store;
 
     internal MemberGate Gate => _gate;
+
+    internal Turn Turn { get; }
+
+    internal CheckpointServerOptions Options => _options;
+
+    internal bool HasManager => _server.Manager is not null;
 
     /// <summary>Starts the server of a group.</summary>
     /// <exception cref="IOException">It cannot start; the message is a sentence.</exception>

@@ -30,10 +30,11 @@ public sealed record CheckpointServerOptions
     /// <summary>The clock.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    internal string ServerName => GroupSettings.ServerNameOf(Node, Folder);
+    internal string ServerName => GroupSettings.ServerNameOf(Node, Folder, Folder.Part);
 
     /// <summary>The Server that keeps the group's backup; null: it has none.</summary>
-    internal string? BackupName => Settings.Backup is { } node ? GroupSettings.ServerNameOf(node, Folder) : null;
+    internal string? BackupName =>
+        Settings.Backup is { } node ? GroupSettings.ServerNameOf(node, Folder, Settings.Part) : null;
 
     /// <summary>Who belongs to each checkpoint beside the processes; with any, one alone stands in a cut too.</summary>
     internal IReadOnlyList<ICutParty> Parties { get; init; } = [];

@@ -45,12 +45,16 @@ internal sealed class GroupBranches(
                 return refusal;
             }
 
+            await (Backup?.BeginPartsAsync(branch, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
             return null;
         }
-        catch (CcrRefusedException refused)
+        catch (Exception failed) when (failed is CcrRefusedException or CheckpointFailedException)
         {
+            Refusal refusal = (failed as CcrRefusedException)?.Refusal ?? new(RefusalCode.Resource, failed.Message);
+            refusal = refusal with { Text = $"The backup takes no part: {refusal.Text}" };
+            Parts?.Refuse(branch.Action, refusal.Text);
             turn.Leave(branch);
-            return refused.Refusal with { Text = $"The backup takes no part: {refused.Refusal.Text}" };
+            return refusal;
         }
         catch
         {

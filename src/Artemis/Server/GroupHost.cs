@@ -140,6 +140,7 @@ public sealed class GroupHost : IAsyncDisposable
             // What the primary has told stays, for it may be lost before it tells it again.
             GroupSettings told = GroupSettings.Read(folder) ?? settings;
             string? partner = told.Witness is null ? null : told.Backup;
+            told = told.Listen is null ? told : told with { Listen = listen, ListenHost = host };
             (told with { Keep = settings.Keep, Node = settings.Node, Backup = partner }).Write(folder.Root);
         }
 

@@ -39,7 +39,7 @@ internal sealed class Standing : IDisposable
     {
         try
         {
-            _inFolders ??= FolderCapture.Inside(options.Settings.Files, options.Folder.Root);
+            _inFolders ??= FolderCapture.Inside(options.Settings.Files, options.Folder.GroupRoot);
         }
         catch (IOException e)
         {

@@ -8,7 +8,7 @@ namespace Ccr.Artemis;
 /// The pairings of a primary that has a witness. When its backup fails it claims the pairing, and goes on alone if it
 /// wins; when the backup is back, it brings it up to date and pairs again.
 /// </summary>
-internal sealed class Partnership(CheckpointServerOptions options, GroupStore store) : IAsyncDisposable
+internal sealed class Partnership(CheckpointServerOptions options, GroupStore store, GroupHome? home) : IAsyncDisposable
 {
     private const int RoundsAheadMost = 5;
     private static readonly TimeSpan QuickEnough = TimeSpan.FromMilliseconds(200);
@@ -98,8 +98,7 @@ internal sealed class Partnership(CheckpointServerOptions options, GroupStore st
         {
             if (_term is { Pairing: { Role: PairingRole.Primary } pairing } term)
             {
-                await _trouble.Rung.WaitAsync(cancellation).ConfigureAwait(false);
-                string winner = await _witness.ClaimAsync(pairing, options.Log, cancellation).ConfigureAwait(false);
+                string winner = await EndOfAsync(pairing, cancellation).ConfigureAwait(false);
                 Pairing over = pairing.WonBy(winner).Write(options.Folder);
                 if (over.Role == PairingRole.Outdated)
                 {
@@ -125,6 +124,46 @@ internal sealed class Partnership(CheckpointServerOptions options, GroupStore st
     }
 
     public ValueTask DisposeAsync() => _witness.DisposeAsync();
+
+    /// <summary>
+    /// Waits for trouble, and claims the pairing; the result is who has won. A part that is lost looks like trouble
+    /// with the backup, but then only the backup could go on: nothing is claimed before all parts were heard of again.
+    /// </summary>
+    private async Task<string> EndOfAsync(Pairing pairing, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            await _trouble.Rung.WaitAsync(cancellation).ConfigureAwait(false);
+            if (home is null || await home.Pulse.AreWellAsync(cancellation).ConfigureAwait(false))
+            {
+                return await _witness.ClaimAsync(pairing, options.Log, cancellation).ConfigureAwait(false);
+            }
+
+            do
+            {
+                if (await WinnerOfAsync(pairing, cancellation).ConfigureAwait(false) is { } winner)
+                {
+                    return winner;
+                }
+            }
+            while (!await home.Pulse.AreWellAsync(cancellation).ConfigureAwait(false));
+
+            _trouble.Silence(); // if it was the backup's too, it comes again
+        }
+    }
+
+    /// <summary>Null: nobody has won, as far as can be told.</summary>
+    private async Task<string?> WinnerOfAsync(Pairing pairing, CancellationToken cancellation)
+    {
+        try
+        {
+            return await _witness.AskAsync(pairing, cancellation).ConfigureAwait(false);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>
     /// A primary needs no witness as long as it has its backup. With neither it waits: it could commit nothing, and
@@ -182,6 +221,7 @@ internal sealed class Partnership(CheckpointServerOptions options, GroupStore st
             try
             {
                 await feed.BringAheadAsync(store.Live?.Number ?? Missing(wanted), cancellation).ConfigureAwait(false);
+                await (home?.BringAheadAsync(feed, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
                 rounds = options.Time.GetElapsedTime(began) < QuickEnough ? RoundsAheadMost : rounds + 1;
             }
             catch (CheckpointFailedException failed)

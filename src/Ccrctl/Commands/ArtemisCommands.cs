@@ -221,7 +221,7 @@ internal static class ArtemisCommands
                     ExitCodes.Refused, $"The group '{folder.Name}' is served by process {server}: end that one first.");
             }
 
-            if (folder.Member is { } program)
+            if (folder.AnyMember is { } program)
             {
                 throw new CommandFailedException(
                     ExitCodes.Refused, $"The program of '{folder.Name}' is alive as process {program}: end it first.");
@@ -297,6 +297,7 @@ internal static class ArtemisCommands
         ["octets"] = group.Octets,
         ["checkpoints"] = JsonForms.Array(group.Checkpoints, Json),
         ["role"] = group.Role?.ToString().ToLowerInvariant(),
+        ["parts"] = JsonForms.Array(group.Parts, address => JsonValue.Create(address)),
         ["door"] = ArtemisDoorCommand.Json(group),
     };
 

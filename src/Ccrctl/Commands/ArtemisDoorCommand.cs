@@ -54,6 +54,11 @@ internal static class ArtemisDoorCommand
             };
         }
 
+        if (group.Parts.Count > 0)
+        {
+            yield return $"{group.Name}: this node keeps the parts at {string.Join(", ", group.Parts)}, too.";
+        }
+
         if (group.Doors.Count > 0)
         {
             string doors = string.Join(", ", group.Doors.Select(door => door.Words(group.Name)));

@@ -16,25 +16,25 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
 
     private readonly Option<string?> _at = new("--at")
     {
-        Description = "the node where the group was started with --listen, if that is not this one (--data)",
+        Description = "the node where the group runs with --listen; else it is looked for among those of --data",
         HelpName = "NODE",
     };
 
     private readonly Option<string?> _as = new("--as")
     {
-        Description = "with --at: this node's address in the group's network, 198.18.0.2 to 254; else the lowest free",
+        Description = "from another node: its address in the group's network, 198.18.0.2 to 254; else the lowest free",
         HelpName = "ADDRESS",
     };
 
     private readonly Option<string[]> _files = new("--files")
     {
-        Description = "with --at: the files in this folder belong to each checkpoint; may be repeated",
+        Description = "from another node: the files in this folder belong to each checkpoint; may be repeated",
         HelpName = "DIR",
     };
 
     private readonly Option<bool> _anew = new("--anew")
     {
-        Description = "with --at: forget the checkpoints that this node has of the group",
+        Description = "from another node: forget the checkpoints that this node has of the group",
     };
 
     private readonly Argument<string[]> _program = new("COMMAND")
@@ -70,26 +70,26 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
         return InWordsAsync(() => GroupPart.ServeAsync(request, cancellation));
     }
 
-    private Task<int> JoinAsync(ParseResult parse, CancellationToken cancellation)
+    private async Task<int> JoinAsync(ParseResult parse, CancellationToken cancellation)
     {
         GroupFolder folder = options.FolderOf(parse, parse.GetRequiredValue(_name));
         string[] words = parse.GetRequiredValue(_program);
-        if (parse.GetValue(_at) is { } home && folder.Member is null)
+        if (folder.Member is null && (parse.GetValue(_at) ?? await FindAsync(parse, folder, cancellation)) is { } home)
         {
             GroupSettings settings = SettingsOfPart(parse, home);
             ArtemisRunCommands.RefuseOccupied(folder, parse.GetValue(_anew));
-            return ServePartAsync(options, folder, settings, words, cancellation);
+            return await ServePartAsync(options, folder, settings, words, cancellation);
         }
 
         if (new Option[] { _as, _files, _anew }.FirstOrDefault(one => parse.GetResult(one) is { Implicit: false })
             is { } option)
         {
             throw new CommandFailedException(
-                ExitCodes.Usage, $"{option.Name} is for the first program that joins from another node, with --at.");
+                ExitCodes.Usage, $"{option.Name} is for the first program that joins from another node.");
         }
 
         folder = options.ExistingOf(parse, folder.Name);
-        return InWordsAsync(async () =>
+        return await InWordsAsync(async () =>
         {
             using Process process = await GroupJoin.StartAsync(folder, words, cancellation);
             using ProgramSignals signals = new(() => process);
@@ -97,6 +97,12 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
             return process.ExitCode;
         });
     }
+
+    /// <summary>The group's home; null: it is on this node, or no node is named.</summary>
+    private async Task<string?> FindAsync(ParseResult parse, GroupFolder folder, CancellationToken cancellation) =>
+        options.NodeOf(parse) is { } data && (!folder.Exists || ArtemisRunCommands.SettingsOf(folder).Home is not null)
+            ? await InWordsAsync(() => HomeSearch.FindAsync(data, folder, cancellation))
+            : null;
 
     private GroupSettings SettingsOfPart(ParseResult parse, string home) => new()
     {
@@ -111,7 +117,7 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
         Files = [.. (parse.GetValue(_files) ?? []).Select(Path.GetFullPath)],
     };
 
-    private static async Task<int> InWordsAsync(Func<Task<int>> run)
+    private static async Task<T> InWordsAsync<T>(Func<Task<T>> run)
     {
         if (JacketFiles.Complaint() is { } complaint)
         {

@@ -271,7 +271,7 @@ internal static class ArtemisRunCommands
             return;
         }
 
-        if (folder.Member is { } pid)
+        if (folder.AnyMember is { } pid)
         {
             throw new CommandFailedException(
                 ExitCodes.Refused, $"The group '{folder.Name}' has a program already, process {pid}: end it first.");

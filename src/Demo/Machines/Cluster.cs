@@ -7,7 +7,7 @@ namespace Ccr.Demo;
 
 /// <summary>
 /// Three machines under TLS: a service runs behind a door on one, another keeps its backup and takes over, and the
-/// third is their witness.
+/// third is their witness. A fourth may have a part of the service.
 /// </summary>
 internal sealed class Cluster : IDisposable
 {
@@ -23,9 +23,9 @@ internal sealed class Cluster : IDisposable
 
     private readonly Dictionary<WorldMachine, Task<int>> _serving = [];
 
-    private Cluster(World world, TimeSpan silence)
+    private Cluster(World world, TimeSpan silence, bool hasPart)
     {
-        (World, Silence) = (world, silence);
+        (World, Silence, Part) = (world, silence, hasPart ? new(world, "nara", 14) : null);
         (Primary, Backup, Witness) = (new(world, "tokyo", 11), new(world, "osaka", 12), new(world, "kyoto", 13));
     }
 
@@ -40,18 +40,21 @@ internal sealed class Cluster : IDisposable
 
     internal WorldMachine Witness { get; }
 
+    internal WorldMachine? Part { get; }
+
     internal string Said => string.Concat(All.Select(machine => machine.Said));
 
-    private WorldMachine[] All => [Primary, Backup, Witness];
+    private WorldMachine[] All => Part is null ? [Primary, Backup, Witness] : [Primary, Backup, Witness, Part];
 
     private string SilenceWord => $"{(int)Silence.TotalMilliseconds}ms";
 
     /// <summary>The machines are on, and their nodes trust each other; nothing runs yet.</summary>
     /// <param name="folder">An empty one, on a disk.</param>
     /// <param name="silence">See <see cref="Silence"/>.</param>
-    internal static async Task<Cluster> MakeAsync(string folder, TimeSpan silence)
+    /// <param name="hasPart">Whether there is a fourth machine.</param>
+    internal static async Task<Cluster> MakeAsync(string folder, TimeSpan silence, bool hasPart = false)
     {
-        Cluster cluster = new(await World.StartAsync(folder).ConfigureAwait(false), silence);
+        Cluster cluster = new(await World.StartAsync(folder).ConfigureAwait(false), silence, hasPart);
         try
         {
             await cluster.MakeNodesAsync().ConfigureAwait(false);
@@ -81,6 +84,9 @@ internal sealed class Cluster : IDisposable
             "--door", $"{Address}:{Port}={WorldMachine.GroupName}:8080", .. words,
         ]);
     }
+
+    /// <summary>Adds the program of <see cref="Part"/> to a group that was started with --listen.</summary>
+    internal void Join(params string[] words) => _serving[Part!] = Part!.ArtemisAsync("join", words);
 
     /// <summary>Starts a machine's manager and Location Server, and waits until they listen.</summary>
     internal async Task StartNodeAsync(WorldMachine machine)

@@ -55,6 +55,8 @@ public abstract record BackupMessage : IBerMessage
         7 => BackupAhead.Read(ref inner),
         8 => BackupClaim.Read(ref inner),
         9 => BackupVerdict.Read(ref inner),
+        10 => BackupRoom.Read(ref inner),
+        11 => BackupAbout.Read(ref inner),
         _ => Unknown(ref inner),
     };
 

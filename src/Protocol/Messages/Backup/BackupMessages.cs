@@ -21,6 +21,9 @@ public sealed record BackupOffer(
     /// <summary>Null: the group has no witness.</summary>
     public BackupPairing? Pairing { get; init; }
 
+    /// <summary>The other parts of the group that have checkpoints in the same action; null: none.</summary>
+    public IReadOnlyList<PartName>? Parts { get; init => field = value is null ? null : ValueList.Of(value); }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -33,6 +36,10 @@ public sealed record BackupOffer(
         writer.WriteOctets(C5, Settings.Span);
         writer.WriteList(C6, Segments);
         Pairing?.Write(writer, C7);
+        if (Parts is not null)
+        {
+            writer.WriteList(C8, Parts);
+        }
     }
 
     internal static BackupOffer Read(ref BerReader reader) => new(
@@ -40,6 +47,7 @@ public sealed record BackupOffer(
         reader.ReadMemory(C4), reader.ReadMemory(C5), reader.ReadList(C6, SegmentName.Read))
     {
         Pairing = reader.NextIs(C7) ? BackupPairing.Read(ref reader, C7) : null,
+        Parts = reader.NextIs(C8) ? reader.ReadList(C8, PartName.Read) : null,
     };
 }
 

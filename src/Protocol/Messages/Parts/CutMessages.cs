@@ -20,14 +20,18 @@ public enum CutStep
     Stored,
 }
 
-/// <summary>The part is about to get a branch of this action.</summary>
-public sealed record CutBegun(AtomicActionId Action) : PartsMessage, IActionMessage
+/// <summary>The part is about to get a branch of this action. Backed: the backup has one for it, too.</summary>
+public sealed record CutBegun(AtomicActionId Action, bool Backed) : PartsMessage, IActionMessage
 {
     private protected override int Alternative => 3;
 
-    private protected override void WriteFields(BerWriter writer) => writer.WriteAction(C0, Action);
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteAction(C0, Action);
+        writer.WriteBoolean(C1, Backed);
+    }
 
-    internal static CutBegun Read(ref BerReader reader) => new(reader.ReadAction(C0));
+    internal static CutBegun Read(ref BerReader reader) => new(reader.ReadAction(C0), reader.ReadBoolean(C1));
 }
 
 /// <summary>From a part: it has reached a step. From the home: all have.</summary>

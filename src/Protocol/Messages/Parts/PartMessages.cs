@@ -49,6 +49,12 @@ public sealed record PartState(NodeName Node, long Life, PartCondition Condition
     /// <summary>The highest host.</summary>
     public const int HostMax = 254;
 
+    /// <summary>See <see cref="PartName"/>.</summary>
+    public int Tag { get; init; }
+
+    /// <summary>The folders whose files belong to its checkpoints.</summary>
+    public IReadOnlyList<string> Files { get; init => field = ValueList.Of(value); } = ValueList<string>.Empty;
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -58,11 +64,17 @@ public sealed record PartState(NodeName Node, long Life, PartCondition Condition
         writer.WriteEnumerated(C2, (int)Condition);
         writer.WriteInteger(C3, Host);
         writer.WriteSentence(C4, Reason);
+        writer.WriteInteger(C5, Tag);
+        writer.WriteTexts(C6, Files);
     }
 
     internal static PartState Read(ref BerReader reader) => new(
         reader.ReadNode(C0), reader.ReadNatural(C1), (PartCondition)reader.ReadEnum(C2, (int)PartCondition.Lost),
-        reader.ReadInt32(C3, 0, HostMax), reader.ReadText(C4));
+        reader.ReadInt32(C3, 0, HostMax), reader.ReadText(C4))
+    {
+        Tag = reader.ReadInt32(C5, 0, PartName.TagMax),
+        Files = reader.ReadTexts(C6),
+    };
 }
 
 /// <summary>
@@ -118,4 +130,28 @@ public sealed record PacketsTaken(long Octets) : PartsMessage
     private protected override void WriteFields(BerWriter writer) => writer.WriteInteger(C0, Octets);
 
     internal static PacketsTaken Read(ref BerReader reader) => new(reader.ReadNatural(C0));
+}
+
+/// <summary>A part of a group that has a backup is there. Brings: the backup has spoken to it since the last.</summary>
+public sealed record PartAlive(bool HasManager, bool Brings) : PartsMessage
+{
+    private protected override int Alternative => 8;
+
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteBoolean(C0, HasManager);
+        writer.WriteBoolean(C1, Brings);
+    }
+
+    internal static PartAlive Read(ref BerReader reader) => new(reader.ReadBoolean(C0), reader.ReadBoolean(C1));
+}
+
+/// <summary>To a part: bring the last checkpoint to the backup. From it: why that is not there, or empty.</summary>
+public sealed record PartAhead(string Failure) : PartsMessage
+{
+    private protected override int Alternative => 9;
+
+    private protected override void WriteFields(BerWriter writer) => writer.WriteSentence(C0, Failure);
+
+    internal static PartAhead Read(ref BerReader reader) => new(reader.ReadText(C0));
 }

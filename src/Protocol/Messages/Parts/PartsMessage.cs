@@ -53,6 +53,8 @@ public abstract record PartsMessage : IBerMessage
         5 => CutGivenUp.Read(ref inner),
         6 => PartPacket.Read(ref inner),
         7 => PacketsTaken.Read(ref inner),
+        8 => PartAlive.Read(ref inner),
+        9 => PartAhead.Read(ref inner),
         _ => Unknown(ref inner),
     };
 

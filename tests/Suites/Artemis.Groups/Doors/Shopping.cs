@@ -2,7 +2,7 @@ using Ccr.Demo;
 
 namespace Ccr.Artemis.Groups.Doors;
 
-/// <summary>A small shop on three machines, with its customers.</summary>
+/// <summary>A small shop on three machines, or in two parts on four, with its customers.</summary>
 internal sealed class Shopping : IDisposable
 {
     private const int CustomerCount = 2;
@@ -17,14 +17,17 @@ internal sealed class Shopping : IDisposable
 
     /// <summary>Waits until it answers, and its backup could take over.</summary>
     /// <param name="probeSeconds">For customers who find out by themselves that a machine was started anew.</param>
-    internal static async Task<Shopping> OpenAsync(int probeSeconds = 0)
+    /// <param name="hasPart">Its orders are kept on another node.</param>
+    internal static async Task<Shopping> OpenAsync(int probeSeconds = 0, bool hasPart = false)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-w");
         NamedFiles.SetRights(folder.FullName, 0x1ED);
-        Shopping shopping = new(folder, await Cluster.MakeAsync(folder.FullName, TimeSpan.FromSeconds(2)));
+        Shopping shopping = new(folder, await Cluster.MakeAsync(folder.FullName, TimeSpan.FromSeconds(2), hasPart));
         try
         {
-            await shopping.Cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080");
+            await (hasPart
+                ? StartInPartsAsync(shopping.Cluster)
+                : shopping.Cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080"));
             shopping.Customers = new Customers(
                 shopping.Cluster.World.Entry, Cluster.Address, Cluster.Port, CustomerCount, probeSeconds);
             await shopping.GoesOnAsync();
@@ -57,5 +60,13 @@ internal sealed class Shopping : IDisposable
         Customers?.Dispose();
         Cluster.Dispose();
         _folder.Delete(recursive: true);
+    }
+
+    private static async Task StartInPartsAsync(Cluster cluster)
+    {
+        string[] shop = ["--", "/usr/bin/python3", "-B", Path.Combine(AppContext.BaseDirectory, "programs/far_shop.py")];
+        await cluster.StartAsync(["--listen", $"{cluster.Primary.Address}:7404", .. shop, "home"]);
+        await cluster.Primary.AwaitAsync($"groups/{WorldMachine.GroupName}/member", "there");
+        cluster.Join(["--files", "stock", .. shop, "part"]);
     }
 }

@@ -9,82 +9,103 @@ namespace Ccr.Artemis.Groups.Doors;
 /// </summary>
 public sealed class StepKillTests
 {
-    private const int CasesDefault = 3;
-
-    /// <summary>In their order, each with whose manager it is: true for the primary's.</summary>
-    private static readonly (bool IsPrimary, string Point)[] Steps =
+    /// <summary>Of the manager that decides, in their order.</summary>
+    private static readonly string[] StepsAbove =
     [
-        (true, "after-send:C-BEGIN-RI"), (true, "after-send:prepare"), (false, "before-force:log-ready"),
-        (false, "after-send:C-READY-RI"), (true, "before-force:log-commit"), (true, "after-force:log-commit"),
-        (false, "after-send:commit"), (false, "after-send:C-COMMIT-RC"), (true, "after-send:done-commit"),
+        "after-send:C-BEGIN-RI", "after-send:prepare", "before-force:log-commit", "after-force:log-commit",
+        "after-send:done-commit",
     ];
 
-    private enum Victim
+    /// <summary>Of the backup's, or a part's.</summary>
+    private static readonly string[] StepsBelow =
+        ["before-force:log-ready", "after-send:C-READY-RI", "after-send:commit", "after-send:C-COMMIT-RC"];
+
+    private enum Node
+    {
+        Primary,
+        Backup,
+        Part,
+    }
+
+    private enum Thing
     {
         Member,
         Server,
         Manager,
         Door,
         Machine,
-        BackupServer,
-        BackupManager,
-        BackupDoor,
-        BackupMachine,
     }
+
+    private static IEnumerable<Case> All =>
+        from node in Enum.GetValues<Node>()
+        from thing in Enum.GetValues<Thing>()
+        where (node, thing) is not ((Node.Backup, Thing.Member) or (Node.Part, Thing.Door))
+        from standing in Enum.GetValues<Node>()
+        from point in standing == Node.Primary ? StepsAbove : StepsBelow
+        select new Case(node, thing, standing, point);
 
     [Fact]
-    public Task No_answer_is_undone_whatever_is_killed_at_whichever_step() =>
-        Evidence.Evidence.OfAsync("doors", "kills at the steps of a checkpoint behind a door", KillAsync);
+    public Task No_answer_is_undone_whatever_is_killed_at_whichever_step() => Evidence.Evidence.OfAsync(
+        "doors", "kills at the steps of a checkpoint behind a door",
+        evidence => KillAsync(evidence, All.Where(one => !one.NeedsPart), casesDefault: 3));
 
-    private static async Task KillAsync(Evidence.Evidence evidence)
+    [Fact]
+    public Task Nor_in_a_group_on_two_nodes() => Evidence.Evidence.OfAsync(
+        "doors", "kills at the steps of a checkpoint of two nodes",
+        evidence => KillAsync(evidence, All.Where(one => one.NeedsPart), casesDefault: 1));
+
+    private static async Task KillAsync(Evidence.Evidence evidence, IEnumerable<Case> all, int casesDefault)
     {
-        (Victim, bool, string)[] cases =
-            [.. Enum.GetValues<Victim>().SelectMany(one => Steps.Select(step => (one, step.IsPrimary, step.Point)))];
-        Random.Shared.Shuffle(cases);
         int count = int.TryParse(Environment.GetEnvironmentVariable("CCR_ARTEMIS_STEPS"), out int asked)
             ? asked
-            : CasesDefault;
-        using Shopping shop = await Shopping.OpenAsync(probeSeconds: 3);
-        foreach ((Victim victim, bool isPrimary, string point) in count > 0 ? cases.Take(count) : cases)
+            : casesDefault;
+        Queue<Case> cases = new(all.Shuffle().Take(count > 0 ? count : int.MaxValue));
+        while (cases.TryPeek(out Case? first))
         {
-            try
+            using Shopping shop = await Shopping.OpenAsync(probeSeconds: 3, first.NeedsPart);
+            WorldMachine home = shop.Cluster.Primary;
+
+            // A take-over brings both parts onto one machine: the next case needs another shop.
+            while ((!first.NeedsPart || shop.Cluster.Primary == home) && cases.TryDequeue(out Case? one))
             {
-                await KillAtAsync(shop, victim, isPrimary ? shop.Cluster.Primary : shop.Cluster.Backup, point);
-                await RecoverAsync(shop);
-            }
-            catch (DemoFailedException failed)
-            {
-                Assert.Fail($"{victim} at {point}: {failed.Message}");
+                try
+                {
+                    await KillAtAsync(shop.Cluster, one);
+                    await RecoverAsync(shop);
+                }
+                catch (Exception failed) when (failed is DemoFailedException or TimeoutException)
+                {
+                    Assert.Fail($"{one}: {failed.Message}\n{(failed is TimeoutException ? shop.Cluster.Said : "")}");
+                }
+
+                evidence.Count("kills", 1);
             }
 
-            evidence.Count("kills", 1);
+            await shop.SettleAsync();
         }
-
-        await shop.SettleAsync();
     }
 
-    private static async Task KillAtAsync(Shopping shop, Victim victim, WorldMachine standing, string point)
+    private static async Task KillAtAsync(Cluster cluster, Case one)
     {
-        Cluster cluster = shop.Cluster;
+        (WorldMachine standing, WorldMachine machine) = (MachineOf(cluster, one.Standing), MachineOf(cluster, one.Node));
         string group = $"groups/{WorldMachine.GroupName}";
         await cluster.Backup.AwaitAsync($"{group}/door", "there");
         await standing.SignalAsync("KILL", "manager.pid");
         await standing.AwaitAsync("manager.pid", "gone");
-        standing.ManagerVariables = [$"CCR_FAILPOINT={point}@3", "CCR_FAILPOINT_STOPS=1"];
+        standing.ManagerVariables = [$"CCR_FAILPOINT={one.Point}@3", "CCR_FAILPOINT_STOPS=1"];
         await cluster.StartManagerAsync(standing);
         standing.ManagerVariables = [];
         await standing.AwaitAsync("manager.pid", "stopped");
 
-        WorldMachine machine = victim >= Victim.BackupServer ? cluster.Backup : cluster.Primary;
-        await (victim switch
+        await (one.Thing switch
         {
-            Victim.Member => machine.SignalAsync("KILL", $"{group}/member"),
-            Victim.Server or Victim.BackupServer => machine.SignalAsync("KILL", "ccrctl.pid"),
-            Victim.Manager or Victim.BackupManager => machine.SignalAsync("KILL", "manager.pid"),
-            Victim.Door or Victim.BackupDoor => machine.SignalAsync("KILL", $"{group}/door"),
+            Thing.Member => machine.SignalAsync("KILL", $"{group}/member"),
+            Thing.Server => machine.SignalAsync("KILL", "ccrctl.pid"),
+            Thing.Manager => machine.SignalAsync("KILL", "manager.pid"),
+            Thing.Door => machine.SignalAsync("KILL", $"{group}/door"),
             _ => machine.PowerOffAsync(),
         });
-        if (victim is Victim.Manager or Victim.BackupManager)
+        if (one.Thing == Thing.Manager)
         {
             await machine.AwaitAsync("manager.pid", "gone");
             await cluster.StartManagerAsync(machine);
@@ -95,26 +116,38 @@ public sealed class StepKillTests
             await standing.SignalAsync("CONT", "manager.pid");
         }
 
-        await StartAgainAsync(cluster, victim, machine);
+        await StartAgainAsync(cluster, one, machine);
     }
 
-    private static async Task StartAgainAsync(Cluster cluster, Victim victim, WorldMachine machine)
+    private static async Task StartAgainAsync(Cluster cluster, Case one, WorldMachine machine)
     {
-        if (victim is Victim.Machine or Victim.BackupMachine)
+        if (one.Thing is Thing.Manager or Thing.Door)
+        {
+            return;
+        }
+
+        if (one.Thing == Thing.Machine)
         {
             await machine.PowerOnAsync();
             await cluster.StartNodeAsync(machine);
         }
-        else if (victim is Victim.Member or Victim.Server or Victim.BackupServer)
+        else if (one is { Thing: Thing.Server, Node: not Node.Backup })
         {
-            if (victim == Victim.Server)
-            {
-                await machine.SignalAsync("KILL", $"groups/{WorldMachine.GroupName}/member");
-            }
-
-            await cluster.ServingOf(machine).WaitAsync(Doored.Patience);
+            await machine.SignalAsync("KILL", $"groups/{WorldMachine.GroupName}/member");
+            await machine.AwaitAsync($"groups/{WorldMachine.GroupName}/init", "gone");
         }
+
+        if (one is { Node: Node.Part, Thing: not Thing.Member })
+        {
+            _ = machine.ArtemisAsync("restart");
+        }
+
+        // The home ends with its part, be it for a restart or since the backup has taken over.
+        await cluster.ServingOf(one.Node == Node.Part ? cluster.Primary : machine).WaitAsync(Doored.Patience);
     }
+
+    private static WorldMachine MachineOf(Cluster cluster, Node node) =>
+        node == Node.Primary ? cluster.Primary : node == Node.Backup ? cluster.Backup : cluster.Part!;
 
     /// <summary>Until both are paired again. Who comes first to the witness is a race, and either is right.</summary>
     private static async Task RecoverAsync(Shopping shop)
@@ -138,5 +171,11 @@ public sealed class StepKillTests
         }
 
         await cluster.PairedAsync();
+    }
+
+    /// <summary>What is killed on which node, while whose manager stands where.</summary>
+    private sealed record Case(Node Node, Thing Thing, Node Standing, string Point)
+    {
+        internal bool NeedsPart => Node == Node.Part || Standing == Node.Part;
     }
 }

@@ -47,15 +47,16 @@ internal sealed partial class Machine : IAsyncDisposable
     /// <summary>Starts the node's services.</summary>
     /// <param name="peer">A node that it knows; null: the first one.</param>
     /// <param name="failpoint">Where its manager kills itself; null: nowhere.</param>
-    internal async Task StartAsync(Machine? peer, string? failpoint = null)
+    /// <param name="also">A second one that it knows.</param>
+    internal async Task StartAsync(Machine? peer, string? failpoint = null, Machine? also = null)
     {
         string[] common = ["--node", Name, "--data", Node.Root];
-        string[] knows = [];
-        if (peer is not null)
+        List<string> knows = [];
+        foreach (Machine other in new[] { peer, also }.OfType<Machine>())
         {
-            Node.Tls.Trust(peer.Node.Tls.NodeCertificate).Dispose();
-            peer.Node.Tls.Trust(Node.Tls.NodeCertificate).Dispose();
-            knows = ["--peer", $"{peer.Name}={NodeLayout.ReadAddress(peer.Node.ManagerAddressFile)}"];
+            Node.Tls.Trust(other.Node.Tls.NodeCertificate).Dispose();
+            other.Node.Tls.Trust(Node.Tls.NodeCertificate).Dispose();
+            knows.AddRange("--peer", $"{other.Name}={NodeLayout.ReadAddress(other.Node.ManagerAddressFile)}");
         }
 
         _services.Add(ServiceProcess.Start("manager", [.. common, .. knows], failpoint, In("manager.txt")));
