@@ -20,6 +20,7 @@ internal static class Registry
         new TlsBenchmark(),
         new LogDoubtBenchmark(),
         new ModesBenchmark(),
+        new BeforeBenchmark(),
         new StepsBenchmark(),
         new DbBenchmark(),
         new DecidingBenchmark(),

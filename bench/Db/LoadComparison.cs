@@ -25,6 +25,9 @@ internal sealed class LoadComparison(LoadKind[] kinds, IReadOnlyList<LoadResult[
     /// <summary>How long 99 of 100 take at most, as so many times the first's.</summary>
     internal Figure P99(string name, LoadKind kind, double? reach) => Latency(name, kind, r => r.P99Ms, reach);
 
+    /// <summary>Transactions a second in each turn of the process with an index, of all sets.</summary>
+    internal double[] Rates(int process) => [.. sets.SelectMany(set => set[process].Rates)];
+
     /// <summary>Forced records of the manager, and flushes of its device, for an action.</summary>
     internal (double Records, double Flushes) Forced(LoadKind kind) =>
         LoadResult.Middle([.. sets.Select(set => set[Array.IndexOf(kinds, kind)])]).Forced;

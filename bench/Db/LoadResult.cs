@@ -11,11 +11,15 @@ internal sealed record LoadResult(double PerSecond, double MedianMs, double P99M
     /// <summary>Forced records of the manager, and flushes of its device, for an action.</summary>
     internal (double Records, double Flushes) Forced { get; init; }
 
+    /// <summary>Where this is the middle of several runs: transactions a second of each.</summary>
+    internal IReadOnlyList<double> Rates { get; init; } = [];
+
     /// <summary>Of several runs the middle of each value.</summary>
     internal static LoadResult Middle(IReadOnlyList<LoadResult> runs) => new(
         Middle(runs.Select(r => r.PerSecond)), Middle(runs.Select(r => r.MedianMs)), Middle(runs.Select(r => r.P99Ms)))
     {
         Forced = (Middle(runs.Select(r => r.Forced.Records)), Middle(runs.Select(r => r.Forced.Flushes))),
+        Rates = [.. runs.Select(r => r.PerSecond)],
     };
 
     internal static double Middle(IEnumerable<double> values)

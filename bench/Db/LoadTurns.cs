@@ -10,13 +10,17 @@ namespace Ccr.Bench.Db;
 /// </summary>
 internal sealed class LoadTurns(DbAddresses databases, IReport report)
 {
-    private static readonly TimeSpan Time = TimeSpan.FromSeconds(1.2);
-
     // Until the runtime has compiled what runs often; with few Clients nothing does for long.
     private static readonly TimeSpan WarmTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan FirstTime = TimeSpan.FromSeconds(1);
     private const int WarmRounds = 16;
     private const int WarmClients = 32;
+
+    /// <summary>How long each turn lasts.</summary>
+    internal TimeSpan Time { get; init; } = TimeSpan.FromSeconds(1.2);
+
+    /// <summary>The bench that the process with an index is of; null: this one.</summary>
+    internal Func<int, string?> ProgramOf { get; init; } = static _ => null;
 
     /// <summary>How often each kind is measured at each number of Clients.</summary>
     internal int Rounds { get; init; } = 5;
@@ -66,8 +70,9 @@ internal sealed class LoadTurns(DbAddresses databases, IReport report)
     {
         foreach (LoadKind kind in kinds)
         {
-            processes.Add(await ChildProcess.StartAsync(
-                LoadProcess.Part, kind.ToString(), databases.Orders, databases.Stock, $"{databases.IsMixed}"));
+            processes.Add(await ChildProcess.StartOfAsync(
+                ProgramOf(processes.Count),
+                [LoadProcess.Part, kind.ToString(), databases.Orders, databases.Stock, $"{databases.IsMixed}"]));
         }
 
         foreach (ChildProcess process in processes)

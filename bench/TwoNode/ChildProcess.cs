@@ -18,9 +18,12 @@ internal sealed class ChildProcess : IDisposable
     }
 
     /// <summary>Starts a part and waits until it says that it is ready.</summary>
-    internal static async Task<ChildProcess> StartAsync(params string[] part)
+    internal static Task<ChildProcess> StartAsync(params string[] part) => StartOfAsync(null, part);
+
+    /// <summary>The same with the bench of another checkout; null: with this one.</summary>
+    internal static async Task<ChildProcess> StartOfAsync(string? assembly, string[] part)
     {
-        var start = new ProcessStartInfo(Environment.ProcessPath!)
+        var start = new ProcessStartInfo(assembly is null ? Environment.ProcessPath! : "dotnet")
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -31,9 +34,9 @@ internal sealed class ChildProcess : IDisposable
             start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0"; // as eng/Service.props has it
         }
 
-        if (Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet")
+        if (Path.GetFileNameWithoutExtension(start.FileName) == "dotnet")
         {
-            start.ArgumentList.Add(typeof(ChildProcess).Assembly.Location);
+            start.ArgumentList.Add(assembly ?? typeof(ChildProcess).Assembly.Location);
         }
 
         start.ArgumentList.Add(Child.Verb);
