@@ -61,6 +61,22 @@ public sealed class JoinTests : IAsyncLifetime, IDisposable
         Assert.Equal("after\n", _work.Said());
     }
 
+    [Theory]
+    [InlineData("perl -e 'select undef, undef, undef, 0.05 until -e \"go\"; print \"after\\n\"'")]
+    [InlineData("sh -c '" + Waits + "; echo after'")]
+    public async Task A_file_that_a_restart_appends_to_keeps_what_it_had(string program)
+    {
+        Task<int> serving = EndAsync(Shell($"{Ccrctl($"run --group p -- {program}")} | cat"));
+        await Eventually.HoldsAsync(() => _group.Member is not null, "it runs", 60);
+        Assert.True(await EndAsync(Start("exec > said.again 2>&1", "checkpoint p")) == 0, TextOf("said.again"));
+        await KillAsync(serving);
+        _work.Write("go", "");
+
+        Assert.Equal(0, await EndAsync(Start("echo an earlier line > output; exec >> output", "restart p")));
+
+        Assert.Equal("an earlier line\nafter\n", _work.Said());
+    }
+
     [Fact]
     public async Task What_cannot_join_is_told_why()
     {

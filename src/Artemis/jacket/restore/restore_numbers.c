@@ -52,7 +52,8 @@ void place_descriptor(long made, const struct descriptor *descriptor)
     long fd = descriptor->fd;
     if (made < 0)
         end_restart_file(plan_string(descriptor->path), " cannot be opened again", made);
-    RAW(SYS_fcntl, made, F_SETFL, descriptor->flags & SETTABLE_FLAGS);
+    long appends = RAW(SYS_fcntl, made, F_GETFL) & O_APPEND; /* a stream of the restart: `>> log` has its past */
+    RAW(SYS_fcntl, made, F_SETFL, (descriptor->flags & SETTABLE_FLAGS) | appends);
     if (made == fd) {
         RAW(SYS_fcntl, fd, F_SETFD, descriptor->close_on_exec ? FD_CLOEXEC : 0);
         return;
