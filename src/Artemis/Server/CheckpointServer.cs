@@ -126,7 +126,11 @@ public sealed class CheckpointServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         await (_backup?.SettleAsync(_wanted, request.Tell, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
-        _ = _doors?.OpenAsync(cancellation); // callers are taken meanwhile; if that fails, the restart says so
+        if (request.At is not null || !_options.Folder.HasEnded) // else it is refused, and no door is to be left open
+        {
+            _ = _doors?.OpenAsync(cancellation); // callers are taken meanwhile; if that fails, the restart says so
+        }
+
         return await new ProgramRestart(_options, _store, _gate, request).RunAsync(cancellation).ConfigureAwait(false);
     }
 

@@ -69,14 +69,14 @@ public sealed class DoorTests
         await doored.UntilAsync(() => doored.Group.Door is { } next && next != door, "there is another door");
         await Eventually.HoldsAsync(() => IsListenedAtAsync(doored.Port), "it listens");
 
+        long before = doored.Newest;
         Assert.Equal("bye", await doored.AskAsync("end"));
         Assert.Equal(3, await doored.Serving.WaitAsync(Doored.Patience));
         await Eventually.HoldsAsync(() => doored.Group.Door is null, "the door has ended");
-        if (doored.Group.HasEnded) // else a checkpoint has come between the answer and the end
-        {
-            Assert.NotEqual(0, await doored.CcrctlAsync("restart", "p"));
-            Assert.Contains("a restart would undo them", doored.Said, StringComparison.Ordinal);
-        }
+        Assert.True(doored.Group.HasEnded || doored.Newest > before, "neither a note nor a checkpoint covers it");
+        doored.Group.NoteEnded(true); // a checkpoint may have come between the answer and the end
+        Assert.NotEqual(0, await doored.CcrctlAsync("restart", "p"));
+        Assert.Contains("a restart would undo them", doored.Said, StringComparison.Ordinal);
     }
 
     [Fact]
