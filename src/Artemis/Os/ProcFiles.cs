@@ -56,6 +56,11 @@ internal static class ProcFiles
         for (int got; (got = RandomAccess.Read(file, Room.AsSpan(length), length)) > 0;)
         {
             length += got;
+            if (length < FirstOctets / 2)
+            {
+                break; // the kernel gives less than a page only at the end, and would make the text anew to say so
+            }
+
             if (length == Room.Length)
             {
                 Array.Resize(ref s_room, 2 * length);

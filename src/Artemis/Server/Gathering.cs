@@ -22,6 +22,7 @@ internal sealed class Gathering(Connections connections, int init, long number, 
     private readonly ConcurrentDictionary<MemberConnection, bool> _asked = new();
     private readonly ConcurrentDictionary<int, (MemberConnection Member, Frame Said)> _standing = new();
     private readonly Dictionary<int, uint> _stopped = []; // with the ids that they have in their namespace
+    private List<int> _found = []; // before anybody stood
 
     /// <summary>Why a process would not stand if asked now, in a sentence; null: it would, or is gone.</summary>
     internal static string? WhyNot(int pid, int init)
@@ -62,7 +63,8 @@ internal sealed class Gathering(Connections connections, int init, long number, 
         MemberConnection member = await ConnectedAsync(init, cancellation).ConfigureAwait(false)
             ?? throw new CheckpointFailedException("The program has ended.");
         member.Slot = MemberHead.InitSlot;
-        foreach (int pid in ProcessTree.Below(init))
+        _found = ProcessTree.Below(init);
+        foreach (int pid in _found)
         {
             if (ProcessStatus.OfLiving(pid) is { } status && IsStoppedBySignal(status))
             {
@@ -78,6 +80,7 @@ internal sealed class Gathering(Connections connections, int init, long number, 
     {
         using CancellationTokenSource giveUp = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         HashSet<int> seen = [.. _stopped.Keys];
+        await Task.WhenAll(_found.Where(seen.Add).Select(pid => StandInTimeAsync(pid, giveUp))).ConfigureAwait(false);
         while (true)
         {
             List<int> all = ProcessTree.Below(init);
