@@ -41,18 +41,26 @@ static bool not_taken(const struct holding *holding, long error)
                        "): it has ended, or the system forbids that (kernel.yama.ptrace_scope=3).");
 }
 
-static long copy_of(const struct holding *holding, int32_t lowest)
+/* The process whose descriptors are being taken: its holdings follow each other. */
+struct holder {
+    uint32_t pid;
+    long fd;
+};
+
+static long copy_of(const struct holding *holding, struct holder *holder, int32_t lowest)
 {
-    long process = RAW(SYS_pidfd_open, holding->pid, 0);
-    long taken = process < 0 ? process : RAW(SYS_pidfd_getfd, process, holding->fd, 0);
+    if (holder->pid != holding->pid) {
+        RAW(SYS_close, holder->fd);
+        *holder = (struct holder){holding->pid, RAW(SYS_pidfd_open, holding->pid, 0)};
+    }
+    long taken = holder->fd < 0 ? holder->fd : RAW(SYS_pidfd_getfd, holder->fd, holding->fd, 0);
     long copy = taken < 0 ? taken : RAW(SYS_fcntl, taken, F_DUPFD_CLOEXEC, lowest);
     RAW(SYS_close, taken);
-    RAW(SYS_close, process);
     return copy;
 }
 
 /* The copies are kept in the order that kcmp gives to open files, so that each is found fast, and taken once. */
-static bool take(struct holding *holding, int32_t lowest)
+static bool take(struct holding *holding, struct holder *holder, int32_t lowest)
 {
     int64_t *ordered = TABLE_AT(SCRATCH_SORT, int64_t);
     uint64_t count = TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor), low = 0, high = count;
@@ -73,7 +81,7 @@ static bool take(struct holding *holding, int32_t lowest)
         return false;
     for (uint64_t at = count; at > low; at--)
         ordered[at] = ordered[at - 1];
-    ordered[low] = descriptor->fd = holding->copy = copy_of(holding, lowest);
+    ordered[low] = descriptor->fd = holding->copy = copy_of(holding, holder, lowest);
     return holding->copy >= 0 || not_taken(holding, holding->copy);
 }
 
@@ -91,11 +99,13 @@ bool holdings_take(void)
 {
     struct holding *all = TABLE_AT(SECTION_HOLDINGS, struct holding);
     int32_t lowest = lowest_copy();
+    struct holder holder = {.fd = -1};
+    bool is_taken = true;
     COMMON->is_holding = 1;
-    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_HOLDINGS, struct holding); i++)
-        if (!take(&all[i], lowest))
-            return false;
-    return true;
+    for (uint64_t i = 0; is_taken && i < TABLE_COUNT_OF(SECTION_HOLDINGS, struct holding); i++)
+        is_taken = take(&all[i], &holder, lowest);
+    RAW(SYS_close, holder.fd);
+    return is_taken;
 }
 
 static int64_t known_as(long fd)
