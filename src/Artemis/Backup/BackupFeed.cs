@@ -1,3 +1,4 @@
+using System.Buffers;
 using Ccr.Client;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
@@ -309,10 +310,11 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
             return;
         }
 
-        byte[] octets = new byte[want.Length];
+        using IMemoryOwner<byte> room = MemoryPool<byte>.Shared.Rent(BackupLimits.PartOctets);
+        Memory<byte> octets = room.Memory[..(int)want.Length];
         try
         {
-            file.ReadBodies(want.Offset, octets);
+            file.ReadBodies(want.Offset, octets.Span);
         }
         catch (IOException broken)
         {

@@ -1,6 +1,8 @@
 using System.Globalization;
+using System.Text;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
+using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Artemis;
 
@@ -200,13 +202,15 @@ public sealed partial class GroupFolder
     /// A checkpoint in whose action no other resource takes part, so that nobody minds how it ends; 0: none such.
     /// </summary>
     internal long Alone => File.Exists(In("alone"))
-        ? long.Parse(File.ReadAllText(In("alone")), CultureInfo.InvariantCulture)
-        : 0;
+        && long.TryParse(File.ReadAllText(In("alone")), CultureInfo.InvariantCulture, out long number)
+            ? number
+            : 0;
 
+    /// <summary>In place, and always as long: a new file for each checkpoint would cost a write to the disk.</summary>
     internal void NoteAlone(long number)
     {
-        File.WriteAllText(In("alone.fresh"), number.ToString(CultureInfo.InvariantCulture));
-        File.Move(In("alone.fresh"), In("alone"), overwrite: true);
+        using SafeFileHandle file = File.OpenHandle(In("alone"), FileMode.OpenOrCreate, FileAccess.Write);
+        RandomAccess.Write(file, Encoding.ASCII.GetBytes(number.ToString("D19", CultureInfo.InvariantCulture)), 0);
     }
 
     internal void NoteMember(int pid) => WriteProcess(MemberFile, pid);
@@ -217,7 +221,7 @@ public sealed partial class GroupFolder
 
     internal void NoMember() => File.Delete(MemberFile);
 
-    private static string? TooLong(string socket) => System.Text.Encoding.UTF8.GetByteCount(socket) > SocketOctetsMax
+    private static string? TooLong(string socket) => Encoding.UTF8.GetByteCount(socket) > SocketOctetsMax
         ? $"'{socket}' is longer than the {SocketOctetsMax} bytes that a socket's path may have: "
             + "choose a shorter --dir."
         : null;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Artemis;
@@ -8,6 +9,9 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed class SegmentCopy : IDisposable
 {
+    private const int Page = WireWords.PageOctets;
+    private const int AheadOctets = 16 * Page; // read at once, to be checked
+
     private readonly SegmentStore _store;
     private readonly IStoreFolder _folder;
     private readonly string _draft;
@@ -69,13 +73,21 @@ internal sealed class SegmentCopy : IDisposable
         }
 
         SegmentParts parts = file.ReadParts();
-        byte[] page = new byte[WireWords.PageOctets];
+        using IMemoryOwner<byte> room = MemoryPool<byte>.Shared.Rent(AheadOctets);
+        Span<byte> read = [];
+        long readAt = 0;
         IEnumerable<PageEntry> own = parts.Table.ToArray().Concat(parts.Files.SelectMany(one => one.Changed))
-            .Where(entry => entry.Place.File == Name.Number);
+            .Where(entry => entry.Place.File == Name.Number).OrderBy(entry => entry.Place.Offset);
         foreach (PageEntry entry in own)
         {
-            file.ReadBodies(entry.Place.Offset, page);
-            if (PageHash.Of(page) != entry.Hash)
+            if (entry.Place.Offset + Page > readAt + read.Length)
+            {
+                readAt = entry.Place.Offset;
+                read = room.Memory.Span[..(int)Math.Clamp(file.Length - readAt, Page, AheadOctets)];
+                file.ReadBodies(readAt, read);
+            }
+
+            if (PageHash.Of(read.Slice((int)(entry.Place.Offset - readAt), Page)) != entry.Hash)
             {
                 throw new InvalidDataException(
                     $"Segment {Name.Number} arrived damaged: byte {entry.Place.Offset} has changed.");
