@@ -31,7 +31,7 @@ internal sealed class BackupBenchmark : IBenchmark
         string here = Path.Combine(scratch.Root, "a"), there = Path.Combine(scratch.Root, "b");
         using NodePair nodes = await NodePair.StartAsync(scratch.Root, withTls: true);
         await CheckpointsAsync(report, scratch.Root, here, there, nodes, cancellation);
-        await RestartsAsync(report, scratch.Root, here, there, cancellation);
+        await RestartsAsync(report, here, there, cancellation);
     }
 
     private static async Task CheckpointsAsync(
@@ -80,10 +80,9 @@ internal sealed class BackupBenchmark : IBenchmark
     }
 
     private static async Task RestartsAsync(
-        IReport report, string scratch, string here, string there, CancellationToken cancellation)
+        IReport report, string here, string there, CancellationToken cancellation)
     {
-        report.Progress("artemis-backup: ccrctl is compiled to native code");
-        string ccrctl = await JacketedProgram.PublishAsync(Results.Checkout(), Path.Combine(scratch, "published"));
+        string ccrctl = Path.Combine(await JacketedProgram.NativeAsync(report, cancellation), "ccrctl");
         List<double> thereMs = [], hereMs = [];
         for (int round = 1; round <= Restarts; round++)
         {

@@ -6,11 +6,12 @@ namespace Ccr.Bench.Artemis;
 
 /// <summary>
 /// How long eight equal processes stand for one checkpoint, from the first signal until all may go on. Against what
-/// they would if they only shared the processors: one of them alone, in turns with the group.
+/// they would if they only shared the processors: one of them alone, in turns with the group. ccrctl is native code.
 /// </summary>
 internal sealed class GroupBenchmark : IBenchmark
 {
     private const int Processes = 8;
+    private const int Warming = 20;
     private const int Rounds = 31;
     private const double Aim = 1.2;
 
@@ -22,7 +23,8 @@ internal sealed class GroupBenchmark : IBenchmark
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
-        foreach ((int mib, int percent, int warming) in new[] { (128, 1, 60), (32, 25, 20) })
+        using NativeCode code = new(await JacketedProgram.NativeAsync(report, cancellation));
+        foreach ((int mib, int percent) in new[] { (128, 1), (32, 25) })
         {
             using LogScratch scratch = new();
             string[] words = [await JacketedProgram.CompileAsync("resident", scratch.Root), "serve", $"{mib}",
@@ -32,9 +34,9 @@ internal sealed class GroupBenchmark : IBenchmark
             await using CcrClient ofAll = await ConnectAsync(all, cancellation);
             await using CcrClient ofOne = await ConnectAsync(one, cancellation);
             List<double> allMs = [], oneMs = [];
-            for (int round = 1; round <= warming + Rounds; round++)
+            for (int round = 1; round <= Warming + Rounds; round++)
             {
-                report.Progress($"artemis-group: {mib} MiB, checkpoint {round} of {warming + Rounds}");
+                report.Progress($"artemis-group: {mib} MiB, checkpoint {round} of {Warming + Rounds}");
                 allMs.Add(await PauseMsAsync(all, ofAll, cancellation));
                 oneMs.Add(await PauseMsAsync(one, ofOne, cancellation));
             }
@@ -42,8 +44,8 @@ internal sealed class GroupBenchmark : IBenchmark
             int processors = Math.Min(Processes, Environment.ProcessorCount);
             report.Add(Against(
                 $"pause of {Processes} processes of {mib} MiB, {percent} % rewritten, median of {Rounds}",
-                Middle(allMs[warming..]), "ms", $"{Processes} single pauses over {processors} processors",
-                Middle(oneMs[warming..]) * Processes / processors, Aim));
+                Middle(allMs[Warming..]), "ms", $"{Processes} single pauses over {processors} processors",
+                Middle(oneMs[Warming..]) * Processes / processors, Aim));
             await all.KillAsync(cancellation);
             await one.KillAsync(cancellation);
         }

@@ -1,13 +1,15 @@
 using System.Diagnostics;
 using Ccr.Artemis;
 using Ccr.Client;
+using Ccr.Demo;
 
 namespace Ccr.Bench.Artemis;
 
-/// <summary>A program that <c>ccrctl artemis</c> runs, with its input and output in our hands.</summary>
+/// <summary>
+/// A program that <c>ccrctl artemis</c> runs (with CCR_NATIVE=DIR that of DIR), with its input and output in our hands.
+/// </summary>
 internal sealed class JacketedProgram : IDisposable
 {
-    private static readonly string Built = Path.Combine(AppContext.BaseDirectory, "ccrctl.dll");
     private readonly Process _process;
 
     private JacketedProgram(GroupFolder folder, Process process)
@@ -17,6 +19,8 @@ internal sealed class JacketedProgram : IDisposable
     }
 
     internal GroupFolder Folder { get; }
+
+    private static string[] Ccrctl => ServiceProcess.CommandOf("ccrctl");
 
     /// <summary>Runs a program in a group of its own.</summary>
     internal static JacketedProgram Run(string directory, string group, params string[] words) =>
@@ -45,7 +49,7 @@ internal sealed class JacketedProgram : IDisposable
         string[] user = Environment.IsPrivilegedProcess ? ["unshare", "--map-user=65534", "--map-group=65534"] : [];
         return new JacketedProgram(new GroupFolder(directory, group), Plain(
         [
-            .. user, "dotnet", Built, "artemis", "run", "--group", group, "--dir", directory, "--data", data, .. how,
+            .. user, .. Ccrctl, "artemis", "run", "--group", group, "--dir", directory, "--data", data, .. how,
             "--", .. words,
         ]));
     }
@@ -58,19 +62,9 @@ internal sealed class JacketedProgram : IDisposable
     internal static JacketedProgram Restart(string directory, string group, string ccrctl) =>
         Start(directory, group, ["restart", group, "--dir", directory], ccrctl);
 
-    /// <summary>ccrctl as deploy/README.md installs it, in native code.</summary>
-    internal static async Task<string> PublishAsync(string checkout, string folder)
-    {
-        using Process publish = Plain(
-            "dotnet", "publish", Path.Combine(checkout, "src", "Ccrctl"), "-c", "Release", "-v", "q", "--nologo",
-            "-o", folder, "-r", "linux-x64", "-p:PublishAot=true", "-p:RunAnalyzers=false",
-            $"-p:ArtifactsPath={Path.Combine(folder, "build")}");
-        string said = await publish.StandardOutput.ReadToEndAsync();
-        await publish.WaitForExitAsync();
-        return publish.ExitCode == 0
-            ? Path.Combine(folder, "ccrctl")
-            : throw new InvalidOperationException($"ccrctl could not be published: {said}");
-    }
+    /// <summary>The folder of ccrctl in native code.</summary>
+    internal static Task<string> NativeAsync(IReport report, CancellationToken cancellation) =>
+        NativeCode.FolderAsync(report, ["Ccrctl"], cancellation);
 
     /// <summary>A program without anything of ours.</summary>
     internal static Process Plain(params string[] words) => Process.Start(Words(words[0], words[1..]))!;
@@ -149,7 +143,7 @@ internal sealed class JacketedProgram : IDisposable
         string directory, string group, string[] arguments, string? ccrctl = null) => new(
             new GroupFolder(directory, group),
             Process.Start(ccrctl is null
-                ? Words("dotnet", [Built, "artemis", .. arguments])
+                ? Words(Ccrctl[0], [.. Ccrctl[1..], "artemis", .. arguments])
                 : Words(ccrctl, ["artemis", .. arguments]))!);
 
     private static ProcessStartInfo Words(string program, string[] arguments)

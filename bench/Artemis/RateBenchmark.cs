@@ -11,12 +11,12 @@ namespace Ccr.Bench.Artemis;
 /// <summary>
 /// A program that computes all the time, and rewrites 1 MiB between any two checkpoints, which another node keeps too:
 /// how many are committed in a second, and how much longer its work takes, in turns with the same program alone. Both
-/// nodes are on this machine, under TLS.
+/// nodes are on this machine, under TLS; ccrctl is native code.
 /// </summary>
 internal sealed class RateBenchmark : IBenchmark
 {
-    private const int Turns = 5;
-    private const int Warming = 200; // checkpoints, until both nodes' code is compiled
+    private const int Turns = 11;
+    private const int Warming = 1_500; // checkpoints, until the managers' runtime compiles no more
     private const int Least = 20;
     private const double Aim = 1.05;
     private static readonly TimeSpan Every = TimeSpan.FromMilliseconds(48);
@@ -29,6 +29,7 @@ internal sealed class RateBenchmark : IBenchmark
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
+        using NativeCode code = new(await JacketedProgram.NativeAsync(report, cancellation));
         using LogScratch scratch = new();
         using NodePair nodes = await NodePair.StartAsync(scratch.Root, withTls: true);
         string[] words = [await JacketedProgram.CompileAsync("resident", scratch.Root), "turns", "600", "1024"];

@@ -22,6 +22,16 @@ internal sealed class TakeOverBenchmark : IBenchmark
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
+        string native = await NativeCode.FolderAsync(
+            report, ["Services/Manager", "Services/Location", "Ccrctl"], cancellation);
+        await MeasureAsync(report, native, cancellation);
+        await MeasureAsync(report, native: null, cancellation);
+    }
+
+    private async Task MeasureAsync(IReport report, string? native, CancellationToken cancellation)
+    {
+        string how = native is null ? "as .NET runs it" : "in native code";
+        using NativeCode code = new(native);
         using Scratch scratch = Scratch.Create(Cluster.LongestName);
         scratch.Keep = false;
         using Cluster cluster = await Cluster.MakeAsync(scratch.Folder, Silence);
@@ -30,7 +40,7 @@ internal sealed class TakeOverBenchmark : IBenchmark
         List<double> times = [];
         while (times.Count < Losses)
         {
-            report.Progress($"{Name}: loss {times.Count + 1} of {Losses}");
+            report.Progress($"{Name} {how}: loss {times.Count + 1} of {Losses}");
             await (times.Count == 0 ? cluster.PairedAsync() : MachineLoss.RepairAsync(cluster)).WaitAsync(cancellation);
             int enough = customers.Answered + Orders;
             await cluster.UntilAsync(() => customers.Answered >= enough, "more is ordered").WaitAsync(cancellation);
@@ -45,10 +55,10 @@ internal sealed class TakeOverBenchmark : IBenchmark
         times.Sort();
         double middle = Math.Round(times[Losses / 2]);
         report.Add(new Figure(
-            "machine lost to the first answer, without the detector's limit", middle, "ms",
+            $"machine lost to the first answer, without the detector's limit, {how}", middle, "ms",
             string.Create(CultureInfo.InvariantCulture, $"{Losses} losses: {times[0]:0} to {times[^1]:0}"), null,
-            $"{ReachMs} ms or less", middle <= ReachMs));
+            native is null ? "shown" : $"{ReachMs} ms or less", native is null || middle <= ReachMs));
         report.Add(new Figure(
-            "an answer through the door, committed on both", customers.MedianMs, "ms", null, null, null, true));
+            $"an answer through the door, committed on both, {how}", customers.MedianMs, "ms", null, null, null, true));
     }
 }

@@ -16,7 +16,6 @@ internal sealed class RecoveryBenchmark : IBenchmark
     private const int Actions = 5_000;
     private const int Workers = 24;
     private const int LimitMs = 120_000;
-    private const string Native = "CCR_NATIVE";
 
     public string Name => "db-recovery";
 
@@ -27,9 +26,7 @@ internal sealed class RecoveryBenchmark : IBenchmark
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
         using LogScratch scratch = new();
-        report.Progress("db-recovery: making a manager in native code");
-        string programs = Path.Combine(scratch.Root, "native");
-        await MakeNativeAsync(programs, cancellation);
+        string programs = await NativeCode.FolderAsync(report, ["Services/Manager"], cancellation);
         foreach ((string how, string? native) in new[] { ("in native code", programs), ("that .NET runs", null) })
         {
             report.Progress($"db-recovery: 10,000 branches for a manager {how}");
@@ -44,21 +41,6 @@ internal sealed class RecoveryBenchmark : IBenchmark
     private static Figure Seconds(string name, double seconds, double reach, bool counts) => new(
         name, Math.Round(seconds, 2), "s", null, null, counts ? $"{DbFigures.Text(reach)} s or less" : "shown",
         !counts || seconds <= reach);
-
-    private static async Task MakeNativeAsync(string folder, CancellationToken cancellation)
-    {
-        string script = Path.Combine(Results.Checkout(), "eng", "native.sh");
-        using Process make = Process.Start(new ProcessStartInfo("bash", [script, folder, "Services/Manager"])
-        {
-            RedirectStandardOutput = true,
-        })!;
-        await make.StandardOutput.ReadToEndAsync(cancellation);
-        await make.WaitForExitAsync(cancellation);
-        if (make.ExitCode != 0)
-        {
-            throw new InvalidOperationException("The manager could not be made in native code; why stands above.");
-        }
-    }
 
     private static async Task<(double First, double Last)> FinishAsync(string data, string? native)
     {
@@ -104,17 +86,9 @@ internal sealed class RecoveryBenchmark : IBenchmark
 
     private static ServiceProcess Start(string data, string? native)
     {
-        string? asked = Environment.GetEnvironmentVariable(Native);
-        try
-        {
-            Environment.SetEnvironmentVariable(Native, native);
-            string[] arguments = ["--node", "recovery", "--data", data, "--lanes", "2", "--ownertimeoutms", "300000"];
-            return ServiceProcess.Start("manager", arguments, failpoint: null, data + ".txt");
-        }
-        finally
-        {
-            Environment.SetEnvironmentVariable(Native, asked);
-        }
+        using NativeCode code = new(native);
+        string[] arguments = ["--node", "recovery", "--data", data, "--lanes", "2", "--ownertimeoutms", "300000"];
+        return ServiceProcess.Start("manager", arguments, failpoint: null, data + ".txt");
     }
 
     private static async Task ReadyAsync(string data)
