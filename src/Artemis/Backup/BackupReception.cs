@@ -130,8 +130,16 @@ internal sealed class BackupReception(CheckpointServerOptions options, BackupKee
             Folder = options.Folder.LodgingOf(part),
             Settings = options.Settings with { Keep = options.Settings.Keep + 1 },
         });
-        keeper.Serve(_address);
-        return keeper;
+        try
+        {
+            keeper.Serve(_address);
+            return keeper;
+        }
+        catch
+        {
+            keeper.Close();
+            throw;
+        }
     });
 
     private void Prune()

@@ -68,6 +68,7 @@ internal static class ArtemisBackupCommand
     private static async Task<int> RunAsync(
         ArtemisOptions options, ParseResult parse, Backup backup, CancellationToken cancellation)
     {
+        ArtemisRunCommands.AllowThreadsThatWait();
         int? end = await KeepAsync(options, parse, backup, cancellation);
         return end ?? await ArtemisRunCommands.GoOnAsync(
             options, parse, backup.Folder, ArtemisRunCommands.SettingsOf(backup.Folder), (null, true), cancellation);

@@ -58,6 +58,7 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
         ArtemisOptions options, GroupFolder folder, GroupSettings settings, string[] words,
         CancellationToken cancellation)
     {
+        ArtemisRunCommands.AllowThreadsThatWait();
         ArtemisServerLines lines = new(folder, options.Terminal);
         PartRequest request = new()
         {
@@ -77,6 +78,14 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
         if (folder.Member is null && (parse.GetValue(_at) ?? await FindAsync(parse, folder, cancellation)) is { } home)
         {
             GroupSettings settings = SettingsOfPart(parse, home);
+            if (folder.Server is { } server)
+            {
+                throw new CommandFailedException(
+                    ExitCodes.Refused,
+                    $"The group '{folder.Name}' is served here by process {server}, which may keep its backup: end "
+                    + "that one, or join from another node.");
+            }
+
             ArtemisRunCommands.RefuseOccupied(folder, parse.GetValue(_anew));
             return await ServePartAsync(options, folder, settings, words, cancellation);
         }

@@ -14,7 +14,7 @@ namespace Ccr.Ccrctl.Commands;
 internal static class ArtemisRunCommands
 {
     private const int KeepDefault = 3;
-    private const int ThreadsThatWait = 4;
+    private const int ThreadsThatWait = 16;
 
     public static Command Run(ArtemisOptions options)
     {
@@ -137,6 +137,10 @@ internal static class ArtemisRunCommands
             return await report.Ended;
         }, cancellation);
 
+    /// <summary>Storing, forcing and folding each hold a thread: a sign of life must not wait for another.</summary>
+    public static void AllowThreadsThatWait() =>
+        ThreadPool.SetMinThreads(Environment.ProcessorCount + ThreadsThatWait, 1);
+
     private static GroupSettings Alone(GroupFolder folder, GroupSettings settings)
     {
         try
@@ -214,8 +218,7 @@ internal static class ArtemisRunCommands
             throw new CommandFailedException(ExitCodes.Refused, complaint);
         }
 
-        // Storing, forcing and folding each hold a thread: the word to the backup must not wait for a further one.
-        ThreadPool.SetMinThreads(Environment.ProcessorCount + ThreadsThatWait, 1);
+        AllowThreadsThatWait();
         Process? program = null;
         using ProgramSignals signals = new(() => program);
         try

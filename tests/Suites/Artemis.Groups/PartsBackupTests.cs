@@ -48,6 +48,9 @@ public sealed class PartsBackupTests : IAsyncLifetime, IDisposable
         (code, said) = await _nara.AskAsync("join", "q", "--", "true");
         Assert.True(code == 1 && said.Contains("'q' does not run here, nor with", StringComparison.Ordinal), said);
 
+        (code, said) = await _osaka.AskAsync("join", "p", "--at", "tokyo", "--anew", "--", "true");
+        Assert.True(code == 1 && said.Contains("may keep its backup", StringComparison.Ordinal), said);
+
         GroupFolder[] before = [];
         for (int part = 0; part < 2; part++)
         {
@@ -63,6 +66,32 @@ public sealed class PartsBackupTests : IAsyncLifetime, IDisposable
         }
 
         await HoldsAsync(() => _osaka.Group.Lodgings.Length == 0, "the backup keeps no part");
+    }
+
+    [Fact]
+    public async Task A_part_that_is_damaged_at_the_backup_is_found_by_verify_and_named_by_a_restart()
+    {
+        await _osaka.KeepBackupAsync();
+        await RunAsync("--", "sleep", "600");
+        _nara.Begin("join", "p", "--", "sleep", "600");
+        await HoldsAsync(() => _osaka.Group.Lodgings.Length > 0, "the backup has room for the part");
+        await HasMoreAsync();
+        _tokyo.KillProgram();
+        await _tokyo.EndAsync();
+        await _osaka.KillServerAsync();
+        Assert.Equal(0, (await _osaka.AskAsync("verify", "p")).Code);
+
+        foreach (string segment in Directory.GetFiles(_osaka.Group.Lodgings[0].Segments))
+        {
+            await File.WriteAllBytesAsync(segment, new byte[new FileInfo(segment).Length]);
+        }
+
+        (int code, string said) = await _osaka.AskAsync("verify", "p");
+        Assert.Matches($@"(?s)parts/02\w+/segments: .*Not to be restarted from: .*\b{_osaka.Newest}\b", said);
+        Assert.NotEqual(0, code);
+        (code, said) = await _osaka.AskAsync("restart", "p");
+        Assert.True(code == 1 && said.Contains("cannot be restarted", StringComparison.Ordinal), said);
+        await HoldsAsync(() => _osaka.Group.AnyMember is null, "nothing runs without the part");
     }
 
     public async Task InitializeAsync()

@@ -103,15 +103,15 @@ public sealed partial class CoreExplorationTests : IClassFixture<CellsOfAllRuns>
     }
 
     /// <summary>
-    /// Three faults are 29 million states, some minutes and 5 GB of memory: for the soak, on a machine that has as
-    /// much. Elsewhere it sees what two faults do; the ledger says which it was.
+    /// 29 million states, for which it takes some minutes and 5 GB of memory. A machine that has not as much sees what
+    /// two faults do; the ledger says which it was.
     /// </summary>
     [Fact]
     [Trait("Category", "Slow")]
     public void TwoSubordinatesInAllOrders()
     {
         const long Needed = 8L << 30;
-        int faults = Evidence.Soak.IsOn && GC.GetGCMemoryInfo().TotalAvailableMemoryBytes > Needed ? 3 : 2;
+        int faults = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes > Needed ? 3 : 2;
         Exploration done = Explore(new WorldOptions
         {
             Name = $"2 subordinates, {faults} faults, all orders",
