@@ -78,7 +78,7 @@ layers=(
   "artemis Artemis.Processes CCR_ARTEMIS_KILLS=$(part 200 4)"
   "packages Packages -"
   "groups Artemis.Groups CCR_ARTEMIS_KILLS=$(part 200 4)"
-  "doors Artemis.Groups CCR_ARTEMIS_STEPS=$(part 81 3)"
+  "doors Artemis.Groups CCR_ARTEMIS_STEPS=$(part 88 3)"
   "kernel Artemis.Processes -"
   "processes Attack CCR_ATTACK_KILLS=$(piece 20000) CCR_ATTACK_PARTITIONS=$(part 240 12)"
   "databases DatabaseAttack CCR_DB_KILLS=$(piece 2000)"
