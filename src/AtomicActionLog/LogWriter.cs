@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.AtomicActions.Contract;
 using Ccr.Protocol.Messages;
 
@@ -25,8 +24,6 @@ public sealed class LogWriter : IDisposable
     private readonly Action<string> _failed;
     private readonly object _gate = new();
     private readonly Thread _thread;
-    private readonly ForcePace _pace = new();
-    private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly long[] _appended;
     private readonly long[] _reported;
     private List<Handed> _inbox = [];
@@ -64,9 +61,6 @@ public sealed class LogWriter : IDisposable
 
     /// <summary>True while new actions are to be refused (SEM-19), as of the last batch.</summary>
     public bool IsFull => _isFull;
-
-    /// <summary>True while forces are quick and few: a lane that writes by itself keeps nobody waiting long.</summary>
-    public bool HasLittleToDo => _pace.IsLight;
 
     /// <summary>Hands over a lane's next records, in their order; position 1 is its first. Waits for room.</summary>
     /// <param name="lane">The lane.</param>
@@ -248,13 +242,7 @@ public sealed class LogWriter : IDisposable
         _batch.Clear();
         if (force)
         {
-            TimeSpan began = _clock.Elapsed;
             _log.Force();
-            if (_unforced > 0)
-            {
-                _pace.Forced(began, _clock.Elapsed);
-            }
-
             Volatile.Write(ref _forces, _forces + (_unforced > 0 ? 1 : 0));
             _unforced = 0;
         }

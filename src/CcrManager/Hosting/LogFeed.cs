@@ -35,9 +35,6 @@ internal sealed class LogFeed : ILaneLog, IDisposable
     public long Forces => _writer.Forces;
 
     /// <inheritdoc/>
-    public bool HasLittleToDo => _writer.HasLittleToDo;
-
-    /// <inheritdoc/>
     public void Hand(int lane, IReadOnlyList<(LogContent Content, bool Forced)> records, bool writes) =>
         _writer.Hand(lane, records, writes);
 

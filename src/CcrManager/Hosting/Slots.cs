@@ -13,8 +13,6 @@ internal sealed class LaneLogSlot : ILaneLog
 {
     public ILaneLog? Log { get; set; }
 
-    public bool HasLittleToDo => Log?.HasLittleToDo == true;
-
     public void Hand(int lane, IReadOnlyList<(LogContent Content, bool Forced)> records, bool writes) =>
         Log!.Hand(lane, records, writes);
 }

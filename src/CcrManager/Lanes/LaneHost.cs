@@ -248,13 +248,12 @@ internal sealed class LaneHost : IDisposable
 
     /// <summary>
     /// The log is handed its records first, so that it forces them while the sockets are being written. Where one
-    /// action is alone, or the log has little to do, two changes of threads cost more than others would wait: then this
-    /// thread writes the log itself, behind the sockets.
+    /// action is alone nobody else would be kept waiting: then this thread writes the log itself, behind the sockets.
     /// </summary>
     private void EndTurn()
     {
-        bool writes = _core.Live <= 1 || (_around.Log.HasLittleToDo && !_pace.IsFast);
-        if (!writes)
+        bool isAlone = _core.Live <= 1;
+        if (!isAlone)
         {
             HandRecords(writes: false);
         }
@@ -277,7 +276,7 @@ internal sealed class LaneHost : IDisposable
         }
 
         _sentKinds.Clear();
-        if (writes)
+        if (isAlone)
         {
             HandRecords(writes: true);
         }

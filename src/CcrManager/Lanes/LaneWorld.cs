@@ -32,9 +32,6 @@ internal interface ILaneWorld
 /// </summary>
 internal interface ILaneLog
 {
-    /// <summary>True while forces are quick and few.</summary>
-    bool HasLittleToDo { get; }
-
     /// <summary>Copies all records of one turn of a lane, in order; they are this lane's next positions.</summary>
     /// <param name="lane">The lane.</param>
     /// <param name="records">The records.</param>

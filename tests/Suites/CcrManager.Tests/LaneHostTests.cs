@@ -55,18 +55,6 @@ public sealed class LaneHostTests
             _around.Handed[0].Cast<OperatorNote>().Select(note => note.TimeUs));
     }
 
-    [Theory]
-    [InlineData(1, false, true)]
-    [InlineData(8, true, true)]
-    [InlineData(8, false, false)]
-    public void ALaneForcesByItselfWhereAnActionIsAloneOrTheLogHasLittleToDo(int live, bool isLittle, bool writes)
-    {
-        _around.HasLittleToDo = isLittle;
-        Append forced = new(new Forget(s_action, null, Outcome.Committed), true);
-        _around.Lane(new FakeCore((_, batch) => batch.Add(forced)) { Live = live }).Post(Open());
-        Assert.Equal([writes], _around.Writes);
-    }
-
     [Fact]
     public void ADeadlineComesBackAtItsTime()
     {

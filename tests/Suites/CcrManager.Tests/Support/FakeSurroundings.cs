@@ -14,11 +14,6 @@ internal sealed class FakeSurroundings : ILaneLog, ILaneWorld, IManagerFailure
 
     public List<List<LogContent>> Handed { get; } = [];
 
-    /// <summary>For each time that records were handed over: whether the lane would write them itself.</summary>
-    public List<bool> Writes { get; } = [];
-
-    public bool HasLittleToDo { get; set; }
-
     public List<LinkMessage> SentToNodes { get; } = [];
 
     public AtomicActionId? Poisoned { get; private set; }
@@ -34,11 +29,8 @@ internal sealed class FakeSurroundings : ILaneLog, ILaneWorld, IManagerFailure
         return new LaneHost(0, core, new LaneSurroundings(this, this, trace, Time, Failpoints.None, this));
     }
 
-    public void Hand(int lane, IReadOnlyList<(LogContent Content, bool Forced)> records, bool writes)
-    {
+    public void Hand(int lane, IReadOnlyList<(LogContent Content, bool Forced)> records, bool writes) =>
         Handed.Add([.. records.Select(record => record.Content)]);
-        Writes.Add(writes);
-    }
 
     public Ccr.Transport.FramedConnection? ConnectionOf(LinkId link) => null;
 
@@ -61,7 +53,7 @@ internal sealed class FakeSurroundings : ILaneLog, ILaneWorld, IManagerFailure
 /// <summary>A core that does what the test says.</summary>
 internal sealed class FakeCore(Action<Input, List<Output>> step) : ILaneCore
 {
-    public int Live { get; init; }
+    public int Live => 0;
 
     public int Unfinished => 0;
 
