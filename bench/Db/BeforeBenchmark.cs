@@ -39,7 +39,7 @@ internal sealed class BeforeBenchmark : IBenchmark
         LoadTurns turns = new(parties.Addresses, report)
         {
             Time = TimeSpan.FromSeconds(0.4),
-            Rounds = 9,
+            Rounds = 17,
             WarmRoundsOfAKind = 3,
             ProgramOf = process => process % 2 == 0 ? before : null,
         };

@@ -19,8 +19,9 @@ public static class HomeSearch
         ArgumentNullException.ThrowIfNull(folder);
         NodeLayout node = new(data);
         string[] nodes = node.Tls.Exists ? [.. node.Tls.TrustedNodes().Select(NameOf).OfType<string>().Distinct()] : [];
-        Place?[] places = await Task.WhenAll(nodes.Select(
-            other => TryFindAsync(node, GroupSettings.ServerNameOf(other, folder), cancellation))).ConfigureAwait(false);
+        Place?[] places = await Task.WhenAll(
+            nodes.Select(other => TryFindAsync(node, GroupSettings.ServerNameOf(other, folder), cancellation)))
+            .ConfigureAwait(false);
         string[] homes = [.. places.Where(IsHome).Select(place => place!.Node.Value).Order(StringComparer.Ordinal)];
         return homes switch
         {

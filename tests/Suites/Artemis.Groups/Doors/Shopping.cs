@@ -64,7 +64,8 @@ internal sealed class Shopping : IDisposable
 
     private static async Task StartInPartsAsync(Cluster cluster)
     {
-        string[] shop = ["--", "/usr/bin/python3", "-B", Path.Combine(AppContext.BaseDirectory, "programs/far_shop.py")];
+        string program = Path.Combine(AppContext.BaseDirectory, "programs", "far_shop.py");
+        string[] shop = ["--", "/usr/bin/python3", "-B", program];
         await cluster.StartAsync(["--listen", $"{cluster.Primary.Address}:7404", .. shop, "home"]);
         await cluster.Primary.AwaitAsync($"groups/{WorldMachine.GroupName}/member", "there");
         cluster.Join(["--files", "stock", .. shop, "part"]);

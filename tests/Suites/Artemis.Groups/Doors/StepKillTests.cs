@@ -87,7 +87,8 @@ public sealed class StepKillTests
 
     private static async Task KillAtAsync(Cluster cluster, Case one)
     {
-        (WorldMachine standing, WorldMachine machine) = (MachineOf(cluster, one.Standing), MachineOf(cluster, one.Node));
+        WorldMachine standing = MachineOf(cluster, one.Standing);
+        WorldMachine machine = MachineOf(cluster, one.Node);
         string group = $"groups/{WorldMachine.GroupName}";
         await cluster.Backup.AwaitAsync($"{group}/door", "there");
         await standing.SignalAsync("KILL", "manager.pid");
