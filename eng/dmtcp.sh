@@ -37,8 +37,9 @@ done
 work=$(mktemp -d)
 results=${results:-$work/results} && mkdir -p "$results"
 
-# Some of them use the same keys and names for what processes share.
-apart=(unshare --ipc)
+# Some of them use the same keys and names for what processes share, or take the port of one that is killed just now.
+# shellcheck disable=SC2016 # for the inner shell
+apart=(unshare --ipc --net sh -c 'ip link set lo up && exec "$@"' sh)
 "${apart[@]}" true 2>/dev/null || apart=()
 
 # name | command, from the checkout's folder | what it exercises
