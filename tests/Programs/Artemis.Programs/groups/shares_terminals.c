@@ -149,8 +149,8 @@ static void job(void)
     signal(SIGWINCH, on_resize);
     hold();
     MUST(!resized && tcgetpgrp(terminal) == getpid() && tcgetsid(0) == getppid());
+    others->done++; /* first: Ctrl-C may come as soon as it has said that */
     put(terminal, "ready");
-    others->done++;
     for (;;)
         pause();
 }
