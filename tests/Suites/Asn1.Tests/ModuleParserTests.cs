@@ -21,8 +21,8 @@ public sealed class ModuleParserTests
     [InlineData("CCR-Link", "Link-message", 17)]
     [InlineData("CCR-Location", "Location-message", 8)]
     [InlineData("CCR-Files", "Files-message", 3)]
-    [InlineData("CCR-Backup", "Backup-message", 10)]
-    [InlineData("CCR-Parts", "Parts-message", 8)]
+    [InlineData("CCR-Backup", "Backup-message", 12)]
+    [InlineData("CCR-Parts", "Parts-message", 10)]
     [InlineData("CCR-Log", "Log-content", 10)]
     [InlineData("CCR", "CCR-APDUS", 15)]
     public void A_choice_has_all_its_alternatives(string module, string type, int count)
