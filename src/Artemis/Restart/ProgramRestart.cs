@@ -13,8 +13,8 @@ public sealed record RestartRequest
     public required Func<RestartLaunch, Task<int>> Launch { get; init; }
 
     /// <summary>
-    /// Rolls an action back by hand at this node's manager: the node that decides is gone, and nobody else minds. Null:
-    /// that is left to the user.
+    /// Rolls an action back by hand at this node's manager: the node that decides is gone, and nobody else minds. If it
+    /// fails, it is called again while the checkpoint is in doubt. Null: that is left to the user.
     /// </summary>
     public Func<AtomicActionId, CancellationToken, Task>? RollBack { get; init; }
 
@@ -50,16 +50,13 @@ internal sealed class ProgramRestart(
 {
     private const int ToldMost = 5;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan QuickLook = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan OwnerPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WordsPatience = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(5);
 
     internal async Task<RestartReport> RunAsync(CancellationToken cancellation)
     {
         await AwaitEndAsync(cancellation).ConfigureAwait(false);
-        await SettleAsync(cancellation).ConfigureAwait(false);
+        await new DoubtSettling(options, store, request).RunAsync(cancellation).ConfigureAwait(false);
         using IDisposable still = store.HoldFolding(); // the plan names segments by their paths
         long number = Choose();
         try
@@ -118,46 +115,6 @@ internal sealed class ProgramRestart(
             await Task.Delay(Look, options.Time, cancellation).ConfigureAwait(false);
         }
     }
-
-    /// <summary>SEM-21: a restart waits while a checkpoint is in doubt.</summary>
-    private async Task SettleAsync(CancellationToken cancellation)
-    {
-        DateTimeOffset told = DateTimeOffset.MinValue;
-        DateTimeOffset began = options.Time.GetUtcNow();
-        bool isRolledBack = false;
-        while (store.Read(state => state.Doubtful.FirstOrDefault()) is { } doubtful)
-        {
-            bool mayBeGone = request.IsTakeOver || options.Time.GetUtcNow() - began >= OwnerPatience;
-            if (mayBeGone && !isRolledBack && request.RollBack is { } rollBack
-                && doubtful.Number == options.Folder.Alone
-                && doubtful.Action!.Owner.Node != NodeName.Parse(options.Node))
-            {
-                isRolledBack = true;
-                told = options.Time.GetUtcNow(); // what the user could do himself is told if this does not help
-                request.Tell(
-                    $"Checkpoint {doubtful.Number} was promised when {doubtful.Action.Owner.Node} was lost, and "
-                    + "nothing else belongs to it: it is rolled back.");
-                await rollBack(doubtful.Action, cancellation).ConfigureAwait(false);
-            }
-
-            if (options.Time.GetUtcNow() - told >= TellEvery)
-            {
-                told = options.Time.GetUtcNow();
-                request.Tell(
-                    $"Checkpoint {doubtful.Number} of {doubtful.Action} is in doubt: waiting for the manager "
-                    + $"{doubtful.Manager!.Node}, to which it was promised.{IfOwnerIsGone(doubtful.Action!)}");
-            }
-
-            await Task.Delay(isRolledBack ? QuickLook : Look, options.Time, cancellation).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>What only the node of the action's owner can tell is never told when that is gone for good.</summary>
-    private string IfOwnerIsGone(AtomicActionId action) =>
-        action.Owner.Node is { } owner && owner.Value != options.Node && options.Settings.Node is { } data
-            ? $" {owner} decides. If that node is gone for good: ccrctl --data {ShellWord.Quoted(data)} resolve "
-                + $"{action} --rollback"
-            : "";
 
     private long Choose()
     {

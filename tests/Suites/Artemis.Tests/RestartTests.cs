@@ -108,6 +108,46 @@ public sealed class RestartTests
         (await restored).Dispose();
     }
 
+    [Theory]
+    [InlineData("its superior commits", 2)]
+    [InlineData("its superior rolls back", 1)]
+    [InlineData("nobody decides", 1)]
+    public async Task A_restart_goes_on_when_the_manager_does_not_roll_back_by_hand(string meanwhile, long number)
+    {
+        await using ServerBench bench = await ServerBench.StartAsync(node: "osaka");
+        await using SecondServer second = new(bench.Manager.Node, bench.Manager.Layout.ManagerSocket);
+        await second.Registered;
+        FakeJacket jacket = await bench.ProgramAsync();
+        await bench.TakeAsync(jacket);
+        await using CcrClient client = await bench.ClientAsync();
+        Task<CcrOutcome> closing = await bench.PromiseAsync(jacket, client, second);
+        bench.Folder.NoteAlone(2);
+        jacket.Dispose();
+        File.Delete(Path.Combine(bench.Folder.Root, "member")); // the test's process stands for a dead program
+
+        int asked = 0;
+        (Task<RestartReport> restarting, Task<FakeJacket> restored) = Restart(
+            bench, jacket.Program, new TaskCompletionSource<string>(), isTakeOver: true, rollBack: () =>
+            {
+                if (++asked == (meanwhile == "nobody decides" ? 2 : 1))
+                {
+                    second.Vote(number == 2 ? BranchVote.Ready : BranchVote.Refuse("no"));
+                }
+
+                throw new InvalidOperationException("It is not live here, or the manager is not reached.");
+            });
+
+        Exception? failure = await Record.ExceptionAsync(() => restarting.WaitAsync(TimeSpan.FromSeconds(20)));
+        if (failure is not null && !closing.IsCompleted)
+        {
+            second.Vote(BranchVote.Refuse("the test ends")); // else its Server never stops
+        }
+
+        Assert.Equal(number, (await restarting.WaitAsync(TimeSpan.Zero)).Number);
+        Assert.Equal(number == 2, (await closing).IsCommitted);
+        (await restored).Dispose();
+    }
+
     [Fact]
     public async Task A_damaged_page_is_named_and_an_older_checkpoint_can_be_chosen()
     {
@@ -170,12 +210,13 @@ public sealed class RestartTests
 
     private static (Task<RestartReport> Report, Task<FakeJacket> Restored) Restart(
         ServerBench bench, FakeProgram program, TaskCompletionSource<string> told, long? at = null,
-        Action? rollBack = null)
+        Action? rollBack = null, bool isTakeOver = false)
     {
         TaskCompletionSource<FakeJacket> restored = new();
         Task<RestartReport> report = bench.Server.RestartAsync(new RestartRequest
         {
             At = at,
+            IsTakeOver = isTakeOver,
             Tell = line => told.TrySetResult(line),
             RollBack = rollBack is null
                 ? null
