@@ -15,6 +15,7 @@ internal static class ArtemisRunCommands
 {
     private const int KeepDefault = 3;
     private const int ThreadsThatWait = 16;
+    private static readonly TimeSpan ManagerAgain = TimeSpan.FromMilliseconds(250);
 
     public static Command Run(ArtemisOptions options)
     {
@@ -71,7 +72,7 @@ internal static class ArtemisRunCommands
             settings = outside.Over(settings, parse, folder);
             RefuseOccupied(folder, parse.GetValue(anew));
             string[] words = parse.GetRequiredValue(program);
-            return ServeAsync(options, folder, settings, async (host, started) =>
+            return ServeAsync(options, folder, settings, isTakeOver: false, async (host, started) =>
             {
                 await host.Server.Registered.WaitAsync(cancellation);
                 await host.Server.PrepareRunAsync(options.Terminal.Error.WriteLine, cancellation);
@@ -130,7 +131,7 @@ internal static class ArtemisRunCommands
     public static Task<int> GoOnAsync(
         ArtemisOptions options, ParseResult parse, GroupFolder folder, GroupSettings settings,
         (long? At, bool IsTakeOver) how, CancellationToken cancellation) =>
-        ServeAsync(options, folder, settings, async (host, started) =>
+        ServeAsync(options, folder, settings, how.IsTakeOver, async (host, started) =>
         {
             RestartReport report = await RestartAsync(options, parse, host, folder, how, started, cancellation);
             Tell(options, parse, report);
@@ -210,7 +211,7 @@ internal static class ArtemisRunCommands
 
     /// <summary>Serves a group while something runs in it; the result is the program's exit code.</summary>
     private static async Task<int> ServeAsync(
-        ArtemisOptions options, GroupFolder folder, GroupSettings settings,
+        ArtemisOptions options, GroupFolder folder, GroupSettings settings, bool isTakeOver,
         Func<GroupHost, Action<Process>, Task<int>> run, CancellationToken cancellation)
     {
         if (JacketFiles.Complaint() is { } complaint)
@@ -223,9 +224,7 @@ internal static class ArtemisRunCommands
         using ProgramSignals signals = new(() => program);
         try
         {
-            await using GroupHost host = await GroupHost.StartAsync(
-                folder, settings, new ArtemisServerLines(folder, options.Terminal).Take,
-                ArtemisDoorCommand.WordsFor(folder), cancellation);
+            await using GroupHost host = await HostAsync(options, folder, settings, isTakeOver, cancellation);
             int exitCode = await run(host, process => program = process);
             await host.Server.TellEndedAsync(exitCode);
             return exitCode;
@@ -239,6 +238,31 @@ internal static class ArtemisRunCommands
         finally
         {
             program?.Dispose();
+        }
+    }
+
+    /// <summary>A take-over outlasts a manager that is down: nobody else may go on, and nobody types it again.</summary>
+    private static async Task<GroupHost> HostAsync(
+        ArtemisOptions options, GroupFolder folder, GroupSettings settings, bool isTakeOver,
+        CancellationToken cancellation)
+    {
+        ArtemisServerLines lines = new(folder, options.Terminal);
+        for (bool hasTold = false; ; hasTold = true)
+        {
+            try
+            {
+                return await GroupHost.StartAsync(
+                    folder, settings, lines.Take, ArtemisDoorCommand.WordsFor(folder), cancellation);
+            }
+            catch (CcrManagerLostException lost) when (isTakeOver)
+            {
+                if (!hasTold)
+                {
+                    options.Terminal.Error.WriteLine($"ccrctl: the take-over waits for the manager: {lost.Message}");
+                }
+
+                await Task.Delay(ManagerAgain, cancellation);
+            }
         }
     }
 
