@@ -10,6 +10,8 @@ public sealed class PartsTakeOverTests
     {
         using Shopping shop = await Shopping.OpenAsync(hasPart: true);
         Cluster cluster = shop.Cluster;
+        Assert.Equal(1, await cluster.Witness.ArtemisAsync("join", "--at", cluster.Primary.Name, "--", "true"));
+        Assert.Contains("kyoto is the witness of the group", cluster.Witness.Said, StringComparison.Ordinal);
 
         // Home and part go on alone, and both bring the backup up to date when it is back.
         await cluster.Backup.PowerOffAsync();
