@@ -36,7 +36,7 @@ internal sealed class TakeOverBenchmark : IBenchmark
         scratch.Keep = false;
         using Cluster cluster = await Cluster.MakeAsync(scratch.Folder, Silence);
         await cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080");
-        using Customers customers = new(cluster.World.Entry, Cluster.Address, Cluster.Port, 1);
+        using Customers customers = new(cluster.World.Entry, cluster.Address, Cluster.Port, 1);
         List<double> times = [];
         while (times.Count < Losses)
         {

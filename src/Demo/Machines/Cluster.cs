@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using Ccr.Artemis;
 using Ccr.Client;
 using Ccr.Protocol.Names;
@@ -11,9 +12,6 @@ namespace Ccr.Demo;
 /// </summary>
 internal sealed class Cluster : IDisposable
 {
-    /// <summary>Where customers find the service, whichever machine runs it.</summary>
-    internal const string Address = World.Network + ".100";
-
     internal const int Port = 8443;
 
     /// <summary>Of the sockets in its folder.</summary>
@@ -30,6 +28,9 @@ internal sealed class Cluster : IDisposable
     }
 
     internal World World { get; }
+
+    /// <summary>Where customers find the service, whichever machine runs it.</summary>
+    internal string Address { get; set; } = World.Network + ".100";
 
     /// <summary>After which the backup takes over, and the primary goes on alone.</summary>
     internal TimeSpan Silence { get; }
@@ -81,7 +82,7 @@ internal sealed class Cluster : IDisposable
         _serving[Primary] = Primary.ArtemisAsync("run",
         [
             "--backup", Backup.Name, "--witness", Witness.Name, "--alone-after", SilenceWord, "--address", Address,
-            "--door", $"{Address}:{Port}={WorldMachine.GroupName}:8080", .. words,
+            "--door", $"{new IPEndPoint(IPAddress.Parse(Address), Port)}={WorldMachine.GroupName}:8080", .. words,
         ]);
     }
 

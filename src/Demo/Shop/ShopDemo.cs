@@ -29,8 +29,8 @@ internal static class ShopDemo
         await cluster.UntilAsync(
             () => File.Exists(Path.Combine(cluster.Primary.Disk, "work", "nginx.pid")), "the shop is open")
             .WaitAsync(cancellation).ConfigureAwait(false);
-        using Customers customers = new(cluster.World.Entry, Cluster.Address, Cluster.Port, CustomerCount);
-        words.WriteLine($"{CustomerCount} customers order at {Cluster.Address}:{Cluster.Port}, and keep a ledger.");
+        using Customers customers = new(cluster.World.Entry, cluster.Address, Cluster.Port, CustomerCount);
+        words.WriteLine($"{CustomerCount} customers order at {cluster.Address}:{Cluster.Port}, and keep a ledger.");
 
         List<MachineLoss> losses = await LoseMachinesAsync(cluster, customers, options.Losses, words)
             .WaitAsync(cancellation).ConfigureAwait(false);

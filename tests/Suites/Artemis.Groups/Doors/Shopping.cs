@@ -18,18 +18,20 @@ internal sealed class Shopping : IDisposable
     /// <summary>Waits until it answers, and its backup could take over.</summary>
     /// <param name="probeSeconds">For customers who find out by themselves that a machine was started anew.</param>
     /// <param name="hasPart">Its orders are kept on another node.</param>
-    internal static async Task<Shopping> OpenAsync(int probeSeconds = 0, bool hasPart = false)
+    /// <param name="isSix">Its customers call an IPv6 address.</param>
+    internal static async Task<Shopping> OpenAsync(int probeSeconds = 0, bool hasPart = false, bool isSix = false)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-w");
         NamedFiles.SetRights(folder.FullName, 0x1ED);
         Shopping shopping = new(folder, await Cluster.MakeAsync(folder.FullName, TimeSpan.FromSeconds(2), hasPart));
         try
         {
+            await (isSix ? UseSixAsync(shopping.Cluster) : Task.CompletedTask);
             await (hasPart
                 ? StartInPartsAsync(shopping.Cluster)
                 : shopping.Cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080"));
             shopping.Customers = new Customers(
-                shopping.Cluster.World.Entry, Cluster.Address, Cluster.Port, CustomerCount, probeSeconds);
+                shopping.Cluster.World.Entry, shopping.Cluster.Address, Cluster.Port, CustomerCount, probeSeconds);
             await shopping.GoesOnAsync();
             await shopping.Cluster.PairedAsync();
             return shopping;
@@ -60,6 +62,16 @@ internal sealed class Shopping : IDisposable
         Customers?.Dispose();
         Cluster.Dispose();
         _folder.Delete(recursive: true);
+    }
+
+    /// <summary>A network that is kept for examples (RFC 3849), beside the one in which the nodes talk.</summary>
+    private static Task UseSixAsync(Cluster cluster)
+    {
+        cluster.Address = "2001:db8::100";
+        return Task.WhenAll(
+            cluster.World.RunAsync("ip address add 2001:db8::1/64 dev switch nodad"),
+            cluster.Primary.RunAsync("ip address add 2001:db8::11/64 dev eth0 nodad"),
+            cluster.Backup.RunAsync("ip address add 2001:db8::12/64 dev eth0 nodad"));
     }
 
     private static async Task StartInPartsAsync(Cluster cluster)

@@ -26,4 +26,20 @@ public sealed class TakeOverTests
         await shop.GoesOnAsync();
         await shop.SettleAsync();
     }
+
+    [Fact]
+    public async Task An_address_of_IPv6_moves_to_the_backup_and_the_neighbours_are_told()
+    {
+        using Shopping shop = await Shopping.OpenAsync(isSix: true);
+        Cluster cluster = shop.Cluster;
+
+        // What the customers' machine knows of its neighbours never grows old: only being told changes it.
+        await cluster.World.RunAsync("ip ntable change name ndisc_cache dev switch base_reachable 3600000");
+        await cluster.World.RunAsync("ip ntable change name ndisc_cache dev switch delay_probe 3600000");
+        await MachineLoss.OfPrimaryAsync(cluster, shop.Customers);
+
+        await shop.GoesOnAsync();
+        Assert.Contains("ConnectionResetError", shop.Customers.Unknown);
+        await shop.SettleAsync();
+    }
 }
