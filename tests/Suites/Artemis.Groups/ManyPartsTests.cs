@@ -63,17 +63,23 @@ public sealed class ManyPartsTests : IAsyncLifetime, IDisposable
     private static string[] At(int place, string output) =>
         ["--", "sh", "-c", $"exec python3 {Rounds.Named("far_circle.py")} {place} 3 > {output} 2>&1"];
 
-    /// <summary>The token has gone round, and the backup has more checkpoints than can have been on their way.</summary>
+    /// <summary>The token has gone round, and the backup has more checkpoints than were on their way.</summary>
     private async Task GoesOnAsync()
     {
-        await Rounds.GoOnAsync(_work);
+        await WithSaidAsync(Rounds.GoOnAsync(_work));
         long last = _osaka.Newest;
         await HoldsAsync(() => _osaka.Newest > last + 2, "osaka has further checkpoints");
     }
 
-    private async Task HoldsAsync(Func<bool> condition, string what)
+    private Task HoldsAsync(Func<bool> condition, string what) =>
+        WithSaidAsync(Eventually.HoldsAsync(condition, what, seconds: 60));
+
+    private async Task WithSaidAsync(Task waiting)
     {
-        Exception? late = await Record.ExceptionAsync(() => Eventually.HoldsAsync(condition, what, seconds: 60));
-        Assert.True(late is null, $"{what}: {_work.Said()}\n{_nara.Said}\n{_kobe.Said}\n{_osaka.Said}");
+        if (await Record.ExceptionAsync(() => waiting) is { } late)
+        {
+            string home = _tokyo.Serves ? _tokyo.Said : "";
+            Assert.Fail($"{late.Message}\n{home}\n{_nara.Said}\n{_kobe.Said}\n{_osaka.Said}");
+        }
     }
 }
