@@ -38,7 +38,8 @@ internal sealed class DoubtSettling(CheckpointServerOptions options, GroupStore 
                 _tellAt = Now + TellEvery;
                 request.Tell(
                     $"Checkpoint {doubtful.Number} of {doubtful.Action} is in doubt: waiting for the manager "
-                    + $"{doubtful.Manager!.Node}, to which it was promised.{_failure}{IfOwnerIsGone(doubtful.Action!)}");
+                    + $"{doubtful.Manager!.Node}, to which it was promised.{_failure}"
+                    + IfOwnerIsGone(doubtful.Action!));
             }
 
             bool isAsked = _rolledBack > 0 || _failure.Length > 0;

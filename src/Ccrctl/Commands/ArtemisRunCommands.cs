@@ -241,7 +241,7 @@ internal static class ArtemisRunCommands
         }
     }
 
-    /// <summary>A take-over outlasts a manager that is down: nobody else may go on, and nobody types it again.</summary>
+    /// <summary>A take-over outlasts a manager that is down: nobody else may go on, nobody types it again.</summary>
     private static async Task<GroupHost> HostAsync(
         ArtemisOptions options, GroupFolder folder, GroupSettings settings, bool isTakeOver,
         CancellationToken cancellation)
