@@ -15,7 +15,8 @@ usage() {
   --minutes N   about how long all layers together take (60), on two processors. Sizes grow with it, up to the full
                 ones at 390, some six and a half hours; what does not shrink takes some 30 minutes
   --layer NAME  this layer alone, beside what other layers have left: model explorer simulator teeth log-damage
-                log-space processes databases histories hostile-bytes artemis groups doors kernel packages
+                log-space processes databases histories hostile-bytes artemis groups doors release kernel
+                packages
   --portion K/N part K of N of the kills of --layer databases or processes, with seeds of its own: what the other
                 portions left stays, so that a long run can be made piece by piece
   --tests WORDS only those tests of --layer whose names have the words, such as KillAtCall or 'victim: "osaka manager"'
@@ -79,6 +80,7 @@ layers=(
   "packages Packages -"
   "groups Artemis.Groups CCR_ARTEMIS_KILLS=$(part 200 4)"
   "doors Artemis.Groups CCR_ARTEMIS_STEPS=$(part 88 3)"
+  "release Artemis.Groups CCR_RELEASE_BIN=$artifacts/release/artifacts/bin"
   "kernel Artemis.Processes -"
   "processes Attack CCR_ATTACK_KILLS=$(piece 20000) CCR_ATTACK_PARTITIONS=$(part 240 12)"
   "databases DatabaseAttack CCR_DB_KILLS=$(piece 2000)"
@@ -109,6 +111,15 @@ count() {
   [ "$2" = 0 ] || grep -v '^\s*Passed ' "$results/$layer.log"
 }
 
+# The programs of the last release, from the history.
+build_release() {
+  local project
+  mkdir -p "$artifacts/release" && git archive 3e8b2c7 | tar -x -C "$artifacts/release" || return
+  for project in Ccrctl Services/Manager Services/Location; do
+    env -u CCR_ARTIFACTS dotnet build "$artifacts/release/src/$project" -c Release -v q -p:RunAnalyzers=false || return
+  done
+}
+
 for row in "${layers[@]}"; do
   read -r layer group setting <<<"$row"
   [ -z "$only" ] || [ "$only" = "$layer" ] || continue
@@ -128,6 +139,7 @@ for row in "${layers[@]}"; do
   [ "$layer" = artemis ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~Killed_twice_it'
   [ "$layer" = groups ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~is_lost_or'
   [ "$layer" = doors ] && filter='FullyQualifiedName~at_whichever_step'
+  [ "$layer" = release ] && filter=Category=Release && build_release >"$results/release-build.log" 2>&1
   [ "$layer" = log-space ] && filter='FullyQualifiedName~in_doubt_for_ever'
   export CCR_EVIDENCE=$results/evidence/$layer
   if [ -n "$tests" ]; then

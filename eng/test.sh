@@ -113,7 +113,7 @@ run_group() {
   library=$artifacts/bin/$name/release/${assembly:-$name}.dll
   echo 0 0 >"$results/$group.time" # stays for a group that lacks a command
   local options=("--logger:trx;LogFileName=$group.trx" "--ResultsDirectory:$results")
-  [ -n "$quick" ] && options+=('--TestCaseFilter:Category!=Slow')
+  options+=("--TestCaseFilter:Category!=Release${quick:+&Category!=Slow}") # the soak builds the last release
   if [ -n "${lacks[$group]:-}" ]; then
     echo "${lacks[$group]}" >"$log"
   else

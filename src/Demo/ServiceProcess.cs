@@ -45,9 +45,12 @@ internal sealed class ServiceProcess : IDisposable
     /// <param name="through">A command that becomes the program: "ip netns exec NAME"; null: none.</param>
     public static ServiceProcess Start(
         string service, IEnumerable<string> arguments, string? failpoint, string logPath,
-        IReadOnlyList<string>? through = null)
+        IReadOnlyList<string>? through = null) =>
+        Start([.. through ?? [], .. CommandOf(service), .. arguments], failpoint, logPath);
+
+    /// <summary>The same with the whole command, which may be that of another build.</summary>
+    public static ServiceProcess Start(string[] command, string? failpoint, string logPath)
     {
-        string[] command = [.. through ?? [], .. CommandOf(service), .. arguments];
         ProcessStartInfo start = new(command[0], command[1..])
         {
             RedirectStandardOutput = true,

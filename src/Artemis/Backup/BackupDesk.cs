@@ -184,7 +184,7 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
             CompletionOf(offer)?.TrySetResult((Taken)JournalCodec.Read(offer.Record.ToArray()));
         }
 
-        Say(_from!, new BackupStored(_wanted!.Checkpoint));
+        Say(_from!, new BackupStored(_wanted!.Checkpoint) { Jacket = BackupLimits.Jacket });
     }
 
     /// <summary>Some parts are on their way at any time, so that neither end waits for the other.</summary>
@@ -279,7 +279,7 @@ internal sealed class BackupDesk(CheckpointServerOptions options, GroupStore sto
 
         if (_wanted is { } wanted)
         {
-            Say(connection, new BackupRefused(wanted.Checkpoint, new Refusal(code, why)));
+            Say(connection, new BackupRefused(wanted.Checkpoint, new(code, why)) { Jacket = BackupLimits.Jacket });
         }
     }
 

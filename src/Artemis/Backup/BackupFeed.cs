@@ -13,10 +13,14 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore store) : IFrameSink, IAsyncDisposable
 {
+    /// <summary>How a line of the log begins that a user has to see.</summary>
+    internal const string NeedsUpgrade = "The backup needs an upgrade";
+
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _connecting = new(1);
     private readonly TaskCompletionSource _hasNotedEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private FramedConnection? _connection;
+    private FramedConnection? _toldOf; // that its backup is older
     private (long Number, TaskCompletionSource<Refusal?> Answer)? _offered;
     private (FramedConnection? Connection, IReadOnlyList<PartName> Parts) _room = (null, []);
 
@@ -214,9 +218,11 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
                 Serve(connection, want);
                 break;
             case BackupStored stored:
+                TellIfOlder(connection, stored.Jacket);
                 Answer(stored.Checkpoint, null);
                 break;
             case BackupRefused refused:
+                TellIfOlder(connection, refused.Jacket);
                 Answer(refused.Checkpoint, refused.Refusal);
                 break;
             default:
@@ -324,6 +330,17 @@ internal sealed class BackupFeed(CheckpointServerOptions options, GroupStore sto
 
         connection.Send<BackupMessage>(new BackupPart(want.Segment, want.Offset, octets));
         connection.Flush();
+    }
+
+    /// <summary>It takes what it understands, and would find out only at a take-over that it cannot go on.</summary>
+    private void TellIfOlder(FramedConnection connection, int? jacket)
+    {
+        if ((jacket ?? 0) < BackupLimits.Jacket && Interlocked.Exchange(ref _toldOf, connection) != connection)
+        {
+            options.Log(
+                $"{NeedsUpgrade}: {options.Settings.Backup} has an earlier release of Ccr. Until then it cannot go on "
+                + "with a program that this release has started, and keeps none with several processes or a network.");
+        }
     }
 
     private void Answer(long number, Refusal? refusal)

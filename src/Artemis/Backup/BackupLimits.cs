@@ -11,6 +11,9 @@ internal static class BackupLimits
     /// <summary>Octets that are asked for before the first of them are there.</summary>
     internal const int WindowOctets = 1 << 20;
 
+    /// <summary>The newest jacket whose programs this release can go on with.</summary>
+    internal const int Jacket = (int)WireWords.GroupVersion;
+
     /// <summary>How often the backup is told that the program runs.</summary>
     internal static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(1);
 

@@ -105,7 +105,7 @@ internal sealed class BackupReception(CheckpointServerOptions options, BackupKee
 
     private async Task MakeRoomAsync(FramedConnection connection, IReadOnlyList<PartName> parts)
     {
-        BackupMessage answer = new BackupStored(0);
+        BackupMessage answer = new BackupStored(0) { Jacket = BackupLimits.Jacket };
         try
         {
             _asked = parts;
@@ -115,7 +115,8 @@ internal sealed class BackupReception(CheckpointServerOptions options, BackupKee
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException
             or CcrRefusedException or TimeoutException or OperationCanceledException)
         {
-            answer = new BackupRefused(0, new Refusal(RefusalCode.Resource, $"No room for a part: {e.Message}"));
+            Refusal refusal = new(RefusalCode.Resource, $"No room for a part: {e.Message}");
+            answer = new BackupRefused(0, refusal) { Jacket = BackupLimits.Jacket };
         }
 
         connection.Send(answer);

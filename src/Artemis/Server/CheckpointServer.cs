@@ -105,8 +105,11 @@ public sealed class CheckpointServer : IAsyncDisposable
 
     /// <summary>Whether the user has to see a line of the log at once: the program is not as safe as asked.</summary>
     public static bool IsUrgent(string line) =>
-        new[] { NoCheckpoint, Partner.GoesOnAlone, Partner.NoWitness, GroupHome.EndsWithPart, GroupHome.WaitsForPart }
-            .Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal));
+        new[]
+        {
+            NoCheckpoint, Partner.GoesOnAlone, Partner.NoWitness, BackupFeed.NeedsUpgrade, GroupHome.EndsWithPart,
+            GroupHome.WaitsForPart,
+        }.Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal));
 
     /// <summary>Before a program is started from its beginning: asks the witness, and opens the doors.</summary>
     /// <param name="tell">Told what is waited for.</param>

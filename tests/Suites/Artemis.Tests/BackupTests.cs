@@ -2,6 +2,7 @@ using Ccr.Artemis.Tests.Support;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.TestSupport;
+using Ccr.Transport;
 
 namespace Ccr.Artemis.Tests;
 
@@ -25,6 +26,26 @@ public sealed class BackupTests
         Assert.Equal(
             bench.Server.Store.Segments.All.Select(file => file.ToName()),
             bench.Backup.Store.Segments.All.Select(file => file.ToName()));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Only_a_backup_that_names_no_jacket_is_said_to_need_an_upgrade(bool stores)
+    {
+        await using BackupBench bench = await BackupBench.StartAsync();
+        using FakeJacket jacket = await bench.ProgramAsync();
+        Assert.True((await bench.TakeAsync(jacket)).IsCommitted);
+        Assert.DoesNotContain(bench.Logged, CheckpointServer.IsUrgent);
+
+        await using BackupFeed feed = new(bench.Server.Options, bench.Server.Store);
+        await using FrameListener listener = FrameListener.Start("tcp:127.0.0.1:0", feed);
+        await using FramedConnection old = await FrameDialer.DialAsync(listener.Address, feed, CancellationToken.None);
+        old.Send<BackupMessage>(stores ? new BackupStored(2) : new BackupRefused(2, new(RefusalCode.Resource, "no")));
+        old.Flush();
+
+        await Eventually.HoldsAsync(() => bench.Logged.Any(CheckpointServer.IsUrgent), "the user is told");
+        Assert.StartsWith("The backup needs an upgrade: osaka has", bench.Logged.Last(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -114,26 +114,38 @@ public sealed record BackupPart(long Segment, long Offset, ReadOnlyMemory<byte> 
 /// <summary>All that a checkpoint needs is durable at the backup.</summary>
 public sealed record BackupStored(long Checkpoint) : BackupMessage
 {
+    /// <summary>The newest jacket whose programs the backup can go on with; null: that of the first release.</summary>
+    public int? Jacket { get; init; }
+
     private protected override int Alternative => 3;
 
-    private protected override void WriteFields(BerWriter writer) => writer.WriteInteger(C0, Checkpoint);
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteInteger(C0, Checkpoint);
+        JacketVersion.Write(writer, C1, Jacket);
+    }
 
-    internal static BackupStored Read(ref BerReader reader) => new(reader.ReadNatural(C0));
+    internal static BackupStored Read(ref BerReader reader) =>
+        new(reader.ReadNatural(C0)) { Jacket = JacketVersion.Read(ref reader, C1) };
 }
 
 /// <summary>The backup does not take a checkpoint.</summary>
 public sealed record BackupRefused(long Checkpoint, Refusal Refusal) : BackupMessage
 {
+    /// <inheritdoc cref="BackupStored.Jacket"/>
+    public int? Jacket { get; init; }
+
     private protected override int Alternative => 4;
 
     private protected override void WriteFields(BerWriter writer)
     {
         writer.WriteInteger(C0, Checkpoint);
         Refusal.Write(writer, C1);
+        JacketVersion.Write(writer, C2, Jacket);
     }
 
-    internal static BackupRefused Read(ref BerReader reader) => new(
-        reader.ReadNatural(C0), Refusal.Read(ref reader, C1));
+    internal static BackupRefused Read(ref BerReader reader) =>
+        new(reader.ReadNatural(C0), Refusal.Read(ref reader, C1)) { Jacket = JacketVersion.Read(ref reader, C2) };
 }
 
 /// <summary>The program runs; said every second.</summary>

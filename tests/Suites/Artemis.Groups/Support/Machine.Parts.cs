@@ -42,6 +42,19 @@ internal sealed partial class Machine
         await KillServerAsync();
         KillProgram();
         await Eventually.HoldsAsync(() => Group.Member is null, "the killed program is gone");
+        await StartAgainAsync(peer);
+    }
+
+    /// <summary>Ends all that keeps a backup here, and starts today's services on the same disk.</summary>
+    internal async Task UpgradeAsync(Machine? peer = null)
+    {
+        await KillServerAsync();
+        IsOld = false;
+        await StartAgainAsync(peer);
+    }
+
+    private async Task StartAgainAsync(Machine? peer)
+    {
         _services.ForEach(service => service.Dispose());
         _services.Clear();
         File.Delete(Node.ManagerAddressFile);

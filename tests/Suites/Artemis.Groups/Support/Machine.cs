@@ -37,6 +37,9 @@ internal sealed partial class Machine : IAsyncDisposable
 
     internal GroupFolder Group { get; }
 
+    /// <summary>Whether what it starts from now on is of the last release.</summary>
+    internal bool IsOld { get; set; }
+
     /// <summary>What its processes have said.</summary>
     internal string Said => string.Join('\n', _disk.EnumerateFiles("*.txt").Concat(
             Group.Exists ? new DirectoryInfo(Group.Root).EnumerateFiles("server.log") : [])
@@ -59,8 +62,9 @@ internal sealed partial class Machine : IAsyncDisposable
             knows.AddRange("--peer", $"{other.Name}={NodeLayout.ReadAddress(other.Node.ManagerAddressFile)}");
         }
 
-        _services.Add(ServiceProcess.Start("manager", [.. common, .. knows], failpoint, In("manager.txt")));
-        _services.Add(ServiceProcess.Start("location", common, null, In("location.txt")));
+        string[] manager = [.. CommandOf("manager"), .. common, .. knows];
+        _services.Add(ServiceProcess.Start(manager, failpoint, In("manager.txt")));
+        _services.Add(ServiceProcess.Start([.. CommandOf("location"), .. common], null, In("location.txt")));
         await Eventually.HoldsAsync(
             () => File.Exists(Node.ManagerAddressFile) && File.Exists(Node.LocationAddressFile), $"{Name} is up");
     }
@@ -154,7 +158,8 @@ internal sealed partial class Machine : IAsyncDisposable
 
     private Process Start(string output, params string[] words)
     {
-        string line = string.Join(' ', words.Prepend(Path.Combine(AppContext.BaseDirectory, "ccrctl"))
+        string ccrctl = IsOld ? LastRelease.ProgramOf("ccrctl") : Path.Combine(AppContext.BaseDirectory, "ccrctl");
+        string line = string.Join(' ', words.Prepend(ccrctl)
             .Select(w => "'" + w.Replace("'", "'\\''", StringComparison.Ordinal) + "'"));
         ProcessStartInfo start = new("/bin/sh", ["-c", $"exec {line} >> {In(output)} 2>> {In("errors.txt")}"])
         {
@@ -164,6 +169,9 @@ internal sealed partial class Machine : IAsyncDisposable
         start.Environment["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath);
         return Process.Start(start)!;
     }
+
+    private string[] CommandOf(string service) =>
+        IsOld ? [Environment.ProcessPath!, LastRelease.ProgramOf(service) + ".dll"] : ServiceProcess.CommandOf(service);
 
     private string TextOf(string name) => File.Exists(In(name)) ? File.ReadAllText(In(name)) : "";
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Ccr.Client;
 using Ccr.LocationServer;
 using Ccr.Protocol.Names;
@@ -42,6 +43,9 @@ internal sealed class BackupBench : IAsyncDisposable
     /// <summary>The program that tokyo's server has ended.</summary>
     internal TaskCompletionSource<int> Killed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>What tokyo's server has told.</summary>
+    internal ConcurrentQueue<string> Logged { get; } = [];
+
     private int ChainMax { get; init; }
 
     private string[] Files { get; init; } = [];
@@ -73,6 +77,7 @@ internal sealed class BackupBench : IAsyncDisposable
     {
         _server = CheckpointServer.Start(OptionsOf(Tokyo, Folder) with
         {
+            Log = Logged.Enqueue,
             Kill = pid => Killed.TrySetResult(pid),
             Settings = new GroupSettings
             {
