@@ -15,6 +15,11 @@ internal sealed class PeerDialer
         .Handle<IOException>()
         .Handle<TimeoutRejectedException>();
 
+    /// <summary>
+    /// With TLS that is several trips there and back. It may outlast the look-up that began it: the next one profits.
+    /// </summary>
+    private static readonly TimeSpan Dialing = TimeSpan.FromSeconds(3);
+
     private readonly ResiliencePipeline _peer;
     private readonly ResiliencePipeline _manager;
 
@@ -31,7 +36,7 @@ internal sealed class PeerDialer
                 Delay = TimeSpan.FromMilliseconds(50),
                 UseJitter = true,
             })
-            .AddTimeout(TimeSpan.FromMilliseconds(500))
+            .AddTimeout(Dialing)
             .Build();
         _manager = new ResiliencePipelineBuilder { TimeProvider = time }
             .AddRetry(new RetryStrategyOptions
