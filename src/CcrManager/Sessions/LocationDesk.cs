@@ -172,18 +172,19 @@ internal sealed class LocationDesk(NodeName self, ServerRegistry registry, CcrMa
 
     /// <summary>
     /// A Server that is called after a node is looked for there first of all: where that node can be reached, the
-    /// silence of others is not the cause.
+    /// silence of others is not the cause. That of its own Location Server may be.
     /// </summary>
     private Refusal NamesItsNode(string server, Refusal refusal)
     {
         int dot = server.IndexOf('.', StringComparison.Ordinal);
         bool isThere = refusal.Code is RefusalCode.NoSuchServer or RefusalCode.NodeUnreachable
             && dot > 0 && NodeName.TryParse(server[..dot], out NodeName node) && (node == self || IsLinked(node));
+        bool maybeSilent = refusal.Code == RefusalCode.NodeUnreachable && server[..Math.Max(dot, 0)] != self.Value;
         return isThere
             ? new Refusal(
                 refusal.Code,
                 $"No Server {server} runs at {server[..dot]}, which can be reached: see that it is started there, and "
-                + "that the name is right.")
+                + "that the name is right." + (maybeSilent ? " If both hold, see that ccr-location runs there." : ""))
             : refusal;
     }
 

@@ -65,5 +65,27 @@ public sealed class LongListTests
         Assert.Contains(
             "No Server osaka.accounts runs at osaka, which can be reached", place.Refused!.Text,
             StringComparison.Ordinal);
+        Assert.DoesNotContain("ccr-location", place.Refused.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ASilentLocationServerIsNamedAsACauseWhereItsManagerCanBeReached()
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        await using var client = await nodes.Tokyo.SessionAsync(SessionRole.Client);
+        client.Say(new TransOpen(1, ["osaka.files"], 0));
+        await client.ExpectAsync<TransOpenAck>();
+        await using var location = await RawPeer<SessionMessage>.ConnectAsync(
+            "unix:" + nodes.Tokyo.Layout.ManagerSocket,
+            message => message is Locate ask
+                ? new Located(ask.Reference, ask.Server, null, new(RefusalCode.NodeUnreachable, "osaka is silent"))
+                : null);
+        location.Say(new Hello(1, SessionRole.Location, "test", "127.0.0.1:9"));
+        await location.ExpectAsync<Welcome>();
+
+        client.Say(new TransOpen(2, ["osaka.accounts"], 0));
+
+        ServerPlace place = Assert.Single((await client.ExpectAsync<TransOpenAck>()).Places);
+        Assert.EndsWith("see that ccr-location runs there.", place.Refused!.Text, StringComparison.Ordinal);
     }
 }
