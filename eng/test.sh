@@ -63,10 +63,10 @@ export CCR_EVIDENCE_COMMIT
 # Milliseconds that the process of the tests has for its end: who is killed earlier is not in the processor's minutes.
 export VSTEST_TESTHOST_SHUTDOWN_TIMEOUT=20000
 # Most processes of the tests live for seconds: compiled code is not mapped twice, and that of processes which are not
-# there to compute is not watched for what is worth optimising. Both change how soon they are under way, nothing else.
+# there to compute is neither profiled nor compiled again before it is really hot. That changes their pace alone.
 export DOTNET_EnableWriteXorExecute=0
-short_lived=(env DOTNET_TieredPGO=0) computing=(nice -n 19)
-[ -z "$quick" ] || short_lived+=(DOTNET_TC_CallCountThreshold=300) computing+=("${short_lived[@]}")
+short_lived=(env DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=2000) computing=(nice -n 19) # hexadecimal
+[ -z "$quick" ] || computing+=("${short_lived[@]}")
 
 # Missing commands: installed where we may, otherwise the groups that need them fail in words.
 declare -A lacks=()
