@@ -14,10 +14,12 @@ public static class GroupJoin
     /// </summary>
     /// <exception cref="IOException">No program of the group runs; the message is a sentence.</exception>
     public static async Task<Process> StartAsync(
-        GroupFolder group, IReadOnlyList<string> command, CancellationToken cancellation = default)
+        GroupFolder group, IReadOnlyList<string> command, ProgramSignals signals,
+        CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(group);
         ArgumentNullException.ThrowIfNull(command);
+        ArgumentNullException.ThrowIfNull(signals);
         long began = Stopwatch.GetTimestamp();
         while (IsBeingBuilt(group) && Stopwatch.GetElapsedTime(began) < BuildPatience)
         {
@@ -26,7 +28,7 @@ public static class GroupJoin
 
         return group.Member is null
             ? throw new IOException($"No program of the group '{group.Name}' runs: start one with run, or restart it.")
-            : JacketFiles.Start(["join", group.Socket, .. command]);
+            : signals.Launch(() => JacketFiles.Start(["join", group.Socket, .. command]));
     }
 
     /// <summary>Meanwhile a newcomer could take the id that one of its threads is to get back.</summary>

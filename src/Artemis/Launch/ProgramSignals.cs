@@ -10,12 +10,42 @@ namespace Ccr.Artemis;
 public sealed class ProgramSignals : IDisposable
 {
     private readonly List<PosixSignalRegistration> _registrations = [];
+    private readonly Lock _launching = new();
+    private Process? _launched;
+
+    /// <summary>Leaves signals alone until <see cref="Launch"/>: till then they end this process.</summary>
+    public ProgramSignals()
+    {
+    }
 
     /// <summary>Begins to pass signals on.</summary>
     /// <param name="program">The launched process.</param>
     public ProgramSignals(Func<Process?> program)
     {
         ArgumentNullException.ThrowIfNull(program);
+        PassOn(program);
+    }
+
+    /// <summary>Starts the program. It may run before its start has returned: a signal then waits for that.</summary>
+    public Process Launch(Func<Process> start)
+    {
+        ArgumentNullException.ThrowIfNull(start);
+        lock (_launching)
+        {
+            if (_registrations.Count == 0)
+            {
+                PassOn(() => _launched);
+            }
+
+            return _launched = start();
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _registrations.ForEach(one => one.Dispose());
+
+    private void PassOn(Func<Process?> program)
+    {
         foreach ((PosixSignal keyed, int number) in new[] { (PosixSignal.SIGINT, 2), (PosixSignal.SIGQUIT, 3) })
         {
             Register(keyed, number, program, static () => !IsInForeground());
@@ -27,16 +57,16 @@ public sealed class ProgramSignals : IDisposable
         }
     }
 
-    /// <inheritdoc/>
-    public void Dispose() => _registrations.ForEach(one => one.Dispose());
-
     private void Register(PosixSignal signal, int number, Func<Process?> program, Func<bool> isForUsAlone) =>
         _registrations.Add(PosixSignalRegistration.Create(signal, context =>
         {
             context.Cancel = true;
-            if (isForUsAlone() && program() is { HasExited: false } running)
+            lock (_launching)
             {
-                _ = Libc.kill(running.Id, number);
+                if (isForUsAlone() && program() is { HasExited: false } running)
+                {
+                    _ = Libc.kill(running.Id, number);
+                }
             }
         }));
 

@@ -140,7 +140,7 @@ public sealed class GroupPart
         {
             await _party.AwaitGoAsync(cancellation).ConfigureAwait(false);
             Task arrived = _server.Arrived;
-            _program = WatchAsync(JacketFiles.Run(Folder, _request.Command));
+            _program = WatchAsync(() => JacketFiles.Run(Folder, _request.Command));
             await Task.WhenAny(arrived, _program).ConfigureAwait(false);
         }
         catch (Exception failed) when (failed is CheckpointFailedException or IOException)
@@ -239,7 +239,7 @@ public sealed class GroupPart
             {
                 At = own.Number,
                 Tell = _request.Tell,
-                Launch = launch => _program = WatchAsync(JacketFiles.Restart(Folder, launch)),
+                Launch = launch => _program = WatchAsync(() => JacketFiles.Restart(Folder, launch)),
             };
             await _server.RestartAsync(request, cancellation).ConfigureAwait(false);
         }
@@ -292,10 +292,24 @@ public sealed class GroupPart
     }
 
     /// <summary>Signals are the program's while there is one; else they end this process.</summary>
-    private static async Task<int> WatchAsync(Process launcher)
+    private static Task<int> WatchAsync(Func<Process> launch)
+    {
+        ProgramSignals signals = new();
+        try
+        {
+            return WatchAsync(signals.Launch(launch), signals);
+        }
+        catch
+        {
+            signals.Dispose();
+            throw;
+        }
+    }
+
+    private static async Task<int> WatchAsync(Process launcher, ProgramSignals signals)
     {
         using (launcher)
-        using (new ProgramSignals(() => launcher))
+        using (signals)
         {
             await launcher.WaitForExitAsync().ConfigureAwait(false);
             return launcher.ExitCode;

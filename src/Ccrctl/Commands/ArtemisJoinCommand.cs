@@ -100,8 +100,8 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
         folder = options.ExistingOf(parse, folder.Name);
         return await InWordsAsync(async () =>
         {
-            using Process process = await GroupJoin.StartAsync(folder, words, cancellation);
-            using ProgramSignals signals = new(() => process);
+            using ProgramSignals signals = new();
+            using Process process = await GroupJoin.StartAsync(folder, words, signals, cancellation);
             await process.WaitForExitAsync(CancellationToken.None);
             return process.ExitCode;
         });

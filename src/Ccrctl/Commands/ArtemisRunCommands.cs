@@ -17,6 +17,9 @@ internal static class ArtemisRunCommands
     private const int ThreadsThatWait = 16;
     private static readonly TimeSpan ManagerAgain = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Starts the program, and passes signals on to it from then on.</summary>
+    private delegate Process Launcher(Func<Process> start);
+
     public static Command Run(ArtemisOptions options)
     {
         Option<string> group = new("--group")
@@ -72,13 +75,11 @@ internal static class ArtemisRunCommands
             settings = outside.Over(settings, parse, folder);
             RefuseOccupied(folder, parse.GetValue(anew));
             string[] words = parse.GetRequiredValue(program);
-            return ServeAsync(options, folder, settings, isTakeOver: false, async (host, started) =>
+            return ServeAsync(options, folder, settings, isTakeOver: false, async (host, launcher) =>
             {
                 await host.Server.Registered.WaitAsync(cancellation);
                 await host.Server.PrepareRunAsync(options.Terminal.Error.WriteLine, cancellation);
-                Process process = JacketFiles.Run(folder, words);
-                started(process);
-                return await EndOfAsync(process);
+                return await EndOfAsync(launcher(() => JacketFiles.Run(folder, words)));
             }, cancellation);
         });
         return command;
@@ -131,9 +132,9 @@ internal static class ArtemisRunCommands
     public static Task<int> GoOnAsync(
         ArtemisOptions options, ParseResult parse, GroupFolder folder, GroupSettings settings,
         (long? At, bool IsTakeOver) how, CancellationToken cancellation) =>
-        ServeAsync(options, folder, settings, how.IsTakeOver, async (host, started) =>
+        ServeAsync(options, folder, settings, how.IsTakeOver, async (host, launcher) =>
         {
-            RestartReport report = await RestartAsync(options, parse, host, folder, how, started, cancellation);
+            RestartReport report = await RestartAsync(options, parse, host, folder, how, launcher, cancellation);
             Tell(options, parse, report);
             return await report.Ended;
         }, cancellation);
@@ -157,7 +158,7 @@ internal static class ArtemisRunCommands
 
     private static async Task<RestartReport> RestartAsync(
         ArtemisOptions options, ParseResult parse, GroupHost host, GroupFolder folder, (long? At, bool IsTakeOver) how,
-        Action<Process> started, CancellationToken cancellation)
+        Launcher launcher, CancellationToken cancellation)
     {
         TaskCompletionSource isChecked = new(TaskCreationOptions.RunContinuationsAsynchronously);
         TaskCompletionSource barHasEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -178,9 +179,7 @@ internal static class ArtemisRunCommands
                             isChecked.TrySetResult();
                             await barHasEnded.Task; // from here on the terminal is the program's
                             await host.Server.Registered.WaitAsync(cancellation); // meanwhile its pages were checked
-                            Process process = JacketFiles.Restart(folder, launch);
-                            started(process);
-                            return await EndOfAsync(process);
+                            return await EndOfAsync(launcher(() => JacketFiles.Restart(folder, launch)));
                         },
                     },
                     cancellation);
@@ -212,7 +211,7 @@ internal static class ArtemisRunCommands
     /// <summary>Serves a group while something runs in it; the result is the program's exit code.</summary>
     private static async Task<int> ServeAsync(
         ArtemisOptions options, GroupFolder folder, GroupSettings settings, bool isTakeOver,
-        Func<GroupHost, Action<Process>, Task<int>> run, CancellationToken cancellation)
+        Func<GroupHost, Launcher, Task<int>> run, CancellationToken cancellation)
     {
         if (JacketFiles.Complaint() is { } complaint)
         {
@@ -221,11 +220,11 @@ internal static class ArtemisRunCommands
 
         AllowThreadsThatWait();
         Process? program = null;
-        using ProgramSignals signals = new(() => program);
+        using ProgramSignals signals = new();
         try
         {
             await using GroupHost host = await HostAsync(options, folder, settings, isTakeOver, cancellation);
-            int exitCode = await run(host, process => program = process);
+            int exitCode = await run(host, start => program = signals.Launch(start));
             await host.Server.TellEndedAsync(exitCode);
             return exitCode;
         }

@@ -16,6 +16,9 @@ internal sealed partial class Machine
     /// <summary>Starts a command of ccrctl artemis that serves the group.</summary>
     internal void Begin(string verb, params string[] words) => Serve(verb, words);
 
+    /// <summary>As a service manager does, or a user's "kill".</summary>
+    internal void AskToEnd() => _ = Signals.Send(_serving!.Id, Signals.Terminate);
+
     /// <summary>Runs any other one to its end.</summary>
     internal async Task<(int Code, string Said)> AskAsync(string verb, params string[] words)
     {
