@@ -66,6 +66,13 @@ static void groups(void)
 
 static volatile int told;
 
+/* Not UNTIL: the handler may end the sleep, which is no fault. */
+static void await_told(void)
+{
+    while (!told)
+        usleep(5000);
+}
+
 static void on_child(int number)
 {
     told += number == SIGCHLD;
@@ -166,7 +173,7 @@ static void on_continue(int number)
 
 static void *count_on(void *steps)
 {
-    for (;; rest_ms(1))
+    for (;; usleep(1000)) /* a handler may run on this thread */
         ++*(_Atomic int *)steps;
     return NULL;
 }
@@ -181,7 +188,7 @@ static void stop_with_child(_Atomic int *steps)
     MUST(waitpid(child, NULL, WUNTRACED) == child && pthread_create(&thread, NULL, count_on, steps) == 0);
     signal(SIGCONT, on_continue);
     raise(SIGSTOP);
-    UNTIL(told);
+    await_told();
     MUST(waitpid(child, NULL, WUNTRACED | WCONTINUED | WNOHANG) == 0 && kill(child, SIGCONT) == 0);
     _exit(status_of(child) || told != 1);
 }
@@ -201,7 +208,7 @@ static void stopped(void)
     if (!untold)
         _exit(setpgid(0, 0) || signal(SIGTTIN, SIG_DFL) == SIG_ERR || raise(SIGTTIN));
     MUST(waitid(P_PID, untold, &info, WSTOPPED | WNOWAIT) == 0);
-    UNTIL(told);
+    await_told();
     int before = *steps;
     hold();
     MUST(told == 1 && *steps == before && waitpid(child, NULL, WUNTRACED | WCONTINUED | WNOHANG) == 0);
