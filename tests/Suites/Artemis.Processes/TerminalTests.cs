@@ -58,7 +58,8 @@ public sealed class TerminalTests
 
         using (Process restarted = Start(work, OnTerminal($"restart p --dir {directory}", "screen")))
         {
-            await Eventually.HoldsAsync(() => Lines(screen) > 10, "the program prints", 30);
+            // Not any lines: the bar makes one each time that it is drawn.
+            await Eventually.HoldsAsync(() => Lines(screen, "tick") > 10, "the program prints", 30);
             Signals.Send(group.Member!.Value, Signals.Kill);
             await restarted.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
         }
@@ -115,7 +116,8 @@ public sealed class TerminalTests
     private static string OnTerminal(string words, string file) =>
         $"script -qfec \"exec {Ccrctl} artemis {words}\" {file} > /dev/null < /dev/null";
 
-    private static int Lines(string path) => File.Exists(path) ? File.ReadLines(path).Count() : 0;
+    private static int Lines(string path, string with = "") =>
+        File.Exists(path) ? File.ReadLines(path).Count(line => line.Contains(with, StringComparison.Ordinal)) : 0;
 
     private static Process Start(Work work, string command)
     {

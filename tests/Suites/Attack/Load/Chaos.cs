@@ -15,6 +15,10 @@ internal sealed class Chaos(AttackCluster cluster, Func<int> committed, int seed
     /// <summary>The next kill waits so long for actions to commit: without them it would meet no work.</summary>
     private const int CommitsWaitMs = 1_500;
 
+    /// <summary>Beyond that the kills wait for the work, however slowly the services start on this machine.</summary>
+    private const int KillsPerCommitMax = 2;
+
+    private static readonly TimeSpan CommitsLimit = TimeSpan.FromSeconds(60);
     private static readonly int[] PausesMs = [20, 100, 400, 2_500];
 
     private readonly Random _random = new(seed);
@@ -87,6 +91,10 @@ internal sealed class Chaos(AttackCluster cluster, Func<int> committed, int seed
         {
             await Until.PassedAsync(TimeSpan.FromMilliseconds(10));
         }
+
+        await Until.HoldsAsync(
+            () => Task.FromResult(committed() >= Kills / KillsPerCommitMax || stop()),
+            () => $"actions commit again after {Kills} kills (seed {seed})", CommitsLimit);
     }
 
     private async Task WatchAsync(Func<bool> stop)

@@ -70,7 +70,6 @@ public sealed class RandomKillTests(ITestOutputHelper output)
             output.WriteLine($"{count,8} rolled back: {reason}");
         }
 
-        Assert.True(load.Committed > kills / 4, $"Only {load.Committed} actions committed (seed {seed}).");
         Add(counts, "kills", chaos.Kills);
         foreach ((string kind, int count) in chaos.KillsOf)
         {

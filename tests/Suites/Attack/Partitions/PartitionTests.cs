@@ -66,7 +66,9 @@ public sealed class PartitionTests(ITestOutputHelper output)
             (string name, TimeSpan lasts, Action<Wire> begin) = Faults[i % Faults.Length];
             int committed = load.Committed;
             load.Start();
-            await Until.PassedAsync(Before);
+            await Task.WhenAll(Until.PassedAsync(Before), Until.HoldsAsync(
+                () => Task.FromResult(load.Committed > committed), () => $"an action commits before: {name}",
+                HealedLimit));
             begin(wire);
             await Until.PassedAsync(lasts);
             int doubts = (await cluster.InDoubtAsync()).Count;
@@ -84,7 +86,6 @@ public sealed class PartitionTests(ITestOutputHelper output)
         }
 
         await load.CheckAsync();
-        Assert.True(load.Committed > 10 * rounds, $"Only {load.Committed} actions committed.");
         evidence.Count("partitions", rounds * Faults.Length).Count("actions committed", load.Committed)
             .Count("actions rolled back", load.RolledBack).Count("actions never told", load.Unknown)
             .Count("in doubt when the network was healed, then resolved", inDoubt)
