@@ -1,7 +1,6 @@
-using System.Net;
-using System.Net.Sockets;
 using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
+using Ccr.Demo;
 using Ccr.TestSupport;
 using static Ccr.Artemis.Groups.Support.OrdinaryUser;
 
@@ -22,7 +21,8 @@ public sealed class ServersTests
         using Work work = new();
         NamedFiles.SetRights(work.Folder, 0x1FF);
         GroupFolder group = new(work.Folder, "p");
-        Task<int> serving = CcrctlAsync(work, "run --group p", $"-- {Rounds.CommandOf($"{server} {FreePort()}")}");
+        string command = Rounds.CommandOf($"{server} {KeptPort.Take()}");
+        Task<int> serving = CcrctlAsync(work, "run --group p", $"-- {command}");
         try
         {
             Random random = new(server.Length);
@@ -56,11 +56,4 @@ public sealed class ServersTests
     }
 
     private static long Newest(GroupFolder group) => GroupReport.Read(group).Checkpoints.Single(c => c.IsNext).Number;
-
-    private static int FreePort()
-    {
-        using TcpListener listener = new(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 }

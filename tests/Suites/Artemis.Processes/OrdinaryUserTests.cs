@@ -18,9 +18,8 @@ public sealed class OrdinaryUserTests
     public async Task Run_checkpoint_kill_restart(bool ordinary)
     {
         string[] user = ordinary && Environment.UserName == "root" ? WithoutAll : ["env"];
-        using Work work = new();
-        string command = ProgramTests.Prepare("perl", work, times: 2);
-        Dictionary<string, string> expected = await work.UninterruptedAsync(command);
+        using Stepping stepping = await Stepping.PrepareAsync();
+        Work work = stepping.Work;
         string directory = Directory.CreateTempSubdirectory("ccr-o").FullName;
         foreach (string folder in new[] { directory, work.Folder })
         {
@@ -32,7 +31,7 @@ public sealed class OrdinaryUserTests
 
         Process first = Start(
             work, user, ["artemis", "run", "--group", "p", "--dir", directory, "--every", "200ms", "--", "perl",
-                "p.pl"], "output");
+                "steps.pl"], "output");
         GroupFolder group = new(directory, "p");
         await Eventually.HoldsAsync(
             () => Committed(group) >= 2, $"two checkpoints: {Said(work, first)}", seconds: 30);
@@ -48,10 +47,13 @@ public sealed class OrdinaryUserTests
         Assert.Equal(137, await EndAsync(first));
         Assert.Equal(0, await EndAsync(Start(
             work, user, ["artemis", "verify", "p", "--dir", directory], "verify.again")));
-        int code = await EndAsync(Start(
+        int told = stepping.Told;
+        Task<int> restarted = EndAsync(Start(
             work, user, ["artemis", "restart", "p", "--dir", directory], "restart.again"));
-        Assert.True(code == 0, File.ReadAllText(Path.Combine(work.Folder, "restart.again")));
-        Assert.Equal(expected, work.Left());
+        await Eventually.HoldsAsync(() => stepping.Told > told || restarted.IsCompleted, "the program goes on");
+        stepping.Hurry();
+        Assert.True(await restarted == 0, File.ReadAllText(Path.Combine(work.Folder, "restart.again")));
+        stepping.IsAsUninterrupted();
         Assert.Equal(0, await EndAsync(Start(
             work, user, ["artemis", "remove", "p", "--dir", directory], "remove.again")));
         Directory.Delete(directory, recursive: true);

@@ -1,5 +1,6 @@
 using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
+using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Processes;
 
@@ -58,8 +59,8 @@ public sealed class ProgramTests
     public async Task A_handler_of_signals_is_there_after_the_restart(string name)
     {
         using Work work = new();
-        await using Jacketed program = await Jacketed.StartAsync(work.Folder, "-- " + Prepare(name, work, times: 2));
-        await Moment.AfterAsync(300);
+        await using Jacketed program = await Jacketed.StartAsync(work.Folder, "-- " + Prepare(name, work, times: 100));
+        await Eventually.HoldsAsync(() => work.Said().Length > 0, "it has its handler");
         await program.TakeAsync();
         await program.KillAsync();
         await program.RestartAsync();

@@ -10,19 +10,22 @@ namespace Ccr.Artemis.Processes;
 /// </summary>
 public sealed class StrayDescriptorTests
 {
+    private const string Waits = "perl -e 'select undef, undef, undef, 0.02 until -e \"go\"' > output 2>&1";
+
     [Fact]
     public async Task The_name_of_another_programs_thread_does_not_keep_it_from_its_restart()
     {
         using Work work = new();
         using Process other = Process.Start("sleep", ["1000"]);
         await using Jacketed program = await Jacketed.StartAsync(
-            work.Folder, $"-- {CProgramTests.CommandOf("threads", 300)} 9</proc/{other.Id}/task/{other.Id}/comm");
+            work.Folder, $"-- {Waits} 9</proc/{other.Id}/task/{other.Id}/comm");
         await program.TakeAsync();
         other.Kill();
         await other.WaitForExitAsync();
         await program.KillAsync();
         await program.RestartAsync();
 
+        work.Write("go", "");
         Assert.Equal(0, await program.EndAsync());
     }
 
@@ -33,12 +36,13 @@ public sealed class StrayDescriptorTests
         using Work work = new();
         using Process other = Process.Start("sleep", ["1000"]);
         await using Jacketed program = await Jacketed.StartAsync(
-            work.Folder, $"-- {CProgramTests.CommandOf("threads", 300)} 9</proc/{other.Id}/status");
+            work.Folder, $"-- {Waits} 9</proc/{other.Id}/status");
         CcrOutcome outcome = await program.CheckpointAsync();
         other.Kill();
         await other.WaitForExitAsync();
 
         Assert.Contains($"/proc/{other.Id}/status", outcome.Refusal!.Text, StringComparison.Ordinal);
+        work.Write("go", "");
         Assert.Equal(0, await program.EndAsync());
     }
 }

@@ -54,13 +54,13 @@ public sealed class UpgradeTests
     [InlineData("my data: 1")]
     public async Task A_program_goes_on_when_its_jacket_was_replaced(string directory)
     {
-        using Work work = new();
+        using Stepping stepping = await Stepping.PrepareAsync();
         DirectoryInfo installed = Directory.CreateTempSubdirectory("ccr-i");
         File.Copy(
             Path.Combine(AppContext.BaseDirectory, "programs", "older", "libjacket.so"),
             Path.Combine(installed.FullName, "libjacket.so"));
-        await using Jacketed program = await Jacketed.ServeAsync(work.Folder, installed.FullName, directory);
-        program.Launch("-- " + CProgramTests.CommandOf("threads", 600));
+        await using Jacketed program = await Jacketed.ServeAsync(stepping.Work.Folder, installed.FullName, directory);
+        program.Launch("-- " + Stepping.Command);
         await program.ArrivedAsync();
         installed.Delete(recursive: true);
         for (int life = 0; life < 2; life++)
@@ -70,7 +70,9 @@ public sealed class UpgradeTests
             await program.RestartAsync();
         }
 
+        stepping.Hurry();
         Assert.Equal(0, await program.EndAsync());
+        stepping.IsAsUninterrupted();
     }
 
     private static async Task GoOnAsync(GroupFolder folder)

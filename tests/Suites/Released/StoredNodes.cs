@@ -1,7 +1,6 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using System.Text;
+using Ccr.Demo;
 
 namespace Ccr.Released.Tests;
 
@@ -53,16 +52,5 @@ internal sealed class StoredNodes : IDisposable
     }
 
     /// <summary>Five digits, as those that it takes the place of.</summary>
-    private static string FreeAddress()
-    {
-        while (true)
-        {
-            using Socket probe = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            probe.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-            if (((IPEndPoint)probe.LocalEndPoint!).Port >= 10_000)
-            {
-                return probe.LocalEndPoint.ToString()!;
-            }
-        }
-    }
+    private static string FreeAddress() => $"127.0.0.1:{KeptPort.Take()}";
 }

@@ -20,7 +20,7 @@ internal sealed class Doored : IAsyncDisposable
     {
         NamedFiles.SetRights(Work.Folder, 0x1FF);
         Group = new GroupFolder(Work.Folder, "p");
-        Port = PortBeside();
+        Port = KeptPort.Take();
     }
 
     internal Work Work { get; } = new();
@@ -45,24 +45,6 @@ internal sealed class Doored : IAsyncDisposable
     }
 
     internal long Newest => GroupReport.Read(Group).Checkpoints.SingleOrDefault(one => one.IsNext)?.Number ?? 0;
-
-    /// <summary>A free one that the system gives to no connection: it stays free while nobody listens.</summary>
-    internal static int PortBeside()
-    {
-        while (true)
-        {
-            using TcpListener listener = new(IPAddress.Loopback, Random.Shared.Next(10_000, 20_000));
-            try
-            {
-                listener.Start();
-                return ((IPEndPoint)listener.LocalEndpoint).Port;
-            }
-            catch (SocketException)
-            {
-                // Another one has it.
-            }
-        }
-    }
 
     /// <summary>Runs groups/doors.py behind a door, and waits until it listens.</summary>
     internal async Task StartAsync(params string[] options)
