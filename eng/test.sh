@@ -12,6 +12,10 @@ alone=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAt
 # Groups that only compute: they give way. They wait for nobody, so it does not matter how long they take. The first is
 # one long thread: it goes before the other ones, or all would wait for it at the end, beside an idle processor.
 giving_way=" Explorer.Tests Model Simulation.Tests Teeth.Tests "
+# Groups that start Ccr's programs again and again: they get them compiled ahead of time. All others, Packages among
+# them, run the programs as they are built.
+starting=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests "
+starting+="Embedded.Tests Hosting.Tests Http.Tests Services.Tests "
 quick='' only='' jobs=''
 
 usage() {
@@ -101,16 +105,26 @@ else
   echo "built in $(minutes $building) minutes"
 fi
 
+precompiled=''
+for group in "${groups[@]}"; do
+  case $starting in *" $group "*) [ -n "$quick" ] || precompiled=$artifacts/precompiled ;; esac
+done
+if [ -n "$precompiled" ] && ! eng/precompile.sh "$artifacts/bin" "$precompiled" >"$results/precompile.log" 2>&1; then
+  echo "The programs run as they are built, which is slower: see $results/precompile.log."
+  precompiled=''
+fi
+
 # run_group NAME [PREFIX...]: writes NAME.row "group passed failed seconds processor-minutes", and NAME.log.
 run_group() {
   local group=$1 began=$SECONDS log=$results/$1.log code=0 passed=0 failed=0 processor
   shift
-  local project name assembly library counters
+  local project name assembly library counters built=$artifacts/bin
   local -x CCR_EVIDENCE=$evidence/$group
   project=$(ls "tests/Suites/$group"/*.csproj)
   name=$(basename "$project" .csproj)
   assembly=$(sed -n 's:.*<AssemblyName>\(.*\)</AssemblyName>.*:\1:p' "$project")
-  library=$artifacts/bin/$name/release/${assembly:-$name}.dll
+  case $starting in *" $group "*) built=${precompiled:-$built} ;; esac
+  library=$built/$name/release/${assembly:-$name}.dll
   echo 0 0 >"$results/$group.time" # stays for a group that lacks a command
   local options=("--logger:trx;LogFileName=$group.trx" "--ResultsDirectory:$results")
   options+=("--TestCaseFilter:Category!=Release${quick:+&Category!=Slow}") # the soak builds the last release

@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# precompile.sh BUILT COPY: makes COPY a copy of the folder BUILT in which the assemblies of Ccr's programs are compiled
+# ahead of time (ReadyToRun). Tests start these programs thousands of times, and half of a start is compiling.
+# BUILT stays as it is, for packages, Windows and figures. What was compiled is kept in COPY.kept, by its checksum.
+set -euo pipefail
+shopt -s nullglob
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+built=${1:?the folder that was built} copy=${2:?the folder for its copy}
+export kept=$copy.kept compiler runtime
+compiler=$(dotnet msbuild eng/Precompiler.proj -restore -nodeReuse:false -t:Compiler -getProperty:CompilerPath)
+runtime=$(dotnet --list-runtimes | sed -n 's:^Microsoft.NETCore.App \(10\.[^ ]*\) \[\(.*\)\]$:\2/\1:p' | tail -n 1)
+
+# compile "CHECKSUM  FILE"
+compile() {
+  local sum=${1%% *} file=${1#*  }
+  [ ! -f "$kept/$sum" ] || return 0
+  "$compiler" -O -r "$runtime/*.dll" -r "${file%/*}/*.dll" -o "$kept/$sum.$$" "$file"
+  mv "$kept/$sum.$$" "$kept/$sum"
+}
+export -f compile
+
+mkdir -p "$kept"
+programs=("$built"/Ccr.{Ccrctl,Demo,Node,Services.Files,Services.Location,Services.Manager}/release/*.dll)
+sums=$(sha256sum "${programs[@]}" </dev/null | grep -v '/System\.[A-Za-z.]*Async\.dll$' | sort -u -k 1,1) # unused, big
+xargs -d '\n' -n 1 -P "$(nproc)" bash -ec 'compile "$1"' compile <<<"$sums"
+for file in "$kept"/*; do
+  grep -q "^${file##*/} " <<<"$sums" || rm "$file"
+done
+
+rm -rf "$copy"
+cp -al "$built" "$copy"
+while read -r sum file; do
+  for twin in "$copy"/*/release/"${file##*/}"; do
+    if cmp -s "$file" "$twin"; then ln -f "$kept/$sum" "$twin"; fi
+  done
+done <<<"$sums"
