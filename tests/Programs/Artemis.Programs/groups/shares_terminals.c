@@ -147,6 +147,7 @@ static void job(void)
     int terminal = open("/dev/tty", O_RDWR);
     MUST(setpgid(0, 0) == 0 && tcsetpgrp(terminal, getpid()) == 0);
     signal(SIGWINCH, on_resize);
+    signal(SIGINT, SIG_DFL); /* tests that a script has put into the background ignore it */
     hold();
     MUST(!resized && tcgetpgrp(terminal) == getpid() && tcgetsid(0) == getppid());
     others->done++; /* first: Ctrl-C may come as soon as it has said that */
