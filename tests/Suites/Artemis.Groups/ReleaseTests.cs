@@ -6,77 +6,88 @@ namespace Ccr.Artemis.Groups;
 
 /// <summary>One node is upgraded, and the other still runs the programs of the last release.</summary>
 [Trait("Category", "Release")]
-public sealed class ReleaseTests
+public sealed class ReleaseTests : IAsyncLifetime
 {
     private const string Warning = "ccrctl: The backup needs an upgrade: m1 has an earlier release";
+    private static readonly string[] TakesOver = ["--take-over", "2s", "--fence", "true"];
+    private Stepping _stepping = null!;
+    private Machine _here = null!;
+    private Machine _backup = null!;
 
     [Fact]
     public async Task A_new_backup_takes_over_from_an_old_primary()
     {
-        using Stepping stepping = await Stepping.PrepareAsync();
-        await using Machine here = new("m0", stepping.Work.Folder) { IsOld = true };
-        await using Machine backup = new("m1", stepping.Work.Folder);
-        await here.StartAsync(null);
-        await backup.StartAsync(here);
-        await backup.KeepBackupAsync("--take-over", "2s", "--fence", "true");
-        await here.RunAsync(Stepping.Command, backup);
-        await Eventually.HoldsAsync(() => backup.Newest > 2, "the backup has checkpoints", seconds: 60);
+        await RunAsync(old: _here, Stepping.Command, TakesOver);
+        await Eventually.HoldsAsync(() => _backup.Newest > 2, "the backup has checkpoints", seconds: 60);
 
-        await here.LoseAsync();
-        stepping.LoseFiles();
+        await LoseAsync();
 
-        await EndsWellAsync(backup, stepping);
+        await EndsWellAsync();
     }
 
     [Fact]
     public async Task An_old_backup_is_told_of_and_goes_on_with_what_it_has_kept_once_it_is_upgraded()
     {
-        using Stepping stepping = await Stepping.PrepareAsync();
-        await using Machine here = new("m0", stepping.Work.Folder);
-        await using Machine backup = new("m1", stepping.Work.Folder) { IsOld = true };
-        await here.StartAsync(null);
-        await backup.StartAsync(here);
-        await backup.KeepBackupAsync();
-        await here.RunAsync(Stepping.Command, backup);
-        await Eventually.HoldsAsync(() => backup.Newest > 2, "the backup has checkpoints", seconds: 60);
-        Assert.Contains(Warning, here.Said, StringComparison.Ordinal);
+        await RunAsync(old: _backup, Stepping.Command);
+        await Eventually.HoldsAsync(() => _backup.Newest > 2, "the backup has checkpoints", seconds: 60);
+        Assert.Contains(Warning, _here.Said, StringComparison.Ordinal);
 
-        await here.LoseAsync();
-        stepping.LoseFiles();
-        await backup.UpgradeAsync();
-        backup.Begin("restart", "p");
+        await LoseAsync();
+        await _backup.UpgradeAsync();
+        _backup.Begin("restart", "p");
 
-        await EndsWellAsync(backup, stepping);
+        await EndsWellAsync();
     }
 
     [Fact]
     public async Task Several_processes_get_their_checkpoints_when_the_backup_is_upgraded()
     {
-        using Stepping stepping = await Stepping.PrepareAsync();
-        await using Machine here = new("m0", stepping.Work.Folder);
-        await using Machine backup = new("m1", stepping.Work.Folder) { IsOld = true };
-        await here.StartAsync(null);
-        await backup.StartAsync(here);
-        await backup.KeepBackupAsync();
-        await here.RunAsync($"sh -c '{Stepping.Command}; exit $?' > /dev/null 2>&1", backup);
-        await Eventually.HoldsAsync(() => here.Said.Contains(Warning, StringComparison.Ordinal), "it is told", 60);
-        Assert.Equal(0, here.Newest);
+        await RunAsync(old: _backup, $"sh -c '{Stepping.Command}; exit $?' > /dev/null 2>&1");
+        await Eventually.HoldsAsync(() => _here.Said.Contains(Warning, StringComparison.Ordinal), "it is told", 60);
+        Assert.Equal(0, _here.Newest);
 
-        await backup.UpgradeAsync(here);
-        await backup.KeepBackupAsync("--take-over", "2s", "--fence", "true");
-        await Eventually.HoldsAsync(() => backup.Newest > 0, "the backup has a checkpoint", seconds: 60);
-        await here.LoseAsync();
-        stepping.LoseFiles();
+        await _backup.UpgradeAsync(_here);
+        await _backup.KeepBackupAsync(TakesOver);
+        await Eventually.HoldsAsync(() => _backup.Newest > 0, "the backup has a checkpoint", seconds: 60);
+        await LoseAsync();
 
-        await EndsWellAsync(backup, stepping);
+        await EndsWellAsync();
     }
 
-    private static async Task EndsWellAsync(Machine backup, Stepping stepping)
+    public async Task InitializeAsync()
     {
-        await backup.HasTakenOverAsync();
-        stepping.Hurry();
-        int code = await backup.EndAsync();
-        Assert.True(code == 0, $"ended with {code}. {backup.Said}");
-        stepping.IsAsUninterrupted();
+        _stepping = await Stepping.PrepareAsync();
+        (_here, _backup) = (new("m0", _stepping.Work.Folder), new("m1", _stepping.Work.Folder));
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _backup.DisposeAsync();
+        await _here.DisposeAsync();
+        _stepping.Dispose();
+    }
+
+    private async Task RunAsync(Machine old, string command, params string[] backupWords)
+    {
+        old.IsOld = true;
+        await _here.StartAsync(null);
+        await _backup.StartAsync(_here);
+        await _backup.KeepBackupAsync(backupWords);
+        await _here.RunAsync(command, _backup);
+    }
+
+    private async Task LoseAsync()
+    {
+        await _here.LoseAsync();
+        _stepping.LoseFiles();
+    }
+
+    private async Task EndsWellAsync()
+    {
+        await _backup.HasTakenOverAsync();
+        _stepping.Hurry();
+        int code = await _backup.EndAsync();
+        Assert.True(code == 0, $"ended with {code}. {_backup.Said}");
+        _stepping.IsAsUninterrupted();
     }
 }
