@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # precompile.sh BUILT COPY: makes COPY a copy of the folder BUILT in which the assemblies of Ccr's programs are compiled
-# ahead of time (ReadyToRun). Tests start these programs thousands of times, and half of a start is compiling.
+# ahead of time (ReadyToRun). Tests start these programs again and again, and much of a start is compiling.
 # BUILT stays as it is, for packages, Windows and figures. What was compiled is kept in COPY.kept, by its checksum.
 set -euo pipefail
 shopt -s nullglob
