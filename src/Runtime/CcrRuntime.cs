@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Transactions;
+using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Resources.Xa;
@@ -27,6 +28,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
         Setup = setup;
         _parts = new RunningParts(setup, lifetime);
         _started = new Lazy<Task<RunningParts>>(StartApart);
+        Health = new HealthMonitor(() => new HealthFindings(setup.Program, null), TimeProvider.System);
     }
 
     /// <summary>The session with the manager.</summary>
@@ -42,6 +44,9 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
     public string NodeFolder => Parts.Replica?.NodeFolder ?? Parts.Layout.Root;
 
     internal CcrSetup Setup { get; }
+
+    /// <summary>What is wrong with the program's manager, log store and databases.</summary>
+    internal HealthMonitor Health { get; }
 
     /// <summary>Blocks only code that comes before its host has started.</summary>
     internal RunningParts Parts => Blocking.Run(new ValueTask<RunningParts>(PartsAsync(CancellationToken.None)));

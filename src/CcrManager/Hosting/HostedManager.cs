@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -54,6 +55,10 @@ internal sealed class HostedManager : ILogOwner, IAsyncDisposable
                 hosted._companions.Add(companion);
                 await companion.StartAsync(surroundings, cancellation).ConfigureAwait(false);
                 runtime.Databases ??= companion as IDatabaseDesk;
+                if (companion is IHealthSource source)
+                {
+                    runtime.Health.Add(source);
+                }
             }
 
             if (Interlocked.Exchange(ref areCompanionsStarting, 0) == 0)

@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Lanes;
 using Ccr.CcrManager.Links;
 using Ccr.CcrManager.Operator;
@@ -13,7 +14,7 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.CcrManager;
 
 /// <summary>One running manager: makes its parts, starts them in the one right order, and stops them.</summary>
-internal sealed class ManagerRuntime : IAsyncDisposable
+internal sealed partial class ManagerRuntime : IAsyncDisposable
 {
     private const int TickMs = 200;
 
@@ -69,6 +70,7 @@ internal sealed class ManagerRuntime : IAsyncDisposable
         _failure = new ManagerFailure(_held, end, logger);
         _log = parts.OpenLog(options, _layout, logger);
         Self = _log.Self;
+        Health = new HealthMonitor(() => new HealthFindings(Self.Node.Value, _layout.Root), time);
 
         _trace = new TraceStore(
             options.Trace ? _layout.TraceDirectory : null, Self.Node, options.TraceLimitBytes, logger);
@@ -117,6 +119,12 @@ internal sealed class ManagerRuntime : IAsyncDisposable
 
     /// <summary>Who this manager is.</summary>
     public ManagerIdentity Self { get; }
+
+    /// <summary>What is wrong with this node.</summary>
+    public HealthMonitor Health { get; }
+
+    /// <summary>True while it takes new transactions. It does not depend on peers or databases.</summary>
+    public bool IsReady => Failure is null && !_stopping && !_wasFull;
 
     /// <summary>Where peers reach it, "HOST:PORT".</summary>
     public string Address => _links.Address;

@@ -38,7 +38,7 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         RegisterDatabase { Removal: DatabaseRemoval.Gone } => Rights.Resolve, // it ends promises, and may record damage
         RegisterDatabase { Path.Length: > 0 } => Rights.Own, // code that would run as the manager's user
         RegisterDatabase or ScanDatabases { CopyEvidence: not null } => Rights.Serve,
-        Resolve or ForgetDamage or ResetNode or ResolveOrphan => Rights.Resolve,
+        Resolve or ForgetDamage or ResetNode or ResolveOrphan or DrainNode or RetirePeer => Rights.Resolve,
         AskOrphans or ScanDatabases or RecoverNow => Rights.Look,
         _ => IsGrantedWithHello(message) || IsManagersOwn(message) ? Rights.None : null,
     };
@@ -49,11 +49,11 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         is TransOpen or TransOpenSub or TransClose or TransRollback or AskOutcome or Acknowledge
         or LeaseActions or Enlist or Prepared
         // Servers
-        or Register or Found or Begun or Ready or NoChange or BranchRefused or Done
+        or Register or Found or Begun or Ready or NoChange or BranchRefused or Done or HealthReport
         // the Location Server
         or Located
         // operators who look; the rest of a list was granted with its beginning
-        or AskStatus or AskActions or AskTrace or AskRest;
+        or AskStatus or AskActions or AskTrace or AskRest or AskHealth;
 
     /// <summary>What only a manager says: whoever else does breaks the protocol, with any right.</summary>
     private static bool IsManagersOwn(SessionMessage message) => message

@@ -44,6 +44,9 @@ public sealed record CcrServerOptions
     /// <summary>For a Server that keeps nothing, with a manager whose store may give a slot a new log.</summary>
     internal bool AcceptsNewLog { get; init; }
 
+    /// <summary>Adds the Server's problems and readings to its node's health report. It must not wait.</summary>
+    internal Action<HealthFindings>? Health { get; init; }
+
     /// <summary>Called when the manager has a newer identity. Store it durably for <see cref="ManagerSeen"/>.</summary>
     public Action<ManagerIdentity>? OnManagerSeen { get; init; }
 

@@ -14,6 +14,9 @@ public sealed record LinkHello(
     /// <summary>The last start of the receiver's log that the sender has seen; null: none, or no question.</summary>
     public ManagerIdentity? Known { get; init; }
 
+    /// <summary>The sender's release, for operators. Null up to release 0.2.0.</summary>
+    public string? Release { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -24,6 +27,7 @@ public sealed record LinkHello(
         writer.WriteText(C3, Address);
         writer.WriteText(C4, LocationAddress);
         writer.WriteOptionalIdentity(C5, Known);
+        writer.WriteOptionalText(C6, Release);
     }
 
     internal static LinkHello Read(ref BerReader reader) => new(
@@ -31,6 +35,7 @@ public sealed record LinkHello(
         reader.ReadText(C3), reader.ReadText(C4))
     {
         Known = reader.ReadOptionalIdentity(C5),
+        Release = reader.ReadOptionalText(C6),
     };
 }
 
@@ -43,6 +48,9 @@ public sealed record LinkWelcome(
     /// <summary>The last start of the receiver's log that the sender has seen; null: none, or no question.</summary>
     public ManagerIdentity? Known { get; init; }
 
+    /// <summary>The sender's release, for operators. Null up to release 0.2.0.</summary>
+    public string? Release { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -53,6 +61,7 @@ public sealed record LinkWelcome(
         writer.WriteText(C3, Address);
         writer.WriteText(C4, LocationAddress);
         writer.WriteOptionalIdentity(C5, Known);
+        writer.WriteOptionalText(C6, Release);
     }
 
     internal static LinkWelcome Read(ref BerReader reader) => new(
@@ -60,6 +69,7 @@ public sealed record LinkWelcome(
         reader.ReadText(C3), reader.ReadText(C4))
     {
         Known = reader.ReadOptionalIdentity(C5),
+        Release = reader.ReadOptionalText(C6),
     };
 }
 

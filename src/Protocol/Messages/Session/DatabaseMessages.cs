@@ -80,6 +80,9 @@ public sealed record Orphans(long Reference, IReadOnlyList<Orphan> Items, IReadO
     /// <summary>More of the list did not fit: <see cref="AskRest"/> brings the next part.</summary>
     public bool More { get; init; }
 
+    /// <summary>The databases that could not be read. Null if all could, or the manager is too old to tell.</summary>
+    public IReadOnlyList<string>? Unanswered { get; init => field = value is null ? null : ValueList.Of(value); }
+
     private protected override int Alternative => 48;
 
     private protected override void WriteFields(BerWriter writer)
@@ -88,12 +91,17 @@ public sealed record Orphans(long Reference, IReadOnlyList<Orphan> Items, IReadO
         writer.WriteList(C1, Items);
         writer.WriteClippedList(C2, Notes);
         writer.WriteFlag(C3, More);
+        if (Unanswered is not null)
+        {
+            writer.WriteTexts(C4, Unanswered);
+        }
     }
 
     internal static Orphans Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), reader.ReadList(C1, Orphan.Read), reader.ReadTexts(C2))
     {
         More = reader.ReadFlag(C3),
+        Unanswered = reader.NextIs(C4) ? reader.ReadTexts(C4) : null,
     };
 }
 

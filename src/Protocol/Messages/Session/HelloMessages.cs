@@ -15,6 +15,9 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
     /// <summary>A Server wants to be told by <see cref="LogReached"/> how far the manager's log has come.</summary>
     public bool Follows { get; init; }
 
+    /// <summary>It answers <see cref="AskHealth"/>. A Client also obeys <see cref="DrainNode"/>.</summary>
+    public bool ReportsHealth { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -25,6 +28,7 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
         writer.WriteOptionalText(C3, Address);
         writer.WriteOptionalIdentity(C4, Known);
         writer.WriteFlag(C5, Follows);
+        writer.WriteFlag(C6, ReportsHealth);
     }
 
     internal static Hello Read(ref BerReader reader) => new(
@@ -33,6 +37,7 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
     {
         Known = reader.ReadOptionalIdentity(C4),
         Follows = reader.ReadFlag(C5),
+        ReportsHealth = reader.ReadFlag(C6),
     };
 }
 

@@ -107,6 +107,9 @@ public sealed record ServerStatus(string Server, string Kind, long Incarnation, 
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerStatus(ManagerIdentity Identity, string Address, string State) : IBerValue
 {
+    /// <summary>The peer's release. Null if it is not connected, or is too old to tell.</summary>
+    public string? Version { get; init; }
+
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
     {
@@ -114,13 +117,17 @@ public sealed record PeerStatus(ManagerIdentity Identity, string Address, string
         writer.WriteIdentity(C0, Identity);
         writer.WriteText(C1, Address);
         writer.WriteText(C2, State);
+        writer.WriteOptionalText(C3, Version);
         writer.End(mark);
     }
 
     internal static PeerStatus Read(ref BerReader reader, int tag)
     {
         BerReader inner = reader.Enter(tag);
-        PeerStatus value = new(inner.ReadIdentity(C0), inner.ReadText(C1), inner.ReadText(C2));
+        PeerStatus value = new(inner.ReadIdentity(C0), inner.ReadText(C1), inner.ReadText(C2))
+        {
+            Version = inner.ReadOptionalText(C3),
+        };
         inner.End();
         return value;
     }

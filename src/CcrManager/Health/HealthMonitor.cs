@@ -1,0 +1,99 @@
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.CcrManager.Health;
+
+/// <summary>
+/// Computes the health report that ccrctl, the metrics, the health check and the console all show (ADR 0024). It runs
+/// only when somebody asks, and concurrent callers share one run.
+/// </summary>
+/// <param name="begin">Creates the empty findings of a run.</param>
+/// <param name="time">The clock.</param>
+internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider time)
+{
+    private static readonly TimeSpan s_cacheTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_gaugeWait = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private IHealthSource[] _sources = [];
+    private Run? _run;
+    private volatile HealthReport? _last;
+
+    /// <summary>The limit for each source. It is longer than that of a database, and shorter than ccrctl's.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(9);
+
+    public void Add(IHealthSource source)
+    {
+        lock (_lock)
+        {
+            (_sources, _run) = ([.. _sources, source], null);
+        }
+    }
+
+    /// <summary>A report that is at most a second old. A check that fails is a problem in it.</summary>
+    public Task<HealthReport> GetAsync(CancellationToken cancellation) =>
+        Start(s_cacheTime).Report.WaitAsync(cancellation);
+
+    /// <summary>Like <see cref="GetAsync"/>, but never from the cache.</summary>
+    public Task<HealthReport> RefreshAsync(CancellationToken cancellation) =>
+        Start(TimeSpan.Zero).Report.WaitAsync(cancellation);
+
+    /// <summary>For callers that cannot await. If the current run is slow, it returns the previous report.</summary>
+    public HealthReport Recent()
+    {
+        Run run = Start(s_cacheTime);
+        TimeSpan left = s_gaugeWait - time.GetElapsedTime(run.StartedAt);
+        _ = left > TimeSpan.Zero && run.Report.Wait(left);
+        if (_last is { } last)
+        {
+            return last;
+        }
+
+        HealthFindings findings = begin();
+        findings.Failed("", "The first health check is still running.");
+        return findings.ToReport();
+    }
+
+    private Run Start(TimeSpan maxAge)
+    {
+        lock (_lock)
+        {
+            if (_run is null || (_run.Report.IsCompleted && time.GetElapsedTime(_run.StartedAt) >= maxAge))
+            {
+                // The checks must not join the caller's TransactionScope or trace.
+                using (ExecutionContext.SuppressFlow())
+                {
+                    IHealthSource[] sources = _sources;
+                    _run = new Run(time.GetTimestamp(), Task.Run(() => CheckAllAsync(sources)));
+                }
+            }
+
+            return _run;
+        }
+    }
+
+    private async Task<HealthReport> CheckAllAsync(IHealthSource[] sources)
+    {
+        HealthFindings findings = begin();
+        using CancellationTokenSource late = new(Timeout, time);
+        await Task.WhenAll(sources.Select(one => CheckAsync(one, findings, late.Token))).ConfigureAwait(false);
+        return _last = findings.ToReport();
+    }
+
+    private static async Task CheckAsync(IHealthSource source, HealthFindings findings, CancellationToken late)
+    {
+        try
+        {
+            // A source may block, for example on a file system that hangs.
+            await Task.Run(() => source.CheckAsync(findings, late), late).WaitAsync(late).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            findings.Failed("", late.IsCancellationRequested
+                ? $"The check of {source.Subject} timed out."
+                : $"The check of {source.Subject} failed: {e.Message}");
+        }
+    }
+
+    private sealed record Run(long StartedAt, Task<HealthReport> Report);
+}

@@ -1,0 +1,83 @@
+using Ccr.Protocol;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Client;
+
+/// <summary>Collects the problems and readings of one health report. Checks may add to it concurrently.</summary>
+/// <param name="node">The node that is checked.</param>
+/// <param name="directory">Its data directory, for the commands that problems suggest; null if it has none.</param>
+internal sealed class HealthFindings(string node, string? directory)
+{
+    private readonly Lock _lock = new();
+    private readonly List<HealthProblem> _problems = [];
+    private readonly Dictionary<(string Name, string Subject), long> _readings = [];
+
+    /// <summary>A complete command line for this node.</summary>
+    public string Ccrctl(string arguments) =>
+        directory is null ? $"ccrctl {arguments}" : $"ccrctl --data {ShellWord.Quoted(directory)} {arguments}";
+
+    public void Add(HealthProblem problem)
+    {
+        lock (_lock)
+        {
+            _problems.Add(problem.Node.Length == 0 ? problem with { Node = node } : problem);
+        }
+    }
+
+    /// <summary>Records that a check could not run.</summary>
+    public void Failed(string subject, string cause) =>
+        Add(new HealthProblem(ProblemKinds.CheckFailed, HealthLevel.Unknown, subject, cause, Ccrctl("status")));
+
+    /// <summary>Records a value. Several values of one name and subject are combined.</summary>
+    public void Read(string name, string subject, long value)
+    {
+        lock (_lock)
+        {
+            _readings[(name, subject)] = _readings.TryGetValue((name, subject), out long other)
+                ? ReadingNames.Combine(name, other, value)
+                : value;
+        }
+    }
+
+    /// <summary>Adds the report of a Server, or of another manager in this process.</summary>
+    public void Include(HealthReport report)
+    {
+        foreach (HealthProblem problem in report.Problems)
+        {
+            Add(problem);
+        }
+
+        foreach (HealthReading reading in report.Readings)
+        {
+            Read(reading.Name, reading.Subject, reading.Value);
+        }
+    }
+
+    public HealthReport ToReport()
+    {
+        lock (_lock)
+        {
+            return new HealthReport(
+                0, node,
+                [
+                    .. _problems.OrderBy(one => Rank(one.Level)).ThenBy(one => one.Kind, StringComparer.Ordinal)
+                        .ThenBy(one => one.Subject, StringComparer.Ordinal).ThenBy(one => one.Node != node)
+                        .DistinctBy(one => (one.Kind, one.Subject, ProblemKinds.IsShared(one.Kind) ? "" : one.Cause)),
+                ],
+                [
+                    .. _readings.Select(one => new HealthReading(one.Key.Name, one.Key.Subject, one.Value))
+                        .OrderBy(one => one.Name, StringComparer.Ordinal)
+                        .ThenBy(one => one.Subject, StringComparer.Ordinal),
+                ]);
+        }
+    }
+
+    /// <summary>A check that could not run may hide something worse than a warning.</summary>
+    private static int Rank(HealthLevel level) => level switch
+    {
+        HealthLevel.Critical => 0,
+        HealthLevel.Warning => 2,
+        HealthLevel.Ok => 3,
+        _ => 1,
+    };
+}

@@ -1,0 +1,42 @@
+namespace Ccr.Client;
+
+/// <summary>The kinds of health problems. Alert rules rely on them, and TROUBLESHOOTING.md explains each.</summary>
+internal static class ProblemKinds
+{
+    public const string InDoubt = "in-doubt";
+    public const string Unconfirmed = "unconfirmed";
+    public const string HeuristicDamage = "heuristic-damage";
+    public const string Quarantined = "quarantined";
+    public const string PreparedBranches = "prepared-branches";
+    public const string OrphanedBranches = "orphaned-branches";
+    public const string DatabaseUnreachable = "database-unreachable";
+    public const string PeerUnreachable = "peer-unreachable";
+    public const string LogSpace = "log-space";
+    public const string LogFull = "log-full";
+    public const string DiskSpace = "disk-space";
+    public const string DiskFull = "disk-full";
+    public const string CertificateExpiry = "certificate-expiry";
+    public const string ArtemisUnprotected = "artemis-unprotected";
+    public const string StoreUnreachable = "store-unreachable";
+    public const string StoreDegraded = "store-degraded";
+    public const string TakeoverFailed = "takeover-failed";
+    public const string ServerLost = "server-lost";
+    public const string Draining = "draining";
+    public const string ManagerFailed = "manager-failed";
+    public const string CheckFailed = "check-failed";
+
+    public static IReadOnlyList<string> All { get; } =
+    [
+        InDoubt, Unconfirmed, HeuristicDamage, Quarantined, PreparedBranches, OrphanedBranches, DatabaseUnreachable,
+        PeerUnreachable, LogSpace, LogFull, DiskSpace, DiskFull, CertificateExpiry, ArtemisUnprotected,
+        StoreUnreachable, StoreDegraded, TakeoverFailed, ServerLost, Draining, ManagerFailed, CheckFailed,
+    ];
+
+    /// <summary>True if a node with this problem cannot take new transactions.</summary>
+    public static bool RefusesTransactions(string kind) =>
+        kind is LogFull or DiskFull or StoreUnreachable or Draining or ManagerFailed;
+
+    /// <summary>True if several parts of a node can notice the same problem. A report lists it once.</summary>
+    public static bool IsShared(string kind) =>
+        kind is DatabaseUnreachable or PeerUnreachable or DiskSpace or DiskFull or StoreUnreachable;
+}
