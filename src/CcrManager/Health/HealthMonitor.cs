@@ -17,7 +17,7 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     private readonly Lock _lock = new();
     private IHealthSource[] _sources = [];
     private Run? _run;
-    private volatile HealthReport? _last;
+    private volatile NodeHealth? _last;
 
     /// <summary>The limit for each source. It is longer than that of a database, and shorter than ccrctl's.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(9);
@@ -31,15 +31,15 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     }
 
     /// <summary>A report that is at most a second old. A check that fails is a problem in it.</summary>
-    public Task<HealthReport> GetAsync(CancellationToken cancellation) =>
+    public Task<NodeHealth> GetAsync(CancellationToken cancellation) =>
         Start(s_cacheTime).Report.WaitAsync(cancellation);
 
     /// <summary>Like <see cref="GetAsync"/>, but never from the cache.</summary>
-    public Task<HealthReport> RefreshAsync(CancellationToken cancellation) =>
+    public Task<NodeHealth> RefreshAsync(CancellationToken cancellation) =>
         Start(TimeSpan.Zero).Report.WaitAsync(cancellation);
 
     /// <summary>For callers that cannot await. If the current run is slow, it returns the previous report.</summary>
-    public HealthReport Recent()
+    public NodeHealth Recent()
     {
         Run run = Start(s_cacheTime);
         TimeSpan left = s_gaugeWait - time.GetElapsedTime(run.StartedAt);
@@ -72,7 +72,7 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
         }
     }
 
-    private async Task<HealthReport> CheckAllAsync(IHealthSource[] sources)
+    private async Task<NodeHealth> CheckAllAsync(IHealthSource[] sources)
     {
         HealthFindings findings = begin();
         using CancellationTokenSource late = new(Timeout, time);
@@ -95,5 +95,5 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
         }
     }
 
-    private sealed record Run(long StartedAt, Task<HealthReport> Report);
+    private sealed record Run(long StartedAt, Task<NodeHealth> Report);
 }

@@ -49,7 +49,7 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         is TransOpen or TransOpenSub or TransClose or TransRollback or AskOutcome or Acknowledge
         or LeaseActions or Enlist or Prepared
         // Servers
-        or Register or Found or Begun or Ready or NoChange or BranchRefused or Done or HealthReport
+        or Register or Found or Begun or Ready or NoChange or BranchRefused or Done or NodeHealth
         // the Location Server
         or Located
         // operators who look; the rest of a list was granted with its beginning

@@ -40,7 +40,7 @@ internal sealed class HealthFindings(string node, string? directory)
     }
 
     /// <summary>Adds the report of a Server, or of another manager in this process.</summary>
-    public void Include(HealthReport report)
+    public void Include(NodeHealth report)
     {
         foreach (HealthProblem problem in report.Problems)
         {
@@ -53,11 +53,11 @@ internal sealed class HealthFindings(string node, string? directory)
         }
     }
 
-    public HealthReport ToReport()
+    public NodeHealth ToReport()
     {
         lock (_lock)
         {
-            return new HealthReport(
+            return new NodeHealth(
                 0, node,
                 [
                     .. _problems.OrderBy(one => Rank(one.Level)).ThenBy(one => one.Kind, StringComparer.Ordinal)

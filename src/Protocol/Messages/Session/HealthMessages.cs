@@ -34,7 +34,7 @@ public sealed record AskHealth(long Reference) : SessionMessage, IReferenceMessa
 
 /// <summary>Answers <see cref="AskHealth"/>. With reference 0, a Server announces that it stops on purpose.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HealthReport(
+public sealed record NodeHealth(
     long Reference, string Node, IReadOnlyList<HealthProblem> Problems, IReadOnlyList<HealthReading> Readings)
     : SessionMessage, IReferenceMessage
 {
@@ -57,7 +57,7 @@ public sealed record HealthReport(
         writer.WriteList(C3, Readings);
     }
 
-    internal static HealthReport Read(ref BerReader reader) => new(
+    internal static NodeHealth Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), reader.ReadText(C1), reader.ReadList(C2, HealthProblem.Read),
         reader.ReadList(C3, HealthReading.Read));
 }

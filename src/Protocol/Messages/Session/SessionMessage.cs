@@ -86,7 +86,7 @@ public abstract record SessionMessage : IBerMessage
         52 => RecoverNow.Read(ref inner),
         53 => LogReached.Read(ref inner),
         54 => AskHealth.Read(ref inner),
-        55 => HealthReport.Read(ref inner),
+        55 => NodeHealth.Read(ref inner),
         56 => DrainNode.Read(ref inner),
         57 => RetirePeer.Read(ref inner),
         _ => ChoiceDecoder.Unknown<SessionMessage>(ref inner),
