@@ -18,8 +18,9 @@ public sealed class UnsupportedTests
     public async Task Refused_in_words_until_it_is_given_back(string what, string words)
     {
         using Work work = new();
-        await using Jacketed program = await Jacketed.StartAsync(
-            work.Folder, $"-- '{Path.Combine(AppContext.BaseDirectory, "programs", "unsupported")}' {what} > output");
+        await using Jacketed program = await Jacketed.ServeAsync(work.Folder);
+        program.Wrapper = ["env", "CCR_ARTEMIS_ALLOW=async-io"];
+        program.Launch($"-- '{Path.Combine(AppContext.BaseDirectory, "programs", "unsupported")}' {what} > output");
         await SaidAsync("has it\n");
         for (int asked = 0; asked < 2; asked++)
         {

@@ -14,5 +14,5 @@ internal static class JacketSignal
     private static bool IsTakenBy(int pid) =>
         ProcessStatus.Read($"/proc/{pid}") is { } status
         && (status.Catches(JacketProtocol.JacketSignal) || status.Blocks(JacketProtocol.JacketSignal))
-        && status.Filters <= SandboxCheck.OwnFilters;
+        && status.Filters <= SandboxCheck.InheritedFilters;
 }

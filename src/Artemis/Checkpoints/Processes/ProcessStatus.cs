@@ -40,6 +40,13 @@ internal sealed class ProcessStatus
 
     internal bool Catches(int signal) => (Bits("SigCgt") & Bit(signal)) != 0;
 
+    /// <summary>
+    /// Go catches every signal, so a handler alone proves nothing. The jacket also reserves over 100 GiB of addresses.
+    /// </summary>
+    internal bool HasJacket => Catches(JacketProtocol.JacketSignal)
+        && (!long.TryParse(this["VmSize"].Split(' ')[0], CultureInfo.InvariantCulture, out long kib)
+            || kib > 100 << 20);
+
     /// <summary>True for a thread that has exited while others of its process still run.</summary>
     internal bool HasEnded => this["State"].StartsWith('Z');
 

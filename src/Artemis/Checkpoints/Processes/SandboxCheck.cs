@@ -14,8 +14,8 @@ internal static class SandboxCheck
         ("CapBnd", "its capability bounding set"),
     ];
 
-    /// <summary>Filters that this process has, and that whatever it starts has too.</summary>
-    internal static int OwnFilters { get; } = ProcessStatus.Read("/proc/self")?.Filters ?? 0;
+    /// <summary>The filters that a program starts with: those of this process, and the launcher's.</summary>
+    internal static int InheritedFilters { get; } = (ProcessStatus.Read("/proc/self")?.Filters ?? 0) + 1;
 
     /// <summary>Why no checkpoint may be asked for; null: one may.</summary>
     /// <param name="pid">The program.</param>
@@ -42,9 +42,9 @@ internal static class SandboxCheck
 
     /// <summary>True for a process whose threads all take the signal, now and without harm.</summary>
     internal static bool IsReady(int pid) =>
-        ProcessStatus.OfLiving(pid) is { } status && status.Catches(JacketProtocol.JacketSignal)
+        ProcessStatus.OfLiving(pid) is { HasJacket: true } status
         && (status.Threads == 1 ? [status] : ProcFiles.Threads($"/proc/{pid}").Select(ProcessStatus.Read))
-            .All(thread => thread is { IsStopped: false, HasEnded: false } && thread.Filters <= OwnFilters
+            .All(thread => thread is { IsStopped: false, HasEnded: false } && thread.Filters <= InheritedFilters
                 && (status.Threads == 1 || !thread.Blocks(JacketProtocol.JacketSignal)));
 
     /// <summary>
@@ -67,6 +67,12 @@ internal static class SandboxCheck
 
         string? thread = ProcFiles.Threads(path).FirstOrDefault(
             one => ProcessStatus.Read(one)?.Blocks(JacketProtocol.JacketSignal) ?? false);
+        if (thread is not null && ProcessStatus.Read(thread)?["Name"] is ['i', 'o', 'u', '-', ..])
+        {
+            return "The program uses io_uring, which cannot be saved. Start it again without async-io in "
+                + "CCR_ARTEMIS_ALLOW, so that it falls back to ordinary I/O.";
+        }
+
         return thread is null
             ? null
             : $"Thread {Path.GetFileName(thread)} of the program blocks all signals, so it cannot be paused. The C "
@@ -76,18 +82,20 @@ internal static class SandboxCheck
     private static string? Objection(int pid, ProcessStatus program, Launcher? launcher)
     {
         string path = $"/proc/{pid}";
+        int filters = launcher?.Status.Filters ?? InheritedFilters;
         string? ofThreads = program.Threads == 1
-            ? OfThread(path, program)
-            : ProcFiles.Threads(path).Select(one => OfThread(one, ProcessStatus.Read(one))).FirstOrDefault(Is);
+            ? OfThread(path, program, filters)
+            : ProcFiles.Threads(path).Select(one => OfThread(one, ProcessStatus.Read(one), filters)).FirstOrDefault(Is);
         return ofThreads ?? (launcher is null ? null : OfRights(program, launcher.Status) ?? OfPlaces(path, launcher));
 
         static bool Is(string? why) => why is not null;
     }
 
-    private static string? OfThread(string path, ProcessStatus? thread) =>
-        thread?.Filters > OwnFilters
+    private static string? OfThread(string path, ProcessStatus? thread, int inherited) =>
+        thread?.Filters > inherited
             ? $"The program has installed a sandbox (seccomp; thread {Path.GetFileName(path)}). The filter might kill "
-                + "it during a checkpoint, and a restart could not restore the filter. Run it without its sandbox."
+                + "it during a checkpoint, and a restart could not restore the filter. Turn the sandbox off if the "
+                + "program has such a setting. One that has none, such as sshd, must run outside the group."
             : null;
 
     private static string? OfRights(ProcessStatus program, ProcessStatus launcher)

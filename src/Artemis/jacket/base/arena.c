@@ -3,6 +3,7 @@
 #include "arena.h"
 #include <fcntl.h>
 #include <sys/mman.h>
+#include "spare.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -101,7 +102,7 @@ long read_whole(const char *path)
 long read_into(unsigned index, const char *path)
 {
     struct table *text = table(index);
-    long fd = RAW(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC, 0);
+    long fd = RAW_SPARE(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC, 0);
     if (fd < 0)
         return fd;
     uint64_t length = 0;
@@ -119,7 +120,7 @@ bool own_fd_set(enum own_fd which, int fd)
     if (fd < 0)
         return false;
     if (fd < JACKET_FD_FIRST) {
-        long moved = RAW(SYS_fcntl, fd, F_DUPFD_CLOEXEC, JACKET_FD_FIRST);
+        long moved = RAW_SPARE(SYS_fcntl, fd, F_DUPFD_CLOEXEC, JACKET_FD_FIRST);
         RAW(SYS_close, fd);
         if (moved < 0)
             return false;

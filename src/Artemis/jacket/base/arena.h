@@ -39,7 +39,7 @@ enum scratch {
 enum leading { LEADING_NOBODY = 0, LEADING_LOOKS = 1, LEADING_STANDS = 2 };
 
 /* The jacket's own descriptors; -1 when not open. */
-enum own_fd { OWN_SOCKET, OWN_USERFAULT, OWN_PAGEMAP, OWN_MEMORY, OWN_SLAB, OWN_FD_COUNT };
+enum own_fd { OWN_SOCKET, OWN_USERFAULT, OWN_PAGEMAP, OWN_MEMORY, OWN_SLAB, OWN_TASKS, OWN_FD_COUNT };
 
 #define ARENA_TABLE_BYTES (4ull << 30)
 #define ARENA_STACK_BYTES (256 * 1024)
@@ -83,6 +83,7 @@ struct arena {
     uint64_t last_number;         /* last that went TENTATIVE */
     uint64_t entered_ns;          /* when the leader entered the handler */
     uint64_t deadline_ns;
+    uint64_t descriptor_limit;    /* the program's soft limit, which is raised while all threads are paused */
     uint64_t start_brk;
     uint64_t jacket_text;
     uint64_t jacket_inode, jacket_device; /* as the memory map tells them */

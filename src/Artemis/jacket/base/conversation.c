@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <sys/utsname.h>
 #include "arena.h"
+#include "spare.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -91,7 +92,7 @@ static bool open_socket(void)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     copy_octets(address.sun_path, ARENA->socket_path, sizeof address.sun_path);
-    long fd = RAW(SYS_socket, AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    long fd = RAW_SPARE(SYS_socket, AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
     struct timeval patience = {PATIENCE_SECONDS, 0};

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include "common.h"
 #include "names.h"
+#include "spare.h"
 #include "syscalls.h"
 
 #define NAME_BYTES 4096
@@ -21,7 +22,7 @@ void watched_note(const char *path, uint32_t mask)
 {
     char note[GROUP_PATH_BYTES], name[NAME_BYTES];
     struct stat file;
-    long fd = RAW(SYS_openat, AT_FDCWD, path, O_PATH | O_CLOEXEC | (mask & IN_DONT_FOLLOW ? O_NOFOLLOW : 0), 0);
+    long fd = RAW_SPARE(SYS_openat, AT_FDCWD, path, O_PATH | O_CLOEXEC | (mask & IN_DONT_FOLLOW ? O_NOFOLLOW : 0));
     numbered_path(note, sizeof note, "/proc/self/fd/", (uint64_t)fd, "");
     long length = RAW(SYS_readlink, note, name, sizeof name - 1);
     if (length > 0 && RAW(SYS_fstat, fd, &file) == 0) {

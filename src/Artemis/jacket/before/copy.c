@@ -30,6 +30,7 @@ static bool copy_octets_of(long from, long to)
 static void copy(uint64_t unused)
 {
     (void)unused;
+    RAW(SYS_close_range, 0, 1, 0); /* in its own copy of the table, which may be full */
     long from = RAW(SYS_openat, AT_FDCWD, KEEPER->path, O_RDONLY | O_CLOEXEC, 0);
     long to = RAW(SYS_openat, AT_FDCWD, KEEPER->kept, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     KEEPER->has_copied = from >= 0 && to >= 0 && (RAW(SYS_ioctl, to, FICLONE, from) == 0 || copy_octets_of(from, to)) &&

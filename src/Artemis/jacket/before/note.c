@@ -5,6 +5,7 @@
 #include "arena.h"
 #include "common.h"
 #include "keeper.h"
+#include "spare.h"
 #include "syscalls.h"
 
 #define CLOCK_FOR_NOTES 1 /* CLOCK_MONOTONIC: a restart sets it back to what it was at the checkpoint */
@@ -77,7 +78,7 @@ void note_of(struct change *change, const char *what, const struct found *of, ui
 uint64_t find_path(int folder, const char *path)
 {
     char link[48];
-    long fd = RAW(SYS_openat, folder, path, O_PATH | O_CLOEXEC, 0);
+    long fd = RAW_SPARE(SYS_openat, folder, path, O_PATH | O_CLOEXEC, 0);
     if (fd < 0)
         return 0;
     numbered_path(link, sizeof link, "/proc/thread-self/fd/", (uint64_t)fd, "");

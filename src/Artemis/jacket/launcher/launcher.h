@@ -87,6 +87,9 @@ void refuse_by_headers(int file, const char *exe);
 void probe_kernel(char *const *environment);
 void fix_addresses(void);
 
+/* async_io.c: needs the capabilities that enter_namespaces leaves. */
+void hide_async_io(char *const *environment);
+
 /* environment.c */
 char **jacket_environment(char *const *users, const struct options *options);
 void check_library(const struct options *options);

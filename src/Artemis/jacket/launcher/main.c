@@ -103,6 +103,7 @@ static void prepare_restart(const struct options *options, struct launch *launch
 {
     read_record(options->launch_file, launch);
     launch->environment = jacket_environment(launch->environment, options);
+    launch->limits[RLIMIT_NOFILE].rlim_cur = launch->limits[RLIMIT_NOFILE].rlim_max; /* the jacket lowers it last */
     set_limits(launch);
     /* The jacket goes back to the folder that the program stood in; here a relative name must only mean the same. */
     if (!options->is_group && chdir(launch->cwd) != 0)
@@ -129,5 +130,6 @@ int main(int count, char **arguments)
         write_record(options.launch_file, &launch);
     fix_addresses();
     enter_namespaces(&options);
+    hide_async_io(launch.environment);
     return supervise(&launch, &options);
 }

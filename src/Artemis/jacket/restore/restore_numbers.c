@@ -31,14 +31,14 @@ void raise_limit(void)
 void make_room_aside(void)
 {
     const struct descriptor *all = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor);
-    int64_t highest = JACKET_FD_FIRST + 7;
+    int64_t highest = 0;
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_DESCRIPTORS, struct descriptor); i++)
         if (all[i].fd > highest)
             highest = all[i].fd;
-    ARENA->aside_first = (int32_t)highest + 1;
+    ARENA->aside_first = highest < JACKET_FD_FIRST + 8 ? JACKET_FD_FIRST + 8 : (int32_t)highest + 1;
     raise_limit();
     for (unsigned i = 0; i < OWN_FD_COUNT; i++) {
-        if (ARENA->own_fds[i] < 0 || highest < JACKET_FD_FIRST + 8)
+        if (ARENA->own_fds[i] < 0 || highest < JACKET_FD_FIRST)
             continue;
         long moved = put_aside(ARENA->own_fds[i]);
         if (moved < 0)

@@ -122,6 +122,7 @@ static void go_on(void)
     signals_restore(state->pid, self->tid);
     held_stop_again();
     process_start_timers(state);
+    process_restrict(state);
     struct context context = self->context;
     plan_close();
     ARENA->standing.word = 0;

@@ -22,6 +22,7 @@
 #include "shared_marks.h"
 #include "signals.h"
 #include "slab.h"
+#include "spare.h"
 #include "start.h"
 #include "stopped.h"
 #include "syscalls.h"
@@ -99,7 +100,7 @@ static bool track_from_now(void)
 /* One of several: nothing is looked at before all stand, and nobody goes on before all have looked. */
 static void lead_in_cut(void)
 {
-    if (!start_may_be_saved() || !stand_still() || !track_from_now()) {
+    if (!track_from_now()) {
         conversation_failed(ARENA->failure_code, ARENA->failure_text);
         return;
     }
@@ -114,13 +115,9 @@ static void lead_in_cut(void)
     held_stop_again();
 }
 
-/* Runs on the arena's stack while all stand. */
-static void lead(void)
+static void lead_alone(void)
 {
-    ARENA->in_group = (asked()->flags & PREPARE_STAND) != 0;
-    if (ARENA->in_group)
-        return lead_in_cut();
-    if (!stand_still() || !take()) {
+    if (!take()) {
         conversation_failed(ARENA->failure_code, ARENA->failure_text);
         return;
     }
@@ -128,6 +125,23 @@ static void lead(void)
     bool files = table(SECTION_CAPTURES)->used != 0;
     if (files || (asked()->flags & PREPARE_GROUP))
         conversation_wait_resume(asked()->number);
+}
+
+/* Runs on the arena's stack while all stand. */
+static void lead(void)
+{
+    ARENA->in_group = (asked()->flags & PREPARE_STAND) != 0;
+    if ((ARENA->in_group && !start_may_be_saved()) || !stand_still()) {
+        conversation_failed(ARENA->failure_code, ARENA->failure_text);
+        return;
+    }
+    struct rlimit limit = spare_begin();
+    ARENA->descriptor_limit = limit.rlim_cur;
+    if (ARENA->in_group)
+        lead_in_cut();
+    else
+        lead_alone();
+    spare_end(limit);
 }
 
 static void look(void)

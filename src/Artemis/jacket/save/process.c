@@ -45,6 +45,8 @@ static bool has_no_keys(void)
         count++;
     for (unsigned i = 0; i < count; i++)
         RAW(SYS_pkey_free, keys[i]);
+    if (count == 0 && keys[0] != -ENOSPC)
+        return true; /* a filter denies the call, to the program too */
     return count == KEYS || fail(FAILURE_UNSUPPORTED, "The program has protection keys (pkey_alloc), or memory that "
                                                       "may only be executed, which cannot be saved.");
 }
@@ -180,6 +182,7 @@ bool process_save(void)
         save_interval(timer, &state->timers[timer]);
     for (int limit = 0; limit < 16; limit++)
         RAW(SYS_prlimit64, 0, limit, 0, &state->limits[limit]);
+    state->limits[RLIMIT_NOFILE].rlim_cur = ARENA->descriptor_limit;
     const struct thread *threads = TABLE_AT(SECTION_THREADS, struct thread);
     for (uint32_t i = 0; i < TABLE_COUNT_OF(SECTION_THREADS, struct thread); i++)
         if (threads[i].tid == state->pid)
@@ -189,10 +192,10 @@ bool process_save(void)
 
 void process_restore(const struct process_state *state)
 {
-    for (int limit = 0; limit < 16; limit++) {
+    for (int limit = 0; limit < 16; limit++) { /* priorities, locked memory, threads and timers count against them */
         struct rlimit now;
         RAW(SYS_prlimit64, 0, limit, 0, &now);
-        now.rlim_cur = state->limits[limit].rlim_cur < now.rlim_max ? state->limits[limit].rlim_cur : now.rlim_max;
+        now.rlim_cur = now.rlim_max;
         RAW(SYS_prlimit64, 0, limit, &now, 0);
     }
     RAW(SYS_umask, state->umask);
@@ -200,6 +203,17 @@ void process_restore(const struct process_state *state)
     for (int signal = 1; signal <= 64; signal++)
         if (signal != SIGKILL && signal != SIGSTOP)
             RAW(SYS_rt_sigaction, signal, &state->actions[signal], 0, 8);
+}
+
+void process_restrict(const struct process_state *state)
+{
+    for (int limit = 0; limit < 16; limit++) {
+        struct rlimit now, saved = state->limits[limit];
+        RAW(SYS_prlimit64, 0, limit, 0, &now);
+        now.rlim_max = saved.rlim_max < now.rlim_max ? saved.rlim_max : now.rlim_max;
+        now.rlim_cur = saved.rlim_cur < now.rlim_max ? saved.rlim_cur : now.rlim_max;
+        RAW(SYS_prlimit64, 0, limit, &now, 0);
+    }
     if (state->dumpable <= 1)
         RAW(SYS_prctl, PR_SET_DUMPABLE, state->dumpable, 0, 0, 0);
 }

@@ -45,8 +45,10 @@ struct process_state {
 /* Asked before anybody is stopped, and again when all stand. */
 bool process_may_be_saved(void);
 bool process_save(void);
-/* Limits, umask, signal handlers, and what prctl has set. */
+/* Umask, signal handlers, and what prctl has set. */
 void process_restore(const struct process_state *state);
 void process_start_timers(const struct process_state *state);
+/* Limits and PR_SET_DUMPABLE. They come last, because they may forbid what a restart has to do. */
+void process_restrict(const struct process_state *state);
 
 #endif

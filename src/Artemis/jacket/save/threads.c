@@ -10,6 +10,7 @@
 #include "arena.h"
 #include "common.h"
 #include "signals.h"
+#include "spare.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -105,8 +106,10 @@ static bool first_time(uint32_t tid, uint32_t round)
 static long signal_others(uint32_t pid, uint32_t self, uint32_t round)
 {
     uint8_t *listing = table(SCRATCH_TASKS)->data;
-    long folder = RAW(SYS_openat, AT_FDCWD, "/proc/self/task", O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
-    if (folder < 0)
+    if (ARENA->own_fds[OWN_TASKS] < 0) /* it stays open: running threads compete for free descriptors */
+        own_fd_set(OWN_TASKS, (int)RAW_SPARE(SYS_openat, AT_FDCWD, "/proc/self/task", O_DIRECTORY | O_CLOEXEC, 0));
+    long folder = ARENA->own_fds[OWN_TASKS];
+    if (RAW(SYS_lseek, folder, 0, SEEK_SET) < 0)
         return -1;
     long got, others = 0;
     while ((got = RAW(SYS_getdents64, folder, listing, 1 << 20)) > 0)
@@ -123,7 +126,6 @@ static long signal_others(uint32_t pid, uint32_t self, uint32_t round)
         }
     struct stat count;
     bool complete = RAW(SYS_fstat, folder, &count) == 0 && (long)count.st_nlink - 3 == others;
-    RAW(SYS_close, folder);
     return complete ? others : LISTING_INCOMPLETE;
 }
 
@@ -135,7 +137,8 @@ bool threads_stop(uint64_t timeout_ms)
         uint32_t parked = ARENA->standing.parked;
         long others = signal_others(pid, self, ARENA->standing.round);
         if (others < 0)
-            return fail(FAILURE_SYSTEM, "/proc/self/task cannot be read.");
+            return fail(FAILURE_SYSTEM, "The program's threads cannot be listed: it has reached its hard limit of "
+                                        "open files. Raise that (LimitNOFILE, ulimit -Hn).");
         if (parked == (uint32_t)others && ARENA->slots == parked + 1) {
             table(SECTION_THREADS)->used = ARENA->slots * sizeof(struct thread);
             return true;
