@@ -54,7 +54,7 @@ public sealed record VerifyReport(
                 entries[one.Number] =
                 [
                     .. image.Pages.InOrder().Span,
-                    .. image.Files.Values.SelectMany(f => f.Blocks.InOrder().ToArray()),
+                    .. FilePacks.TablesOf(image, segments).SelectMany(table => table.ToArray()),
                 ];
             }
             catch (InvalidDataException)

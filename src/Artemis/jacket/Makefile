@@ -7,7 +7,7 @@
 #   save     a checkpoint
 #   restore  a restart
 #   group    what process 1 of the namespace does for several processes
-# The relocator, which the launcher contains: every .c in relocator/ and base/.
+# The relocator and the restorer, which the launcher contains: every .c in relocator/ and base/.
 ORDER = base before hooks save restore group
 OUT ?= .
 CC = gcc
@@ -22,12 +22,13 @@ LAUNCHER_SOURCES = $(wildcard launcher/*.c)
 HEADERS = $(wildcard *.h $(ORDER:%=%/*.h) launcher/*.h relocator/*.h)
 OBJECTS = $(SOURCES:%.c=$(OUT)/objects/%.o)
 LAUNCHER_OBJECTS = $(LAUNCHER_SOURCES:%.c=$(OUT)/objects/run/%.o)
-RELOCATOR_OBJECTS = $(patsubst %.c,$(OUT)/objects/%.o,$(wildcard relocator/*.c base/*.c))
+RELOCATOR_OBJECTS = $(patsubst %.c,$(OUT)/objects/%.o,$(filter-out %/restorer.c,$(wildcard relocator/*.c base/*.c)))
 
 all: $(OUT)/libjacket.so $(OUT)/jacket-run
 
 $(OUT)/libjacket.so: $(OBJECTS)
-	@$(CC) -shared -Wl,-z,now -Wl,-z,relro -Wl,-z,nodelete -Wl,-z,initfirst -Wl,-soname,libjacket.so -o $@ $(OBJECTS)
+	@$(CC) -shared -Wl,-z,now -Wl,-z,relro -Wl,-z,nodelete -Wl,-z,initfirst -Wl,-soname,libjacket.so \
+	  -Wl,-z,nopack-relative-relocs -o $@ $(OBJECTS)
 
 $(OUT)/jacket-run: $(LAUNCHER_OBJECTS)
 	@$(CC) -o $@ $(LAUNCHER_OBJECTS)
@@ -36,7 +37,10 @@ $(OUT)/jacket-run: $(LAUNCHER_OBJECTS)
 $(OUT)/objects/relocator.so: $(RELOCATOR_OBJECTS)
 	@$(CC) -shared -nostdlib -s -Wl,--gc-sections,-z,defs,-z,now,-z,initfirst,-Ttext-segment=0x5f0000000000 -o $@ $^
 
-$(OUT)/objects/run/launcher/relocation.o: $(OUT)/objects/relocator.so
+$(OUT)/objects/restorer: $(RELOCATOR_OBJECTS) $(OUT)/objects/relocator/restorer.o
+	@$(CC) -static -no-pie -nostdlib -s -Wl,--gc-sections,--no-relax,-Ttext-segment=0x5f0000000000 -o $@ $^
+
+$(OUT)/objects/run/launcher/relocation.o: $(OUT)/objects/relocator.so $(OUT)/objects/restorer
 $(OUT)/objects/run/launcher/relocation.o: LAUNCHER_FLAGS += -Wa,-I$(OUT)/objects
 
 $(OUT)/objects/%.o: %.c $(HEADERS) Makefile

@@ -55,6 +55,11 @@
 /* In COMMON_FOLDER at a restart: the relocator. Its name tells it which plan to read. */
 #define RELOCATOR_OF_ONE "relocate-one.so"
 #define RELOCATOR_OF_SEVERAL "relocate-several.so"
+/* Or, for a jacket that writes its layout (save/layout.c): the restorer, which is executed instead of the program. */
+#define RESTORER_OF_ONE "restore-one"
+#define RESTORER_OF_SEVERAL "restore-several"
+/* In the flags of a plan: this is a trial restore, and the program must not run. */
+#define PLAN_TRIAL 0x100u
 
 /* What a command that has joined the group was given as 0, 1 and 2. */
 struct joined_streams {
@@ -182,7 +187,7 @@ enum section {
     SECTION_LOCKS = 9,       /* jacket's own */
     SECTION_WATCHES = 10,    /* jacket's own: epoll, inotify */
     SECTION_SIGNALS = 11,    /* jacket's own: sent, and not yet taken */
-    SECTION_SOURCES = 12,    /* plan: struct source: files that hold pages */
+    SECTION_SOURCES = 12,    /* plan: struct source: files that hold pages. Slab: see save/layout.c */
     SECTION_EXTENTS = 13,    /* plan: struct extent: where each run of pages is read from */
     SECTION_GUARDS = 14,     /* struct run: pages that end a program which touches them */
     SECTION_START = 15,      /* struct start, strings. In a head of GROUP_VERSION: the heads of its processes */

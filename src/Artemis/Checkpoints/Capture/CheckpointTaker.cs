@@ -19,6 +19,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(1);
     private readonly Slabs _slabs = new();
     private readonly BusyFiles _busyFiles = new();
+    private readonly ManifestCapture _manifest = new(store);
     private HashSet<int> _lastFrozen = []; // nothing was against these: that can wait until they are paused
     private bool _hasSeveral; // a jacket has said so, and no checkpoint has found the first process alone since
 
@@ -112,13 +113,17 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private async Task<StoredCheckpoint> TakeOnceAsync(
         JacketListener jackets, JacketConnection? alone, TimeSpan timeout, CancellationToken cancellation)
     {
-        using FrozenGroup frozen = new() { Reader = new FileReader(options.Folder.Root, _busyFiles) };
+        using FrozenGroup frozen = new()
+        {
+            Reader = new FileReader(options.Folder.Root, _busyFiles),
+            Manifest = _manifest,
+        };
         try
         {
             await (alone is null
                 ? FreezeGroupAsync(jackets, frozen, timeout, cancellation)
                 : FreezeOneAsync(alone, frozen, timeout, cancellation)).ConfigureAwait(false);
-            return await Task.Run(() => Store(frozen), cancellation).ConfigureAwait(false);
+            return await Task.Run(() => StoreIfItFits(frozen), cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
@@ -145,7 +150,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         }
 
         await AwaitReachableAsync(() => SandboxCheck.Unreachable(alone.Pid), cancellation).ConfigureAwait(false);
-        (frozen.Number, frozen.Before) = (store.NextNumber(), store.Live);
+        (frozen.Number, frozen.Before, frozen.Pid) = (store.NextNumber(), store.Live, alone.Pid);
         await new SingleProcessFreeze(alone, frozen, _slabs[MemberHead.FirstSlot], options)
             .RunAsync(timeout, cancellation).ConfigureAwait(false);
     }
@@ -161,7 +166,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         }
 
         await Task.WhenAll(options.Participants.Select(one => one.PausingAsync(cancellation))).ConfigureAwait(false);
-        frozen.Number = store.NextNumber();
+        (frozen.Number, frozen.Pid) = (store.NextNumber(), init);
         ProcessFreezer freezer = new(jackets.All, init, frozen.Number, timeout, options.Time);
         MultiProcessFreeze cut = new(freezer, frozen, _slabs, store, options);
         try
@@ -191,20 +196,19 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             _slabs[slot].Map(length);
         }
 
-        StoredCheckpoint taken = StoreIfItFits(CheckpointOf(frozen, files));
+        StoredCheckpoint taken = store.Store(CheckpointOf(frozen, files));
         foreach ((int slot, (long length, bool isFull)) in frozen.Slabs)
         {
             _slabs[slot].Used(length, isFull);
         }
 
         _slabs.KeepOnly(frozen.Slabs.Keys);
-        if (changed.Count > 0)
+        if ((changed.Count > 0 ? changed[0].Version.Path : _manifest.Missed) is { } path)
         {
             store.Append(taken);
             throw new RetryCheckpointException(
                 Failure.Passing,
-                $"'{changed[0].Version.Path}' changed while it was being read. It will be read while the program is "
-                + "paused.");
+                $"'{path}' changed while it was being read. It will be read while the program is paused.");
         }
 
         WastedPause = frozen.Members.Count > 0 ? TimeSpan.Zero : WastedPause; // several often need a second try
@@ -228,15 +232,15 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     /// <summary>
     /// While the disk is full, each pause is wasted and longer than usual, so checkpoints are tried less often.
     /// </summary>
-    private StoredCheckpoint StoreIfItFits(CapturedCheckpoint checkpoint)
+    private StoredCheckpoint StoreIfItFits(FrozenGroup frozen)
     {
         try
         {
-            return store.Store(checkpoint);
+            return Store(frozen);
         }
         catch (IOException e) when (StoreFullException.Means(e))
         {
-            WastedPause += TimeSpan.FromMicroseconds(checkpoint.Figures.PauseNs / 1000.0);
+            WastedPause += TimeSpan.FromMicroseconds(Math.Max(frozen.PauseNs, (long)frozen.Progress.ElapsedNs) / 1e3);
             throw;
         }
     }

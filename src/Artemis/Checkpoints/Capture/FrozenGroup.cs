@@ -9,11 +9,18 @@ internal sealed class FrozenGroup : IDisposable
     private List<CapturedFile> _files = [];
     private List<(string Path, FileState State)>? _inFolders;
     private IOException? _failure;
+    private CapturedFile[]? _manifest;
 
     internal long Number { get; set; }
 
     /// <summary>For the files that it writes.</summary>
     internal required FileReader Reader { get; init; }
+
+    /// <summary>For the files that it maps or reads.</summary>
+    internal required ManifestCapture Manifest { get; init; }
+
+    /// <summary>The process that has the program's descriptors.</summary>
+    internal int Pid { get; set; }
 
     /// <summary>The checkpoint that this one builds on, or null.</summary>
     internal CheckpointImage? Before { get; set; }
@@ -60,6 +67,7 @@ internal sealed class FrozenGroup : IDisposable
         {
             _files = FileCapture.Read(pid, new SlabView(Head), Before, Reader);
             DirectoryCapture.Read(_inFolders!, Before, _files, Reader);
+            _manifest = Manifest.NeedsPause ? ReadManifest() : null;
             Reader.EndPause();
         }
         catch (IOException e)
@@ -90,8 +98,11 @@ internal sealed class FrozenGroup : IDisposable
             }
         }
 
-        return _files;
+        return [.. _files, .. _manifest ?? ReadManifest()];
     }
 
     public void Dispose() => Reader.Dispose();
+
+    private CapturedFile[] ReadManifest() =>
+        Manifest.Read(Pid, Members.Count > 0 ? ProcessResources.AllOf(Members) : ProcessResources.AllOf(Head), _files);
 }

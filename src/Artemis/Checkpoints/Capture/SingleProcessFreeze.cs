@@ -8,7 +8,7 @@ namespace Ccr.Artemis;
 internal sealed class SingleProcessFreeze(
     JacketConnection member, FrozenGroup frozen, Slab slab, CheckpointServerOptions options)
 {
-    private bool ReadsFolders => options.Settings.Files.Count > 0;
+    private bool ReadsFolders => options.Settings.Files.Count > 0 || frozen.Manifest.NeedsPause;
 
     /// <summary>Runs from the signal until the program resumes.</summary>
     internal async Task RunAsync(TimeSpan timeout, CancellationToken cancellation)

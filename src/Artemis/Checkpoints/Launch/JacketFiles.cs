@@ -61,6 +61,7 @@ public static class JacketFiles
         "restart", .. Common(group, launch.Library ?? new PinnedJacket(Library, Library)), "--monotonic-ns",
         launch.MonotonicNs.ToString(CultureInfo.InvariantCulture),
         .. launch.IsGroup ? ["--processes", "several"] : Array.Empty<string>(),
+        .. launch.UsesRestorer ? ["--start", "restorer"] : Array.Empty<string>(),
     ];
 
     private static string[] Common(GroupFolder group, PinnedJacket library) =>
@@ -74,12 +75,13 @@ public static class JacketFiles
             ? ["--network", settings.Doors.Count > 0 ? "doors" : "own", "--part", $"{settings.OwnHost}"]
             : [];
 
-    internal static Process Start(string[] arguments)
+    internal static Process Start(string[] arguments, bool hasOwnStreams = false)
     {
         // NuGet lets only the user who unpacks a package execute its files. The loader needs only to read them.
         bool forAll = !OperatingSystem.IsLinux() || File.GetUnixFileMode(Launcher).HasFlag(UnixFileMode.OtherExecute);
         ProcessStartInfo start =
             forAll ? new(Launcher, arguments) : new("/lib64/ld-linux-x86-64.so.2", [Launcher, .. arguments]);
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = hasOwnStreams;
         return Process.Start(start) ?? throw new IOException($"'{Launcher}' could not be started.");
     }
 }
@@ -96,4 +98,7 @@ public sealed record RestartLaunch(long Number, ulong MonotonicNs)
 
     /// <summary>True for a checkpoint of several processes, which the library creates.</summary>
     internal bool IsGroup { get; init; }
+
+    /// <summary>False for a jacket of release 0.2.0 or earlier, which needs the executable and the loader.</summary>
+    internal bool UsesRestorer { get; init; }
 }

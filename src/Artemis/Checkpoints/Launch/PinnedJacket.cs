@@ -57,7 +57,6 @@ internal sealed record PinnedJacket(string File, string SeenAs)
     private static bool MayBeExecuted(string path)
     {
         using SafeFileHandle file = Libc.OpenWithoutLock(path, Libc.OpenReadOnly, 0);
-        nint at = Libc.mmap(0, JacketProtocol.PageBytes, Libc.ProtRead | Libc.ProtExecute, Libc.MapPrivate, file, 0);
-        return at != -1 && Libc.munmap(at, JacketProtocol.PageBytes) == 0;
+        return NamedFiles.MayBeExecuted(file);
     }
 }

@@ -1,23 +1,30 @@
 namespace Ccr.Artemis;
 
-/// <summary>
-/// Splits a checkpoint of several processes for <see cref="ProgramRestart"/>, into one plan for each process.
-/// </summary>
-internal static class GroupPlans
+/// <summary>Writes the plans of a restart or a trial restore, one for each process.</summary>
+/// <param name="folder">The group.</param>
+/// <param name="segments">Where the pages are.</param>
+/// <param name="editor">Knows where the files are that the program does not write.</param>
+/// <param name="library">What the processes had loaded.</param>
+/// <param name="root">The root directory of the processes, if that is not this one's.</param>
+internal sealed class GroupPlans(
+    GroupFolder folder, SegmentStore segments, HeadEditor editor, PinnedJacket? library, string root = "")
 {
-    /// <param name="folder">The group.</param>
-    /// <param name="head">The combined header.</param>
+    /// <summary>Returns the headers of several processes, or none for a single process.</summary>
+    /// <param name="head">The checkpoint's header.</param>
     /// <param name="pages">Its pages, by ascending address.</param>
-    /// <param name="segments">Where the pages are.</param>
     /// <param name="files">Where the captured files are opened now, by 1 + their index.</param>
-    /// <param name="library">What the processes had loaded.</param>
-    internal static List<MemberHead> Write(
-        GroupFolder folder, byte[] head, ReadOnlySpan<PageEntry> pages, SegmentStore segments,
-        IReadOnlyDictionary<int, string> files, PinnedJacket? library)
+    internal List<MemberHead> Write(byte[] head, ReadOnlySpan<PageEntry> pages, IReadOnlyDictionary<int, string> files)
     {
+        if (!new SlabView(head).IsGroup)
+        {
+            LaunchRecord.Rewrite(root + folder.LaunchRecord, new SlabView(head)[Section.Start]);
+            PlanWriter.Write(root + folder.Plan, editor.Edit(head), pages, segments, folder.Segments, files, library);
+            return [];
+        }
+
         FileKey[] keys = KeysOf(head);
         Dictionary<FileKey, string> paths = files.ToDictionary(file => keys[file.Key - 1], file => file.Value);
-        Array.ForEach(Directory.CreateDirectory(folder.Plans).GetFiles(), old => old.Delete());
+        Array.ForEach(Directory.CreateDirectory(root + folder.Plans).GetFiles(), old => old.Delete());
         List<MemberHead> members = GroupHead.Read(new SlabView(head));
         int next = 0;
         foreach (MemberHead member in members)
@@ -31,7 +38,8 @@ internal static class GroupPlans
             Dictionary<int, string> opened = KeysOf(member.Head).Index().Where(one => paths.ContainsKey(one.Item))
                 .ToDictionary(one => one.Index + 1, one => paths[one.Item]);
             PlanWriter.Write(
-                folder.PlanOf(member.InnerPid), member.Head, [.. own], segments, folder.Segments, opened, library);
+                root + folder.PlanOf(member.InnerPid), editor.Edit(member.Head), [.. own], segments, folder.Segments,
+                opened, library);
         }
 
         return members;

@@ -55,6 +55,10 @@ internal sealed class PendingRestore(GroupFolder folder, CheckpointImage image, 
         }
     }
 
+    /// <summary>Its HELLO names the restorer.</summary>
+    private string ExecutableOf(JacketConnection member) =>
+        ProcessResources.Of(members.First(one => one.Slot == member.Slot).Head)?.Command()[0] ?? member.Hello.Exe;
+
     /// <summary>Gives a process its plan, and waits until it is restored. True if it was the last one.</summary>
     internal async Task<bool> BuildAsync(JacketConnection member, CancellationToken cancellation)
     {
@@ -76,7 +80,7 @@ internal sealed class PendingRestore(GroupFolder folder, CheckpointImage image, 
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
-            string who = member.Slot > MemberHead.InitSlot ? $"A process of {member.Hello.Exe}" : "The program";
+            string who = member.Slot > MemberHead.InitSlot ? $"A process of {ExecutableOf(member)}" : "The program";
             Restored.TrySetException(new CheckpointFailedException($"{who} could not be restored: {e.Message}", e));
             return false;
         }

@@ -68,18 +68,28 @@ internal sealed class ProgramRestart(
         long number = Choose();
         try
         {
+            options.Folder.NoteRestarting(true);
             CheckpointImage image = store.Segments.ImageOf(number);
             ReadOnlyMemory<PageEntry> pages = image.Pages.InOrder();
             byte[] head = store.Segments.Of(number)!.ReadMetadata().Head;
             Check(number, image, pages, cancellation);
             ProcessorCheck.Run(head, image, store.Segments, request.Processor);
             PinnedJacket? library = LibraryRestore.PutBack(options.Folder, number, image, store.Segments, head);
-            Dictionary<int, string> files = request.RestoresFiles ? RestoreFiles(number, image, head) : [];
-            PendingRestore restore = new(options.Folder, image, WritePlans(head, pages.Span, files, library));
+            HeadEditor editor = new(isTrial: false);
+            FileManifest? manifest = FileManifest.Of(image, store.Segments);
+            Dictionary<int, string> files = request.RestoresFiles ? RestoreFiles(number, image, head, manifest) : [];
+            if (manifest is not null)
+            {
+                ManifestRestore.ProvideFiles(manifest, new(options.Folder, store.Segments), editor, request.Tell);
+            }
+
+            GroupPlans plans = new(options.Folder, store.Segments, editor, library);
+            PendingRestore restore = new(options.Folder, image, plans.Write(head, pages.Span, files));
             RestartLaunch launch = new(number, new SlabView(head).Head.MonotonicNs)
             {
                 Library = library,
                 IsGroup = restore.IsGroup,
+                UsesRestorer = manifest is not null,
             };
             Task<int> ended = await StartAsync(restore, launch, cancellation).ConfigureAwait(false);
             return new RestartReport(
@@ -89,21 +99,10 @@ internal sealed class ProgramRestart(
         {
             throw new CheckpointFailedException(e.Message + Others(number), e);
         }
-    }
-
-    /// <summary>Returns the headers of several processes, or none for a single process.</summary>
-    private List<MemberHead> WritePlans(
-        byte[] head, ReadOnlySpan<PageEntry> pages, Dictionary<int, string> files, PinnedJacket? library)
-    {
-        SlabView view = new(head);
-        if (view.IsGroup)
+        finally
         {
-            return GroupPlans.Write(options.Folder, head, pages, store.Segments, files, library);
+            options.Folder.NoteRestarting(false);
         }
-
-        LaunchRecord.Rewrite(options.Folder.LaunchRecord, view[Section.Start]);
-        PlanWriter.Write(options.Folder.Plan, head, pages, store.Segments, options.Folder.Segments, files, library);
-        return [];
     }
 
     /// <summary>What was killed a moment ago writes its files until the last thread is gone.</summary>
@@ -172,7 +171,8 @@ internal sealed class ProgramRestart(
     }
 
     /// <summary>First names and files that were closed, then those that the checkpoint holds.</summary>
-    private Dictionary<int, string> RestoreFiles(long number, CheckpointImage image, byte[] head)
+    private Dictionary<int, string> RestoreFiles(
+        long number, CheckpointImage image, byte[] head, FileManifest? manifest)
     {
         UndoLog before = options.Folder.UndoLog;
         long sinceNs = store.Segments.Of(number)!.ProgramTimeNs;
@@ -202,12 +202,45 @@ internal sealed class ProgramRestart(
         DirectoryCapture.MoveOthers(options.Settings.Files, options.Folder.GroupRoot, image, displaced);
         DirectoryStructure.Make(image, displaced);
         TellMoved(number, displaced.Moved);
+        KeepAppended(image, head, displaced);
+        if (manifest is not null)
+        {
+            ManifestRestore.MakeDirectories(manifest, options.Settings.Files, request.Tell);
+        }
+
         Dictionary<int, string> files = FileRestore.All(
             image, store.Segments, options.Folder.Unlinked,
             [.. new SlabView(head).Captures.ToArray().Select(capture => capture.MtimeNs)]);
         DirectoryStructure.GiveRights(image);
         before.ForgetSince(sinceNs);
         return files;
+    }
+
+    /// <summary>Other programs may append to the same log. An old jacket does not say which files are logs.</summary>
+    private void KeepAppended(CheckpointImage image, byte[] head, DisplacedFiles displaced)
+    {
+        List<ProcessResources> processes = ProcessResources.AllOf(head);
+        HashSet<FileKey> logs =
+            [.. processes.SelectMany(one => one.Descriptors).Where(one => one.IsAppendedTo).Select(one => one.Stamp.Key)];
+        foreach (FileImage file in image.Files.Values.Where(
+            file => file.IsOrdinary && !file.Version.Flags.HasFlag(CaptureFlags.Unlinked)))
+        {
+            if (logs.Contains(file.Version.Key))
+            {
+                displaced.KeepEnd(file.Version.Path, FileRestore.FirstDifference(file));
+            }
+            else if (processes.Count == 0 || file.Version.Capture == 0)
+            {
+                displaced.KeepEnd(file.Version.Path, file.Version.Size);
+            }
+        }
+
+        if (displaced.Cut is [var (from, to), ..])
+        {
+            request.Tell(
+                $"What was appended to '{from}' after checkpoint {image.Number} was moved to '{to}'."
+                + (displaced.Cut.Count > 1 ? $" The ends of {displaced.Cut.Count - 1} more files are beside it." : ""));
+        }
     }
 
     private void TellMoved(long number, List<(string From, string To)> moved)

@@ -15,7 +15,7 @@ internal sealed class CapturedFile
     /// <summary>Stores what has changed.</summary>
     internal FileVersion ToVersion(SegmentDraft draft, FileImage? before)
     {
-        List<PageEntry> changed = [];
+        List<PageEntry> changed = [.. Version.Changed];
         foreach (FileChunk part in Chunks)
         {
             (long start, byte[] bytes) = (part.Offset, part.Read());

@@ -178,6 +178,11 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
             throw new IOException($"It has {file.Size} bytes, and had {note.Value}.");
         }
 
+        if (note.Kind == UndoKind.Length)
+        {
+            displaced.KeepEnd(path, note.Value);
+        }
+
         Write(note.Kind == UndoKind.Content ? note.Kept : null, note.Value, path);
     }
 

@@ -20,17 +20,11 @@ internal static class FileRestore
         foreach (FileImage file in image.Files.Values.Where(file => file.IsOrdinary))
         {
             FileVersion version = file.Version;
-            bool nameless = version.Flags.HasFlag(CaptureFlags.Unlinked);
-            string path = nameless ? Path.Combine(folder, $"unlinked-{version.Capture}") : version.Path;
-            if (nameless)
+            string path = PathOf(version, folder);
+            NamedFiles.MakeFolders(SystemPaths.ParentOf(path));
+            if (version.Flags.HasFlag(CaptureFlags.Unlinked))
             {
-                Directory.CreateDirectory(folder);
                 File.Delete(path);
-            }
-
-            if (version.Capture == 0)
-            {
-                Directory.CreateDirectory(Path.GetDirectoryName(path)!); // one of a directory that is kept as a whole
             }
 
             One(file, segments, path, version.Capture > 0 ? writtenNs?[version.Capture - 1] : null);
@@ -43,14 +37,48 @@ internal static class FileRestore
         return paths;
     }
 
-    /// <summary>Writes a file anew, and gives it its name when it is whole.</summary>
-    internal static void Anew(FileImage image, SegmentStore segments, string path)
+    /// <summary>Where a file is restored. One without a name goes into a directory of the group.</summary>
+    internal static string PathOf(FileVersion file, string folder) =>
+        file.Flags.HasFlag(CaptureFlags.Unlinked) ? Path.Combine(folder, $"unlinked-{file.Capture}") : file.Path;
+
+    /// <summary>A restart makes such a file writable for a moment.</summary>
+    internal static bool IsOwnAndReadOnly(string path) => FileStat.Behind(path) is { } file
+        && file.Owner == Libc.geteuid() && (file.Mode & (int)UnixFileMode.UserWrite) == 0;
+
+    /// <summary>The offset of the first block in which the file at its path differs, or else the saved size.</summary>
+    internal static long FirstDifference(FileImage image)
     {
-        string fresh = path + ".fresh";
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        File.Delete(fresh);
-        One(image, segments, fresh, null);
-        File.Move(fresh, path, overwrite: true);
+        using SafeFileHandle? file = NamedFiles.OpenPlain(image.Version.Path, out _);
+        long first = image.Version.Size;
+        if (file is not null)
+        {
+            ContentHash.Read(file, image.Version.Size, (offset, _, hash) =>
+                first = image.Blocks.TryGetValue((ulong)offset, out PageEntry saved) && saved.Hash == hash
+                    ? first
+                    : Math.Min(first, offset));
+        }
+
+        return first;
+    }
+
+    /// <summary>Writes a file anew, and gives it its name when it is whole.</summary>
+    internal static void Anew(FileImage image, SegmentStore segments, string path, long? writtenNs = null)
+    {
+        string fresh = Path.Combine(SystemPaths.ParentOf(path), $"{Guid.NewGuid():N}.fresh");
+        NamedFiles.MakeFolders(SystemPaths.ParentOf(path));
+        try
+        {
+            One(image, segments, fresh, writtenNs);
+            if (!NamedFiles.TryRename(fresh, path))
+            {
+                throw Libc.Error($"'{path}' cannot be restored", Libc.LastError);
+            }
+        }
+        catch
+        {
+            _ = Libc.unlink(fresh);
+            throw;
+        }
     }
 
     /// <summary>Rewrites the blocks that differ, and sets the length; holes stay holes.</summary>
@@ -77,7 +105,7 @@ internal static class FileRestore
             }
         }
 
-        if (isChanged)
+        if (isChanged || (writtenNs is not null && FileState.Of(file)?.WrittenNs != writtenNs))
         {
             _ = Libc.fchmod(file, version.Mode & PermissionBits); // a write takes setuid and setgid away
             FileTimes times = FileTimes.Changed(writtenNs ?? 0);
@@ -145,6 +173,11 @@ internal static class FileRestore
                 return new SafeFileHandle(fd, ownsHandle: true);
             }
 
+            if (IsOwnAndReadOnly(path))
+            {
+                NamedFiles.SetRights(path, (int)(UnixFileMode.UserRead | UnixFileMode.UserWrite));
+            }
+
             SafeFileHandle made = Libc.OpenWithoutLock(
                 path, Libc.OpenReadWrite | Libc.OpenCreate, mode & PermissionBits);
             _ = Libc.fchmod(made, mode & PermissionBits); // whatever the umask is
@@ -153,8 +186,8 @@ internal static class FileRestore
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"'{path}' cannot be restored ({e.Message.TrimEnd('.')}). Create its directory, or give this user "
-                + "permission to write it.", e);
+                $"'{path}' cannot be restored ({e.Message.TrimEnd('.')}). Give this user permission to write it.",
+                e);
         }
     }
 }

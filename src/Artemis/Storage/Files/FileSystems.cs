@@ -33,6 +33,16 @@ internal sealed class FileSystems
     /// <summary>True where two files can have the same blocks.</summary>
     internal bool ShareBlocks(ulong device, string path) => KindOf(device, path) is Xfs or Btrfs;
 
+    /// <summary>The space that an ordinary user has left. A file system that does not tell has no limit.</summary>
+    internal static long FreeBytes(string path)
+    {
+        const int BlockBytesAt = 8, BlocksAt = 16, AvailableAt = 32;
+        Span<byte> state = stackalloc byte[StatfsBytes];
+        return Libc.statfs(path, ref state[0]) == 0 && BitConverter.ToInt64(state[BlocksAt..]) > 0
+            ? BitConverter.ToInt64(state[BlockBytesAt..]) * BitConverter.ToInt64(state[AvailableAt..])
+            : long.MaxValue;
+    }
+
     /// <summary>As statfs(2) has them.</summary>
     private long KindOf(ulong device, string path)
     {

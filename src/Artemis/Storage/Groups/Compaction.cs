@@ -99,7 +99,8 @@ internal static class Compaction
         IReadOnlySet<long> kept = store.Kept();
         HashSet<long> staying = [.. kept.SelectMany(store.Segments.ChainOf)
             .Where(file => file.Footer.Number > number).SelectMany(file => file.References)];
-        Dictionary<long, bool[]> needed = store.Segments.All.Where(file => !staying.Contains(file.Footer.Id))
+        Dictionary<long, bool[]> needed = store.Segments.All
+            .Where(file => !file.IsPack && !staying.Contains(file.Footer.Id))
             .ToDictionary(file => file.Footer.Id, file => new bool[file.Footer.BodiesCount]);
         foreach (PageMap map in image.Files.Values.Select(file => file.Blocks).Append(image.Pages))
         {

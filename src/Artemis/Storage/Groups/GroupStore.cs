@@ -4,7 +4,7 @@ namespace Ccr.Artemis;
 /// The durable state of a group: journal and segments, plus the in-memory image that the next checkpoint builds on. A
 /// checkpoint server or a backup opens one at its start. Every change is durable when its call returns.
 /// </summary>
-internal sealed class GroupStore : IDisposable
+internal sealed partial class GroupStore : IDisposable
 {
     private const long JournalBytesMax = 1 << 20;
     private const long ReservedBytes = 256L << 20;
@@ -256,6 +256,7 @@ internal sealed class GroupStore : IDisposable
                 Append(new CheckpointsDropped(numbers));
             }
 
+            needed.Ids.UnionWith(_pinned);
             long[] ids = [.. Segments.All.Select(file => file.Footer.Id).Where(id => !needed.Ids.Contains(id))];
             if (ids.Length > 0)
             {

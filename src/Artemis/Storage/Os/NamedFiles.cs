@@ -13,6 +13,8 @@ internal static class NamedFiles
     private const int CopyBytes = 1 << 20;
     private const int EntryHead = 19; // of struct dirent64: before the name
     private const uint AllRights = 0x1FF;
+    private const int OwnersRights = 0x1C0;
+    private const int NoSuchFile = 2; // ENOENT
 
     [ThreadStatic]
     private static byte[]? s_entries;
@@ -28,6 +30,47 @@ internal static class NamedFiles
     /// <summary>Makes a directory in one that is there.</summary>
     internal static void MakeFolder(string path) =>
         Succeeds(Libc.mkdir(path, AllRights), "The directory could not be created");
+
+    /// <summary>Makes a directory and those above it, where they are missing. This user has all rights.</summary>
+    internal static void MakeFolders(string path, int rights = 0)
+    {
+        if (path == "/" || FileState.Behind(path) is not null)
+        {
+            return;
+        }
+
+        MakeFolders(SystemPaths.ParentOf(path));
+        if (Libc.mkdir(path, OwnersRights) == 0)
+        {
+            _ = Libc.chmod(path, (uint)(rights | OwnersRights));
+        }
+        else if (Libc.LastError is var error && FileState.Behind(path) is null)
+        {
+            throw Libc.Error($"The directory '{path}' could not be created", error);
+        }
+    }
+
+    /// <summary>False also where this user may not look.</summary>
+    internal static bool IsMissing(string path) =>
+        FileState.Under(path) is null && Libc.faccessat(Libc.AtFdCwd, path, 0, 0) != 0 && Libc.LastError == NoSuchFile;
+
+    /// <summary>Opens a regular file for reading. Null if it is another kind, missing or unreadable.</summary>
+    internal static SafeFileHandle? OpenPlain(string path, out FileState state)
+    {
+        state = FileState.Behind(path).GetValueOrDefault();
+        SafeFileHandle? file = state.IsPlain
+            ? Libc.Open(Libc.AtFdCwd, path, Libc.OpenReadOnly | Libc.OpenNonBlocking, 0, out _)
+            : null;
+        state = file is null ? state : FileState.Of(file).GetValueOrDefault();
+        return file;
+    }
+
+    /// <summary>False on a file system that is mounted with noexec.</summary>
+    internal static bool MayBeExecuted(SafeFileHandle file)
+    {
+        nint at = Libc.mmap(0, JacketProtocol.PageBytes, Libc.ProtRead | Libc.ProtExecute, Libc.MapPrivate, file, 0);
+        return at != -1 && Libc.munmap(at, JacketProtocol.PageBytes) == 0;
+    }
 
     internal static void RemoveFolder(string path) =>
         Succeeds(Libc.rmdir(path), "The directory could not be removed");
@@ -62,11 +105,11 @@ internal static class NamedFiles
         }
     }
 
-    internal static void Copy(SafeFileHandle from, SafeFileHandle to)
+    internal static void Copy(SafeFileHandle from, SafeFileHandle to, long start = 0)
     {
         byte[] buffer = new byte[CopyBytes];
         long at = 0;
-        for (int read; (read = RandomAccess.Read(from, buffer, at)) > 0; at += read)
+        for (int read; (read = RandomAccess.Read(from, buffer, start + at)) > 0; at += read)
         {
             RandomAccess.Write(to, buffer.AsSpan(0, read), at);
         }

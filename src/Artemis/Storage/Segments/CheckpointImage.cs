@@ -8,8 +8,10 @@ internal sealed record FileImage(FileVersion Version, PageMap Blocks)
 
     internal bool IsShape => Version.Flags.HasFlag(CaptureFlags.Shape);
 
+    internal bool IsManifest => Version.Flags.HasFlag(CaptureFlags.Manifest);
+
     /// <summary>One of the program's, with a content.</summary>
-    internal bool IsOrdinary => !IsLibrary && !IsShape;
+    internal bool IsOrdinary => !IsLibrary && !IsShape && !IsManifest;
 }
 
 /// <summary>

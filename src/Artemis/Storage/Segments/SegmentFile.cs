@@ -14,6 +14,7 @@ internal sealed class SegmentFile : IDisposable
     internal const string Ending = ".segment";
     internal const string DraftEnding = ".draft";
     private readonly IStoreFile _file;
+    private readonly HashSet<FileKey>? _packed;
     private SegmentMetadata? _metadata;
 
     private SegmentFile(string name, IStoreFile file, SegmentMetadata parts)
@@ -24,6 +25,7 @@ internal sealed class SegmentFile : IDisposable
         References = ReferencesOf(parts);
         ProgramTimeNs = (long)new SlabView(parts.Head).Head.MonotonicNs;
         Length = file.Length;
+        _packed = IsPack ? [.. parts.Files.Select(one => one.Key)] : null;
     }
 
     internal string Name { get; }
@@ -37,6 +39,11 @@ internal sealed class SegmentFile : IDisposable
 
     /// <summary>The segments whose bodies the tables of this one name, itself included.</summary>
     internal IReadOnlySet<long> References { get; }
+
+    internal bool IsPack => Footer.Kind == SegmentKind.Pack;
+
+    /// <summary>True for a pack that has a file with this hash.</summary>
+    internal bool Holds(FileKey content) => _packed?.Contains(content) == true;
 
     /// <summary>What tells it from every other.</summary>
     internal SegmentName ToName() => new(Footer.Id, Length, Footer.RootHash);

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Ccr.Artemis;
 
-/// <summary>Whether a segment was written for a new checkpoint or by compaction.</summary>
+/// <summary>What a segment holds.</summary>
 internal enum SegmentKind
 {
     /// <summary>The checkpoint as it was taken: its table holds what changed.</summary>
@@ -10,6 +10,9 @@ internal enum SegmentKind
 
     /// <summary>The same checkpoint, compacted with all that it built on: its table holds everything.</summary>
     Base = 2,
+
+    /// <summary>Files that checkpoints share: see <see cref="FilePacks"/>. Its checkpoint number is 0.</summary>
+    Pack = 3,
 }
 
 /// <summary>

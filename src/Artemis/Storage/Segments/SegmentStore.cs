@@ -272,8 +272,9 @@ internal sealed class SegmentStore : IDisposable
 
     private Dictionary<UInt128, PagePlace> MakeIndex()
     {
-        Dictionary<UInt128, PagePlace> index = new((int)_files.Values.Sum(file => file.Footer.BodiesCount));
-        foreach (SegmentFile file in _files.Values)
+        SegmentFile[] files = [.. _files.Values.Where(file => !file.IsPack)];
+        Dictionary<UInt128, PagePlace> index = new((int)files.Sum(file => file.Footer.BodiesCount));
+        foreach (SegmentFile file in files)
         {
             try
             {

@@ -124,4 +124,7 @@ internal enum CaptureFlags : uint
 
     /// <summary>A directory or a symbolic link, which the server has added too.</summary>
     Shape = 0x20000,
+
+    /// <summary>One of the two files of a <see cref="FileManifest"/>.</summary>
+    Manifest = 0x40000,
 }

@@ -7,6 +7,7 @@
 #include <elf.h>
 #include <sys/syscall.h>
 #include "arena.h"
+#include "code.h"
 #include "text.h"
 
 /* A hash for telling two images apart: two lanes of multiply and rotate. */
@@ -111,7 +112,7 @@ unsigned vdso_patch(uint64_t base)
             continue;
         /* mov $call, %eax; syscall; ret */
         const uint8_t code[] = {0xb8, (uint8_t)call, (uint8_t)(call >> 8), 0, 0, 0x0f, 0x05, 0xc3};
-        copy_octets((void *)(symbols.base + symbols.table[i].st_value), code, sizeof code);
+        code_write(symbols.base + symbols.table[i].st_value, code, sizeof code);
         patched++;
     }
     return patched;

@@ -79,6 +79,10 @@ void execute_member(uint32_t pid)
     for (const char **variable = environment; *variable; variable++)
         *variable = for_restart(*variable);
     limit_stack(start->stack_limit);
+    in_group_folder(path, COMMON_FOLDER RESTORER_OF_SEVERAL);
+    long error = RAW(SYS_execve, path, arguments, environment);
+    if (error != -ENOENT) /* the launcher of release 0.2.0 has none */
+        end_restart_file(path, " cannot be executed", error);
     RAW(SYS_chdir, cwd); /* for libraries that are named from there */
     end_restart_file(exe, " cannot be executed", RAW(SYS_execve, exe, arguments, environment));
 }

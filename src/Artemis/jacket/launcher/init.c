@@ -48,12 +48,13 @@ static pid_t start_program(const struct launch *launch, const struct options *op
         return (pid_t)pid;
     keep_thread_ids();
     char **preload = preload_variable(launch);
-    if (options->restart)
+    const char *exe = options->uses_restorer ? unpack_restorer(options) : launch->exe;
+    if (options->restart && !options->uses_restorer)
         *preload = preload_with_relocator(options, *preload);
     sigaction(SIGCHLD, &users, NULL);
     sigprocmask(SIG_SETMASK, users_mask, NULL);
-    execve(launch->exe, launch->argv, launch->environment);
-    fail(EXIT_SYSTEM, "%s cannot be executed: %s.", launch->exe, strerror(errno));
+    execve(exe, launch->argv, launch->environment);
+    fail(EXIT_SYSTEM, "%s cannot be executed: %s.", exe, strerror(errno));
 }
 
 /*
@@ -125,7 +126,10 @@ static void restart_group(const struct options *options, struct group_call *grou
     keep_thread_ids();
     cap_stack_limits(options);
     const char *preload = group->preload;
-    group->preload = preload_with_relocator(options, preload);
+    if (options->uses_restorer)
+        unpack_restorer(options);
+    else
+        group->preload = preload_with_relocator(options, preload);
     if (!call_library(options, "jacket_group_restart", group))
         fail(EXIT_MISSING, "the jacket's library cannot be loaded: %s.", dlerror());
     group->preload = preload; /* for commands that join */

@@ -137,7 +137,8 @@ void link_to_parts(const struct options *options)
     make_pair();
     raise_pair(any, options->part_host);
     close(any);
-    hand_over(options);
+    if (!options->sandbox)
+        hand_over(options);
     must(close(open(beside_socket(options, COMMON_FOLDER PARTS_NETWORK_FILE), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)),
          "note in the group's common directory");
 }

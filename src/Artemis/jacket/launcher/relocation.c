@@ -9,18 +9,40 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* One that process 1 keeps open while it restarts several processes, and that the usual limit of 1024 allows. */
 enum { COMMON_FOLDER_FD = JACKET_FD_FIRST + 23 };
 
-/* The launcher contains the relocator's file. The Makefile tells the assembler where it is. */
+/* The launcher contains the relocator and the restorer. The Makefile tells the assembler where they are. */
 __asm__(".pushsection .rodata\n"
         "relocator_start: .incbin \"relocator.so\"\n"
         "relocator_end:\n"
+        "restorer_start: .incbin \"restorer\"\n"
+        "restorer_end:\n"
         ".popsection");
 extern const char relocator_start[] __attribute__((visibility("hidden")));
 extern const char relocator_end[] __attribute__((visibility("hidden")));
+extern const char restorer_start[] __attribute__((visibility("hidden")));
+extern const char restorer_end[] __attribute__((visibility("hidden")));
+
+static char *unpack(const struct options *options, const char *name, const char *start, const char *end)
+{
+    char *folder = beside_socket(options, COMMON_FOLDER);
+    char *path = join(folder, name, "");
+    ssize_t length = (ssize_t)((uintptr_t)end - (uintptr_t)start);
+    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0500);
+    if (file < 0 || write(file, start, (size_t)length) != length || fchmod(file, 0500) != 0 || close(file) != 0)
+        fail(EXIT_SYSTEM, "%s cannot be written: %s.", path, strerror(errno));
+    free(folder);
+    return path;
+}
+
+char *unpack_restorer(const struct options *options)
+{
+    return unpack(options, options->is_group ? RESTORER_OF_SEVERAL : RESTORER_OF_ONE, restorer_start, restorer_end);
+}
 
 /* The loader would split a path with a space or colon. Then it gets the path of an inherited descriptor. */
 static char *path_for_loader(const char *folder, const char *name)
@@ -40,13 +62,8 @@ char *preload_with_relocator(const struct options *options, const char *preload)
 {
     const char *name = options->is_group ? RELOCATOR_OF_SEVERAL : RELOCATOR_OF_ONE;
     char *folder = beside_socket(options, COMMON_FOLDER);
-    char *path = join(folder, name, "");
-    ssize_t length = (ssize_t)((uintptr_t)relocator_end - (uintptr_t)relocator_start);
-    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0500);
-    if (file < 0 || write(file, relocator_start, (size_t)length) != length || close(file) != 0)
-        fail(EXIT_SYSTEM, "%s cannot be written: %s.", path, strerror(errno));
-    free(path);
-    path = path_for_loader(folder, name);
+    free(unpack(options, name, relocator_start, relocator_end));
+    char *path = path_for_loader(folder, name);
     /* Behind a space: process 1 gives its members all up to the first colon as the jacket's name. */
     int jacket_length = (int)strcspn(preload, ":");
     char *extended = NULL;

@@ -5,6 +5,7 @@
 #define _GNU_SOURCE
 #include <sys/prctl.h>
 #include "relocator.h"
+#include "base/start.h"
 #include "base/syscalls.h"
 #include "base/text.h"
 
@@ -16,18 +17,12 @@ const char *value_of(char **environment, const char *prefix)
     return "";
 }
 
-/* The numbers are those of the fields in proc(5). */
 static void tell_kernel(uint64_t shift)
 {
-    if (read_whole("/proc/self/stat") < 0)
-        return;
-    const char *now = (const char *)table(SCRATCH_TEXT)->data;
-    struct prctl_mm_map map = {
-        .start_code = stat_number(now, 26), .end_code = stat_number(now, 27), .start_stack = stat_number(now, 28),
-        .start_data = stat_number(now, 45), .end_data = stat_number(now, 46), .start_brk = stat_number(now, 47),
-        .brk = (uint64_t)RAW(SYS_brk, 0), .arg_start = stat_number(now, 48) + shift,
-        .arg_end = stat_number(now, 49) + shift, .env_start = stat_number(now, 50) + shift,
-        .env_end = stat_number(now, 51), .exe_fd = ~0U};
+    struct prctl_mm_map map = start_memory_layout();
+    map.arg_start += shift;
+    map.arg_end += shift;
+    map.env_start += shift;
     RAW(SYS_prctl, PR_SET_MM, PR_SET_MM_MAP, &map, sizeof map, 0);
 }
 

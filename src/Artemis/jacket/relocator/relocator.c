@@ -16,8 +16,9 @@ enum { EXIT_NOT_RESTORED = 77 };
 
 typedef void (*constructor)(int count, char **arguments, char **environment);
 
-static void open_plan(char **environment)
+void open_own_plan(char **environment, bool in_group)
 {
+    ARENA->in_group = in_group;
     char path[GROUP_PATH_BYTES];
     struct writer socket = write_to(ARENA->socket_path, sizeof ARENA->socket_path);
     struct writer member = write_to(ARENA->member, sizeof ARENA->member);
@@ -90,7 +91,7 @@ static void allow_saved_stack(void)
         refuse("", "the program's stack is larger than the hard limit here (ulimit -Hs): raise the limit");
 }
 
-__attribute__((constructor)) static void relocate(int count, char **arguments, char **environment)
+void map_own_arena(void)
 {
     static const char no_arena[] = "jacket: restart: a hundred GiB of address space cannot be reserved. Lift the limit "
                                    "(ulimit -v unlimited), or set vm.overcommit_memory to 0 or 1.\n";
@@ -98,8 +99,10 @@ __attribute__((constructor)) static void relocate(int count, char **arguments, c
         RAW(SYS_write, 2, no_arena, sizeof no_arena - 1);
         RAW(SYS_exit_group, EXIT_NOT_RESTORED);
     }
-    ARENA->in_group = remove_from_preload(arguments, environment);
-    open_plan(environment);
+}
+
+void start_jacket(int count, char **arguments, char **environment)
+{
     allow_saved_stack();
     struct image jacket = find_jacket();
     adjust_pointers(&jacket);
@@ -110,4 +113,11 @@ __attribute__((constructor)) static void relocate(int count, char **arguments, c
     for (uint64_t i = 0; i < jacket.constructors_count; i++)
         constructors[i](count, arguments, environment);
     RAW(SYS_exit_group, EXIT_NOT_RESTORED); /* a restart never returns, and the program must not start over */
+}
+
+__attribute__((constructor)) static void relocate(int count, char **arguments, char **environment)
+{
+    map_own_arena();
+    open_own_plan(environment, remove_from_preload(arguments, environment));
+    start_jacket(count, arguments, environment);
 }

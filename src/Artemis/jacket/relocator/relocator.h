@@ -3,7 +3,8 @@
  * libraries by the size of its cache, the stack limit, the size of the vDSO and more, so their addresses may differ
  * from those of the checkpoint. The relocator makes the jacket fit the checkpoint's addresses, and then starts it.
  *
- * It belongs to the installed Ccr, and works for the jacket of every release. It calls no C library.
+ * It belongs to the installed Ccr, and calls no C library. The jackets up to release 0.2.0 are restarted this way.
+ * Later ones are started by restorer.c, which shares this code and needs no loader.
  */
 #ifndef CCR_JACKET_RELOCATOR_H
 #define CCR_JACKET_RELOCATOR_H
@@ -25,6 +26,11 @@ struct image {
 /* This process's memory map, as it was when the relocator started. */
 #define REGIONS_NOW TABLE_AT(SCRATCH_REGIONS, const struct region)
 #define REGIONS_NOW_COUNT TABLE_COUNT_OF(SCRATCH_REGIONS, struct region)
+
+/* relocator.c: the steps of a restart, in their order. The last one needs the jacket mapped, and never returns. */
+void map_own_arena(void);
+void open_own_plan(char **environment, bool in_group);
+void start_jacket(int count, char **arguments, char **environment);
 
 /* refuse.c: ends the restart, and tells the server why: the path, which may be empty, and then the text. */
 __attribute__((noreturn)) void refuse(const char *path, const char *text);

@@ -61,6 +61,8 @@ static void take_over_arena(const struct process_state *state)
 {
     ARENA->generation = state->generation + 1;
     ARENA->is_first = state->is_first;
+    ARENA->rseq_length = state->rseq_length;
+    ARENA->rseq_offset = state->rseq_offset;
     ARENA->last_number = 0;
     ARENA->must_be_full = 0;
     ARENA->number = ((const struct slab_head *)PLAN_BASE)->number;
@@ -114,6 +116,8 @@ static void rebuild(void)
         common_meet(STAGE_BUILT);
         finish_numbers();
     }
+    while (((const struct slab_head *)PLAN_BASE)->flags & PLAN_TRIAL)
+        RAW(SYS_pause);
     restore_go_on();
 }
 

@@ -117,9 +117,11 @@ static void map_region(const struct region *region)
     if (sharing == MAP_PRIVATE || anonymous)
         protection |= PROT_READ | PROT_WRITE; /* until its pages are in */
     int grows = region->kind & REGION_GROWS ? MAP_GROWSDOWN : 0;
-    long at = RAW(SYS_mmap, region->start, region->end - region->start, protection,
-                  sharing | grows | MAP_FIXED_NOREPLACE | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0), fd,
-                  fd < 0 ? 0 : region->file_offset);
+    int flags = sharing | grows | MAP_FIXED_NOREPLACE | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0);
+    uint64_t length = region->end - region->start, offset = fd < 0 ? 0 : region->file_offset;
+    long at = RAW(SYS_mmap, region->start, length, protection, flags, fd, offset);
+    if (at == -EPERM || at == -EACCES) /* MemoryDenyWriteExecute: code_write brings its pages in */
+        at = RAW(SYS_mmap, region->start, length, region->protection, flags, fd, offset);
     if (at != (long)region->start)
         end_restart("a memory region cannot be mapped at its old address", region->start);
     if (fd >= 0)

@@ -7,9 +7,11 @@
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <sched.h>
+#include <sys/mman.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include "arena.h"
+#include "code.h"
 #include "end_restart.h"
 #include "helper.h"
 #include "plan.h"
@@ -40,6 +42,23 @@ static const struct region *region_of(uint64_t address)
     return &saved[low];
 }
 
+/* Anonymous memory that was just mapped is zero by itself. An extent may span several regions. */
+static void zero_extent(const struct extent *extent)
+{
+    static const uint8_t zeros[PAGE_SIZE_BYTES] = {0};
+    if (!plan_octets(SECTION_REGIONS))
+        return; /* System V memory, in process 1 */
+    for (uint64_t page = extent->address; page < extent->address + extent->length; page += PAGE_SIZE_BYTES) {
+        const struct region *region = region_of(page);
+        if ((region->kind & REGION_ANONYMOUS) && !region->capture)
+            page = region->end - PAGE_SIZE_BYTES;
+        else if (region->protection & PROT_EXEC)
+            code_write(page, zeros, sizeof zeros);
+        else
+            zero_octets((void *)page, PAGE_SIZE_BYTES);
+    }
+}
+
 /* An extent by where it is read from, so that each source is opened once and read forward. */
 struct reading {
     uint64_t source;
@@ -58,8 +77,7 @@ static void sort_readings(const struct process_state *state)
         if (restore_keeps_vdso(state) && address >= state->vdso_start && address < state->vdso_end)
             continue;
         if (extents[i].zero) {
-            if (!(region_of(address)->kind & REGION_ANONYMOUS)) /* what was just mapped is zero by itself */
-                zero_octets((void *)address, extents[i].length);
+            zero_extent(&extents[i]);
             continue;
         }
         for (uint64_t done = 0; done < extents[i].length; done += PIECE) {
@@ -73,11 +91,22 @@ static void sort_readings(const struct process_state *state)
     sort_by_keys(table(SCRATCH_SORT)->data, TABLE_COUNT_OF(SCRATCH_SORT, struct reading), sizeof(struct reading), 2);
 }
 
+static long read_code_page(long fd, uint64_t address, uint64_t offset)
+{
+    uint8_t page[PAGE_SIZE_BYTES];
+    long got = RAW(SYS_pread64, fd, page, sizeof page - address % sizeof page, offset);
+    if (got > 0)
+        code_write(address, page, (uint64_t)got);
+    return got;
+}
+
 static void read_vectors(long fd, struct iovec *vectors, unsigned count, uint64_t offset)
 {
     unsigned done = 0;
     while (done < count) {
         long got = RAW(SYS_preadv, fd, vectors + done, count - done, offset, 0);
+        if (got == -EFAULT)
+            got = read_code_page(fd, (uint64_t)vectors[done].iov_base, offset);
         if (got <= 0)
             end_restart("pages cannot be read", (uint64_t)vectors[done].iov_base);
         offset += (uint64_t)got;

@@ -10,6 +10,7 @@
 #include "descriptors.h"
 #include "holdings.h"
 #include "keep.h"
+#include "layout.h"
 #include "names.h"
 #include "syscalls.h"
 #include "text.h"
@@ -183,6 +184,7 @@ static bool mapped_once(const struct shown *first, uint64_t count)
 
 bool captures_save(void)
 {
+    layout_save();
     table_clear(SECTION_CAPTURES);
     table_clear(SCRATCH_SORT);
     if (!gather())

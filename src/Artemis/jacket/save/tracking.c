@@ -108,7 +108,8 @@ static bool scan_region(const struct region *region, bool full)
     uint64_t populated_before = ARENA->populated_floor = populated->used;
     if (shared_pages_are_compared(region))
         return shared_pages_scan(region);
-    if (backing == NAMELESS_FILE && readable)
+    bool is_only_read = (region->kind & (REGION_DELETED | REGION_MAY_WRITE)) == REGION_DELETED && !region->capture;
+    if ((backing == NAMELESS_FILE || is_only_read) && readable)
         RAW(SYS_madvise, region->start, region->end - region->start, MADV_POPULATE_READ); /* its file has no name */
     else if ((region->kind & REGION_SHARED) && readable)
         bring_in(region);

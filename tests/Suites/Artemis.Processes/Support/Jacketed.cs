@@ -74,6 +74,8 @@ internal sealed class Jacketed : IAsyncDisposable
 
     internal bool IsAlive => _ended is { IsCompleted: false };
 
+    internal CheckpointServer Server => _host!.Server;
+
     internal GroupReport Report => GroupReport.Read(Folder);
 
     /// <summary>The name of the group's Server.</summary>

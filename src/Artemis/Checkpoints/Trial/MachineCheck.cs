@@ -1,0 +1,117 @@
+namespace Ccr.Artemis;
+
+/// <summary>
+/// The part of a trial restore that the sandbox cannot see: whether a restart could create and write its files at their
+/// real paths. It only reads metadata, so <see cref="TrialScheduler"/> repeats it between trials.
+/// </summary>
+internal sealed class MachineCheck
+{
+    private const int MayRead = 4;
+    private const int Fifo = 0x1000, Folder = 0x4000, Plain = 0x8000, Socket = 0xC000;
+
+    private readonly List<Need> _needs;
+    private readonly string[] _required;
+    private readonly FileManifest _manifest;
+    private readonly IReadOnlyList<string> _directories;
+    private readonly long[] _installed;
+
+    internal MachineCheck(
+        CheckpointImage image, FileManifest manifest, NamedResources named, IReadOnlyList<string> directories)
+    {
+        (_manifest, _directories) = (manifest, directories);
+        _needs =
+        [
+            .. manifest.Directories.Keys.Concat(directories).Select(path => new Need(path, Folder)),
+            .. image.Files.Values.Where(file => file.IsOrdinary && !file.Version.Flags.HasFlag(CaptureFlags.Unlinked))
+                .Select(file => new Need(
+                    file.Version.Path, Plain, file.Blocks.InOrder().Length * (long)JacketProtocol.PageBytes)),
+            .. named.Fifos.Select(path => new Need(path, Fifo)),
+            .. named.Sockets.Select(path => new Need(path, Socket)),
+        ];
+
+        HashSet<FileStamp> packed = [.. manifest.Files.Select(file => file.Stamp)];
+        _required =
+        [
+            .. named.Files.Where(one => !packed.Contains(one.Key)).Select(one => one.Value.Path).Concat(named.Existing)
+                .Except(_needs.Select(need => need.Path)).Where(path => !IsInFiles(path)),
+        ];
+        _installed = InstalledVersions();
+        MissingDirectories = ManifestRestore.MissingInstallation(manifest, directories);
+        Defect = FindDefect();
+    }
+
+    /// <summary>Why a restart would have failed when this was made, or null.</summary>
+    internal string? Defect { get; }
+
+    internal string[] MissingDirectories { get; }
+
+    /// <summary>True if the result would be another now, or if the program's installed code was replaced.</summary>
+    internal bool HasChanged() => FindDefect() != Defect || !InstalledVersions().SequenceEqual(_installed)
+        || !ManifestRestore.MissingInstallation(_manifest, _directories).SequenceEqual(MissingDirectories);
+
+    private static string? Denied(string path, int access, string what) =>
+        Libc.faccessat(Libc.AtFdCwd, path, access, Libc.AtEffectiveUser) == 0
+            ? null
+            : Libc.Error($"A restart could not {what}", Libc.LastError).Message;
+
+    private static string NearestAbove(string path)
+    {
+        do
+        {
+            path = SystemPaths.ParentOf(path);
+        }
+        while (path != "/" && FileState.Under(path) is null);
+        return path;
+    }
+
+    private bool IsInFiles(string path) => _directories.Any(directory => SystemPaths.IsIn(path, directory));
+
+    private long[] InstalledVersions() =>
+    [
+        .. _manifest.Files.Where(file => file.Use.HasFlag(FileUse.Executed))
+            .Select(file => FileState.Behind(file.Path)?.ChangedNs ?? 0),
+    ];
+
+    private string? FindDefect()
+    {
+        Dictionary<ulong, Need> space = [];
+        foreach (Need need in _needs)
+        {
+            FileState? there = FileState.Behind(need.Path);
+            string place = there is null ? NearestAbove(need.Path) : need.Path;
+            if ((there is { } state ? OfExisting(need, state) : OfMissing(need.Path, place)) is { } defect)
+            {
+                return defect;
+            }
+
+            if (need.Bytes - FileVersion.EndOf(there?.Size ?? 0) is > 0 and long more
+                && FileState.Behind(place) is { Device: var disk })
+            {
+                space[disk] = new Need(place, Folder, more + (space.GetValueOrDefault(disk)?.Bytes ?? 0));
+            }
+        }
+
+        return space.Values.Where(disk => disk.Bytes > FileSystems.FreeBytes(disk.Path))
+            .Select(disk => $"The disk of '{disk.Path}' has no space for the program's files ({disk.Bytes} bytes).")
+            .Concat(_required.Where(NamedFiles.IsMissing).Select(
+                path => $"'{path}' does not exist here. The program uses it, and checkpoints do not contain it."))
+            .FirstOrDefault();
+    }
+
+    private string? OfExisting(Need need, FileState there) => need.Kind switch
+    {
+        Folder when !there.IsFolder && IsInFiles(need.Path) => null, // a restart moves it aside
+        _ when there.Kind != need.Kind => $"A restart needs the path '{need.Path}', where another kind of file is.",
+        Folder => Denied(need.Path, Libc.MayExecute, $"enter '{need.Path}'"),
+        Socket => OfMissing(need.Path, SystemPaths.ParentOf(need.Path)),
+        Plain when FileRestore.IsOwnAndReadOnly(need.Path) => null,
+        _ => Denied(need.Path, MayRead | Libc.MayWrite, $"write '{need.Path}'"),
+    };
+
+    private string? OfMissing(string path, string above) =>
+        FileState.Behind(above) is { IsFolder: true }
+            ? Denied(above, Libc.MayWrite | Libc.MayExecute, $"create '{path}'")
+            : IsInFiles(above) ? null : $"A restart could not create '{path}', because '{above}' is not a directory.";
+
+    private sealed record Need(string Path, int Kind, long Bytes = 0);
+}

@@ -1,0 +1,176 @@
+using System.ComponentModel;
+using System.Net.Sockets;
+
+namespace Ccr.Artemis;
+
+/// <summary>
+/// One trial restore: restores the last committed checkpoint in a sandbox, up to the last step before the program's own
+/// code, and discards it. It takes no lock of the group's server, and can run in any process.
+/// </summary>
+internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    private long _number;
+    private string[] _missing = [];
+
+    /// <summary>The kinds of resources in the checkpoint that was tried.</summary>
+    internal HashSet<string> Kinds { get; private set; } = [];
+
+    /// <summary>What that checkpoint needs of this machine, or null if the trial did not get that far.</summary>
+    internal MachineCheck? Machine { get; private set; }
+
+    internal Func<long> AvailableMemory { get; init; } = FreeMemory.Bytes;
+
+    private string LockFile => Path.Combine(folder.Root, "trial.lock");
+
+    /// <summary>Tries a group, and the parts that this machine keeps of it.</summary>
+    internal static async Task<TrialReport> RunAsync(
+        GroupFolder folder, TimeProvider time, CancellationToken cancellation)
+    {
+        List<TrialReport> reports = [];
+        foreach (GroupFolder one in folder.PartFolders.Prepend(folder))
+        {
+            reports.Add(await new TrialRestore(one, time).RunAsync(cancellation).ConfigureAwait(false));
+        }
+
+        return TrialReport.Worst(reports);
+    }
+
+    internal async Task<TrialReport> RunAsync(CancellationToken cancellation)
+    {
+        using CancellationTokenSource wanted = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        Task watching = GiveWayAsync(wanted);
+        try
+        {
+            using FileStream turn = await AwaitTurnAsync(wanted.Token).ConfigureAwait(false);
+            using TrialRoot root = new(folder);
+            return await TryAsync(root, wanted.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            return Report(TrialState.Postponed, "A restart of the group is in progress.");
+        }
+        catch (TrialPostponedException e)
+        {
+            return Report(TrialState.Postponed, e.Message);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException
+            or CheckpointFailedException or SocketException or Win32Exception)
+        {
+            return Report(TrialState.Failed, e.Message.Trim());
+        }
+        finally
+        {
+            await wanted.CancelAsync().ConfigureAwait(false);
+            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<TrialReport> TryAsync(TrialRoot root, CancellationToken cancellation)
+    {
+        using SegmentStore segments = root.LinkLastCheckpoint(out _number);
+        if (_number == 0)
+        {
+            return Report(TrialState.Pending, TrialScheduler.NoCheckpoint);
+        }
+
+        CheckpointImage image = segments.ImageOf(_number);
+        byte[] head = segments.Of(_number)!.ReadMetadata().Head;
+        List<ProcessResources> processes = ProcessResources.AllOf(head);
+        Kinds = ResourceKinds.Of(processes);
+        if (processes.Count == 0 || FileManifest.Of(image, segments) is not { } manifest)
+        {
+            return Report(
+                TrialState.OldJacket,
+                "The program was started by Ccr 0.2.0 or earlier. With its old jacket, checkpoints need unchanged "
+                + "executables and libraries, and have no trial restore. Start it again with 'run --anew'.");
+        }
+
+        NamedResources named = new(processes);
+        Machine = new MachineCheck(image, manifest, named, GroupSettings.Read(folder)?.Files ?? []);
+        _missing = Machine.MissingDirectories;
+        if ((JacketFiles.Complaint() ?? Machine.Defect) is { } defect)
+        {
+            return Report(TrialState.Failed, defect);
+        }
+
+        ProcessorCheck.Run(head, image, segments, ProcessorCheck.Here);
+        RequireMemory(image);
+        Verify(image, segments, cancellation);
+        PrepareCopies(manifest, segments, cancellation);
+        PendingRestore restore = root.Fill(image, segments, manifest, named, cancellation);
+        await new TrialSandbox(folder, root, restore, time).RunAsync(head, cancellation).ConfigureAwait(false);
+        return Report(TrialState.Passed, "");
+    }
+
+    private void RequireMemory(CheckpointImage image)
+    {
+        const long Reserve = 64L << 20;
+        long pages = image.Pages.InOrder().Length + image.Files.Values
+            .Where(file => file.Version.Flags.HasFlag(CaptureFlags.Unlinked))
+            .Sum(file => (long)file.Blocks.InOrder().Length);
+        long needed = (pages * JacketProtocol.PageBytes / 8 * 9) + Reserve, available = AvailableMemory();
+        if (needed > available)
+        {
+            throw new TrialPostponedException(
+                $"It needs {needed >> 20} MiB of memory, and {available >> 20} MiB are available.");
+        }
+    }
+
+    private static void Verify(CheckpointImage image, SegmentStore segments, CancellationToken cancellation)
+    {
+        if (PageCheck.Run([image.Pages.InOrder(), .. FilePacks.TablesOf(image, segments)], segments, null, cancellation)
+            is [var first, ..])
+        {
+            throw new InvalidDataException($"The segment {first.Segment} is damaged at byte {first.Offset}.");
+        }
+    }
+
+    /// <summary>A failover then finds the installed files compared, and the copies written.</summary>
+    private void PrepareCopies(FileManifest manifest, SegmentStore segments, CancellationToken cancellation)
+    {
+        if (folder.Member is null)
+        {
+            FileCopies copies = new(folder, segments);
+            copies.KeepOnly(manifest);
+            foreach (PackedFile file in manifest.Files)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                copies.Provide(file);
+            }
+        }
+    }
+
+    private async Task GiveWayAsync(CancellationTokenSource wanted)
+    {
+        while (!folder.IsRestarting)
+        {
+            await Task.Delay(PollInterval, time, wanted.Token).ConfigureAwait(false);
+        }
+
+        await wanted.CancelAsync().ConfigureAwait(false);
+    }
+
+    private async Task<FileStream> AwaitTurnAsync(CancellationToken cancellation)
+    {
+        while (true)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            try
+            {
+                return new FileStream(LockFile, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
+            }
+            catch (IOException e) when (e.HResult == Libc.HeldByAnother)
+            {
+                await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private TrialReport Report(TrialState state, string reason) =>
+        new(state, reason, _number, time.GetUtcNow().ToUnixTimeMilliseconds()) { MissingDirectories = _missing };
+}
+
+/// <summary>A trial restore could not run now. That says nothing about the checkpoint.</summary>
+internal sealed class TrialPostponedException(string message) : Exception(message);

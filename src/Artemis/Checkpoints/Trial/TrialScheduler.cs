@@ -1,0 +1,191 @@
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.Artemis;
+
+/// <summary>
+/// Decides when a backup, or a primary without one, runs a <see cref="TrialRestore"/>. Its result lives only in memory,
+/// so every start of the server, and with it every new kernel, gets a new trial.
+/// </summary>
+internal sealed partial class TrialScheduler : IAsyncDisposable
+{
+    internal const string NoCheckpoint = "No checkpoint has committed yet.";
+
+    /// <summary>A trial is followed by a rest of this many times its duration.</summary>
+    private const int RestFactor = 20;
+
+    /// <summary>So much of the rests may be skipped, since a program that starts acquires many resources.</summary>
+    private static readonly TimeSpan Burst = TimeSpan.FromSeconds(60);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RepeatInterval = TimeSpan.FromMinutes(15);
+
+    private readonly CheckpointServerOptions _options;
+    private readonly GroupStore _store;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _lock = new();
+    private readonly HashSet<string> _tried = [];
+    private readonly Task _running;
+    private readonly long _startedAt;
+    private volatile TrialReport _report;
+    private MachineCheck? _machine;
+    private long _examined;
+    private TimeSpan _endedAt;
+    private TimeSpan _restedAt;
+    private TimeSpan _checkAt;
+
+    internal TrialScheduler(CheckpointServerOptions options, GroupStore store)
+    {
+        (_options, _store, _startedAt) = (options, store, options.Time.GetTimestamp());
+        _report = Pending();
+        _running = Task.Run(RunAsync);
+    }
+
+    /// <summary>The last result. It stands while the next trial runs.</summary>
+    internal TrialReport Report => _report;
+
+    private TimeSpan Now => _options.Time.GetElapsedTime(_startedAt);
+
+    /// <summary>Discards the last result, and that of a trial in progress.</summary>
+    internal void Reset()
+    {
+        lock (_lock)
+        {
+            _report = Pending();
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (!_stopping.IsCancellationRequested)
+        {
+            await _stopping.CancelAsync().ConfigureAwait(false);
+            await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _stopping.Dispose();
+        }
+    }
+
+    [LoggerMessage(120, LogLevel.Error, "The trial restore of checkpoint {Number} failed: {Reason}")]
+    private static partial void LogFailed(ILogger logger, long number, string reason);
+
+    [LoggerMessage(121, LogLevel.Warning, "The trial restore did not run: {Reason}")]
+    private static partial void LogNotRun(ILogger logger, string reason);
+
+    [LoggerMessage(122, LogLevel.Information, "The trial restore of checkpoint {Number} passed.")]
+    private static partial void LogPassed(ILogger logger, long number);
+
+    private TrialReport Pending() => new(
+        TrialState.Pending, "No trial restore has finished yet.", 0, _options.Time.GetUtcNow().ToUnixTimeMilliseconds());
+
+    private async Task RunAsync()
+    {
+        while (true)
+        {
+            await Task.Delay(PollInterval, _options.Time, _stopping.Token).ConfigureAwait(false);
+            TrialReport before = _report;
+            try
+            {
+                if (!_options.Folder.IsRestarting && IsDue(before))
+                {
+                    await TryAsync(before).ConfigureAwait(false);
+                }
+            }
+            catch (Exception e) when (e is not OperationCanceledException)
+            {
+                _endedAt = Now;
+                Publish(before, Pending() with { State = TrialState.Failed, Reason = e.Message });
+            }
+        }
+    }
+
+    private bool IsDue(TrialReport last)
+    {
+        long number = _store.Read(state => state.Candidates.LastOrDefault()?.Number) ?? 0;
+        if (number == 0 || last.State == TrialState.Pending)
+        {
+            return number != 0;
+        }
+
+        bool isRested = Now + Burst >= _restedAt;
+        return last.State is TrialState.Failed or TrialState.Postponed
+            ? isRested && Now - _endedAt >= RetryInterval
+            : HasMachineChanged() || (isRested && (Now - _endedAt >= RepeatInterval || HoldsNewKinds(number)));
+    }
+
+    private bool HasMachineChanged()
+    {
+        TimeSpan began = Now;
+        if (began < _checkAt)
+        {
+            return false;
+        }
+
+        bool hasChanged = _machine?.HasChanged() == true;
+        _checkAt = Now + RetryInterval + ((Now - began) * RestFactor);
+        return hasChanged;
+    }
+
+    private bool HoldsNewKinds(long number)
+    {
+        try
+        {
+            if (number == _examined || _store.Segments.Of(number)?.ReadMetadata().Head is not { } head)
+            {
+                return false;
+            }
+
+            _examined = number;
+            return !_tried.IsSupersetOf(ResourceKinds.Of(ProcessResources.AllOf(head)));
+        }
+        catch (ObjectDisposedException)
+        {
+            return false; // a newer checkpoint has replaced it
+        }
+    }
+
+    private async Task TryAsync(TrialReport before)
+    {
+        const int TriedMax = 1 << 16;
+        TimeSpan began = Now;
+        TrialRestore trial = new(_options.Folder, _options.Time);
+        TrialReport result = await trial.RunAsync(_stopping.Token).ConfigureAwait(false);
+        (_machine, _endedAt) = (trial.Machine, Now);
+        _restedAt = (_restedAt > began ? _restedAt : began) + ((_endedAt - began) * RestFactor);
+        if (result.State != before.State || _tried.Count > TriedMax)
+        {
+            _tried.Clear();
+        }
+
+        _tried.UnionWith(trial.Kinds);
+        Publish(before, result);
+    }
+
+    private void Publish(TrialReport before, TrialReport result)
+    {
+        lock (_lock)
+        {
+            if (!ReferenceEquals(_report, before))
+            {
+                return;
+            }
+
+            _report = result.State == before.State ? result with { SinceMs = before.SinceMs } : result;
+        }
+
+        ILogger logger = _options.Events;
+        switch (result.State)
+        {
+            case var _ when result.State == before.State:
+                break;
+            case TrialState.Failed:
+                LogFailed(logger, result.Checkpoint, result.Reason);
+                break;
+            case TrialState.Passed:
+                LogPassed(logger, result.Checkpoint);
+                break;
+            default:
+                LogNotRun(logger, result.Reason);
+                break;
+        }
+    }
+}

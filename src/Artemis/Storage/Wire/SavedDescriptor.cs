@@ -1,0 +1,66 @@
+namespace Ccr.Artemis;
+
+/// <summary>One struct descriptor in the header of a process.</summary>
+internal sealed class SavedDescriptor(ProcessResources process, int offset)
+{
+    private const uint OpenedByPath = 1, Pipe = 3, Listener = 10, Unconnected = 11, Pair = 12;
+    private const uint KindBits = 0xF000, Plain = 0x8000, CharacterDevice = 0x2000;
+    private const uint AccessBits = 3, Appends = 0x400, OnlyPath = 0x200000;
+    private const uint Unix = 1, Internet = 2, Internet6 = 10, Datagram = 2;
+
+    internal int Number => (int)this[LayoutField.Number];
+
+    internal string Path => process.View.Text(this[LayoutField.Path]);
+
+    /// <summary>Where the header has the offset of <see cref="Path"/>.</summary>
+    internal int PathField => offset + process[LayoutField.Path];
+
+    internal FileStamp Stamp => new(
+        new FileKey((ulong)Wide(LayoutField.Device), (ulong)Wide(LayoutField.Inode)), Wide(LayoutField.Size),
+        Wide(LayoutField.WrittenNs));
+
+    /// <summary>A restart opens its path, and the program's checkpointed writes do not include it.</summary>
+    internal bool IsOpenedByPath => this[LayoutField.Type] == OpenedByPath && this[LayoutField.Capture] == 0;
+
+    internal bool IsReadOnlyFile =>
+        IsOpenedByPath && (this[LayoutField.Mode] & KindBits) == Plain && (this[LayoutField.Flags] & OnlyPath) == 0;
+
+    internal bool IsDevice => IsOpenedByPath && (this[LayoutField.Mode] & KindBits) == CharacterDevice;
+
+    internal bool IsAppendedTo => this[LayoutField.Capture] != 0 && (this[LayoutField.Flags] & Appends) != 0;
+
+    internal string? FifoPath => this[LayoutField.Type] == Pipe && Path is ['/', ..] path ? path : null;
+
+    /// <summary>The directory from which a Unix socket was bound to a relative name.</summary>
+    internal string? BoundFrom =>
+        this[LayoutField.BoundFrom] == 0 ? null : process.View.Text(this[LayoutField.BoundFrom]);
+
+    /// <summary>The file that a restart binds a Unix socket to.</summary>
+    internal string? SocketPath => IsBoundAgain && this[LayoutField.Domain] == Unix && Address is [_, _, not 0, ..]
+        ? System.IO.Path.GetFullPath(
+            FileNames.Read(Address[2..]).Split('\0')[0], BoundFrom ?? process.WorkingDirectory)
+        : null;
+
+    /// <summary>The same for descriptors that a restart recreates in the same way.</summary>
+    internal string Kind =>
+        $"{this[LayoutField.Type]} {this[LayoutField.Mode] & KindBits} {this[LayoutField.Flags] & AccessBits} "
+        + $"{this[LayoutField.Domain]} {this[LayoutField.SocketType]} {this[LayoutField.Protocol]} "
+        + $"{this[LayoutField.ReusePort]} {Address.Length > 2} {this[LayoutField.PeerLength] > 0} "
+        + $"{this[LayoutField.UnreadBytes] > 0} {Convert.ToHexString(BoundAddress)}";
+
+    private bool IsBoundAgain => this[LayoutField.Type] is Listener or Unconnected
+        || (this[LayoutField.Type] == Pair && this[LayoutField.SocketType] == Datagram);
+
+    private ReadOnlySpan<byte> Address =>
+        process.Head.AsSpan(offset + process[LayoutField.Address], (int)this[LayoutField.AddressLength]);
+
+    /// <summary>Only a listener's port counts: the others are usually ephemeral.</summary>
+    private ReadOnlySpan<byte> BoundAddress =>
+        IsBoundAgain && this[LayoutField.Domain] is Internet or Internet6 && Address.Length > 4
+            ? Address[(this[LayoutField.Type] == Listener ? 2 : 4)..]
+            : [];
+
+    private uint this[LayoutField field] => BitConverter.ToUInt32(process.Head, offset + process[field]);
+
+    private long Wide(LayoutField field) => BitConverter.ToInt64(process.Head, offset + process[field]);
+}

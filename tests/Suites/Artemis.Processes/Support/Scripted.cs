@@ -1,0 +1,64 @@
+using Ccr.TestSupport;
+
+namespace Ccr.Artemis.Processes.Support;
+
+/// <summary>A Python program under the jacket. It runs some statements, and then evaluates what a test asks.</summary>
+internal sealed class Scripted : IAsyncDisposable
+{
+    private const int TimeoutMs = 120_000;
+
+    private const string Loop = """
+
+        while True:
+            if os.path.exists("question"):
+                with open("question") as question:
+                    text = question.read()
+                os.unlink("question")
+                with open("draft", "w") as draft:
+                    print(eval(text), end="", file=draft)
+                os.rename("draft", "answer")
+            time.sleep(0.01)
+        """;
+
+    private readonly Work _work = new();
+    private Jacketed? _program;
+
+    internal Jacketed Program => _program!;
+
+    internal string PathOf(string name) => Path.Combine(_work.Folder, name);
+
+    /// <summary>Starts it, and takes a checkpoint.</summary>
+    /// <param name="statements">What it does first.</param>
+    /// <param name="hasParent">Whether it forks before that, so that the group has two processes.</param>
+    /// <param name="python">The command.</param>
+    /// <param name="jacket">As <see cref="Jacketed.Jacket"/>.</param>
+    internal async Task StartAsync(
+        string statements, bool hasParent = false, string python = "python3", string? jacket = null)
+    {
+        string fork = hasParent ? "if os.fork(): os.wait(); os._exit(1)\n" : "";
+        _work.Write("script.py", "import ctypes, fcntl, mmap, os, socket, time\n" + fork + statements + Loop);
+        _program = await Jacketed.StartAsync(_work.Folder, $"-- {python} script.py > {Jacketed.Output} 2>&1", jacket);
+        await AskAsync("1");
+        await Program.TakeAsync();
+    }
+
+    internal async Task<string> AskAsync(string expression)
+    {
+        await File.WriteAllTextAsync(PathOf("question.fresh"), expression);
+        File.Move(PathOf("question.fresh"), PathOf("question"));
+        await Until.TrueAsync(() => File.Exists(PathOf("answer")) || !Program.IsAlive, "it answers", TimeoutMs);
+        Assert.True(Program.IsAlive, _work.Said());
+        string answer = await File.ReadAllTextAsync(PathOf("answer"));
+        File.Delete(PathOf("answer"));
+        return answer;
+    }
+
+    internal Task<TrialReport> TryAsync() =>
+        TrialRestore.RunAsync(Program.Folder, TimeProvider.System, CancellationToken.None);
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_program?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _work.Dispose();
+    }
+}
