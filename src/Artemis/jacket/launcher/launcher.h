@@ -43,6 +43,8 @@ enum network { NETWORK_OF_MACHINE, NETWORK_OWN, NETWORK_DOORS };
 struct options {
     int restart;
     int is_group; /* the restart is one of several processes */
+    int uses_restorer;   /* and not the program's executable */
+    const char *sandbox; /* the root directory of a trial restore */
     enum network network;
     const char *socket;
     const char *member;
@@ -96,6 +98,8 @@ void check_library(const struct options *options);
 
 /* relocation.c: writes the relocator into the common folder, and adds it to LD_PRELOAD (the variable, or its value). */
 char *preload_with_relocator(const struct options *options, const char *preload);
+/* Writes the restorer there, and returns its path. */
+char *unpack_restorer(const struct options *options);
 /* Lowers the stack limits in the plans of several processes to the hard limit: their jacket refuses a higher one. */
 void cap_stack_limits(const struct options *options);
 

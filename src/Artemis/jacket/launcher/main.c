@@ -1,7 +1,7 @@
 /*
  * jacket-run run     --socket PATH --member NAME --library PATH [--library-at PATH] [--launch FILE] -- COMMAND ARGS
  * jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE
- *                    [--monotonic-ns N] [--boottime-ns N] [--processes several]
+ *                    [--monotonic-ns N] [--boottime-ns N] [--processes several] [--start restorer] [--sandbox ROOT]
  * both:              [--network own|doors [--part HOST]]
  *
  * run: resolves COMMAND, refuses in words what the jacket cannot support, writes the launch record, and starts the
@@ -9,6 +9,7 @@
  */
 #define _GNU_SOURCE
 #include "join.h"
+#include "sandbox.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -51,6 +52,10 @@ static void take_option(struct options *options, const char *name, char *value)
         options->is_group = options->restart && !strcmp(value, "several");
     else if (!strcmp(name, "--network") && (!strcmp(value, "own") || !strcmp(value, "doors")))
         options->network = !strcmp(value, "own") ? NETWORK_OWN : NETWORK_DOORS;
+    else if (!strcmp(name, "--start") && options->restart && !strcmp(value, "restorer"))
+        options->uses_restorer = 1;
+    else if (!strcmp(name, "--sandbox") && options->restart)
+        options->sandbox = value;
     else if (!strcmp(name, "--part"))
         options->part_host = atoi(value);
     else if (!strcmp(name, "--monotonic-ns")) {
@@ -106,7 +111,7 @@ static void prepare_restart(const struct options *options, struct launch *launch
     launch->limits[RLIMIT_NOFILE].rlim_cur = launch->limits[RLIMIT_NOFILE].rlim_max; /* the jacket lowers it last */
     set_limits(launch);
     /* The jacket goes back to the folder that the program stood in; here a relative name must only mean the same. */
-    if (!options->is_group && chdir(launch->cwd) != 0)
+    if (!options->is_group && !options->uses_restorer && chdir(launch->cwd) != 0)
         warn("the directory %s cannot be entered: %s.", launch->cwd, strerror(errno));
 }
 
@@ -117,13 +122,15 @@ int main(int count, char **arguments)
     struct options options = {0};
     struct launch launch = {0};
     parse(arguments + 1, &options);
+    if (options.sandbox)
+        enter_sandbox(&options);
     close_strays();
     check_library(&options);
     if (options.restart)
         prepare_restart(&options, &launch);
     else
         prepare_run(&options, &launch);
-    if (!options.is_group)
+    if (!options.is_group && !options.uses_restorer)
         refuse_unsupported(launch.exe);
     probe_kernel(launch.environment);
     if (!options.restart && options.launch_file)

@@ -10,10 +10,9 @@ internal sealed class Scripted : IAsyncDisposable
     private const string Loop = """
 
         while True:
-            if os.path.exists("question"):
+            if not os.path.exists("answer") and os.path.exists("question"):
                 with open("question") as question:
                     text = question.read()
-                os.unlink("question")
                 with open("draft", "w") as draft:
                     print(eval(text), end="", file=draft)
                 os.rename("draft", "answer")
@@ -49,6 +48,7 @@ internal sealed class Scripted : IAsyncDisposable
         await Until.TrueAsync(() => File.Exists(PathOf("answer")) || !Program.IsAlive, "it answers", TimeoutMs);
         Assert.True(Program.IsAlive, _work.Said());
         string answer = await File.ReadAllTextAsync(PathOf("answer"));
+        File.Delete(PathOf("question"));
         File.Delete(PathOf("answer"));
         return answer;
     }
