@@ -4,6 +4,7 @@ using Ccr.LocationServer;
 using Ccr.Protocol;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Files;
+using Ccr.Services.Endpoints;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.Node;
@@ -24,13 +25,14 @@ internal static class Banner
         (string ctl, string up) = Commands();
         string data = Path.GetRelativePath(Directory.GetCurrentDirectory(), layout.Root);
         string otherData = Path.Combine(Path.GetDirectoryName(data) ?? "", other);
+        string console = services.GetService<NodeEndpoints>() is { } http ? $"  console          {http.Url}\n" : "";
         await Console.Out.WriteLineAsync($"""
             Node {options.Node} is up, epoch {manager.Identity?.Epoch}.
               CCR Manager      {manager.Address}
               Location Server  {location.Address}
               file Server      {options.Node}.files, for the files in {Printable.Of(layout.FilesDirectory)}
               for programs     {Printable.Of(layout.ManagerSocket)} (CcrClient.ConnectAsync)
-            {(registered ? "" : "  (the file Server is still waiting for the manager)\n")}
+            {console}{(registered ? "" : "  (the file Server is still waiting for the manager)\n")}
             In another terminal:
               {ctl} --data {ShellWord.Quoted(data)} status
               {up} --node {other} --data {ShellWord.Quoted(otherData)} --peer {options.Node}={manager.Address}

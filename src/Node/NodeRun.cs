@@ -1,17 +1,16 @@
-using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.LocationServer;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
-using Ccr.Resources.Databases;
 using Ccr.Resources.Files;
+using Ccr.Services.Files;
 using Ccr.Services.Hosting;
+using Ccr.Services.Location;
+using Ccr.Services.Manager;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using MySqlConnector;
-using Npgsql;
 
 namespace Ccr.Node;
 
@@ -19,6 +18,9 @@ namespace Ccr.Node;
 internal static class NodeRun
 {
     private static readonly string[] Services = ["manager", "location", "files"];
+
+    /// <summary>In the order in which they start.</summary>
+    public static ServicePart[] Parts => [LocationPart.Create(), FilesPart.Create(), ManagerPart.Create()];
 
     public static async Task RunAsync(NodeOptions options)
     {
@@ -28,6 +30,12 @@ internal static class NodeRun
         if (string.Join(", ", ServiceSettings.SourcesAtHand()) is [_, ..] unread)
         {
             Warn($"Not read: {unread}. Start with --config FILE to use variables and settings files.");
+        }
+
+        if (options.CheckConfig)
+        {
+            SettingsReport.Print(Build(options, layout, options.Listen ?? ListenAddress.Choose(layout, out _)), Parts);
+            return;
         }
 
         layout.Prepare();
@@ -77,19 +85,13 @@ internal static class NodeRun
             files.Host = options.Host;
             files.Listen = ListenAddress.Beside(listen, above: 2);
         });
-        builder.Services.AddCcrDatabases(databases =>
-        {
-            databases.Drivers["postgresql"] = NpgsqlFactory.Instance;
-            databases.Drivers["mysql"] = MySqlConnectorFactory.Instance;
-        });
-        builder.Services.AddCcrManager(manager =>
+        ManagerPart.Add(builder.Services, options.Http, manager =>
         {
             manager.Node = options.Node;
             manager.Data = layout.Root;
             manager.Access = options.Access;
             manager.Listen = listen;
             manager.Host = options.Host;
-            manager.ExitOnFailure = true;
             foreach (string peer in options.Peers)
             {
                 (string node, string address) = PeerArgument.Parse(peer);

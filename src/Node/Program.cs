@@ -1,18 +1,13 @@
 using System.CommandLine;
 using Ccr.Node;
 using Ccr.Protocol;
-using Ccr.Services.Files;
 using Ccr.Services.Hosting;
-using Ccr.Services.Location;
-using Ccr.Services.Manager;
 
 // ccr-node: one node in the foreground. "up" may be left out, for there is nothing else that it does.
 string[] words = args is ["up", ..] or ["--version"] ? args : ["up", .. args];
 if (words.Any(word => word.Split('=')[0] == UpCommand.Config))
 {
-    // The manager starts last and so stops first, as in NodeRun.
-    return await ServiceProgram.RunAsync(
-        "ccr-node", words[1..], LocationPart.Create(), FilesPart.Create(), ManagerPart.Create());
+    return await ServiceProgram.RunAsync("ccr-node", words[1..], NodeRun.Parts);
 }
 
 RootCommand root = new("A node of Ccr: CCR Manager, Location Server and file Server in one process.")

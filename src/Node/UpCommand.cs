@@ -48,6 +48,12 @@ internal static class UpCommand
                 + "repeated",
             HelpName = "NAME=VALUE",
         };
+        Option<string?> http = new("--http")
+        {
+            Description = "serves the console, /metrics, /healthz and /readyz there, for example on 127.0.0.1:7480",
+            HelpName = "ADDRESS:PORT",
+        };
+        Option<bool> check = new("--check-config") { Description = "only validates and prints the settings in force" };
         Option<string?> config = new(Config)
         {
             Description = "instead of all other options: the node.json of the three services",
@@ -55,7 +61,7 @@ internal static class UpCommand
         };
         Command up = new("up", "Runs one node in the foreground until Ctrl-C or SIGTERM.")
         {
-            node, data, listen, host, peers, access, config,
+            node, data, listen, host, peers, access, http, check, config,
         };
         up.SetAction((parsed, _) => ServiceProgram.ReportAsync("ccr up", () => NodeRun.RunAsync(new NodeOptions(
             parsed.GetRequiredValue(node),
@@ -63,7 +69,9 @@ internal static class UpCommand
             parsed.GetValue(listen),
             parsed.GetValue(host),
             parsed.GetValue(peers) ?? [],
-            AccessOf(parsed.GetValue(access) ?? [])))));
+            AccessOf(parsed.GetValue(access) ?? []),
+            parsed.GetValue(http),
+            parsed.GetValue(check)))));
         return up;
     }
 
@@ -83,4 +91,5 @@ internal static class UpCommand
 
 /// <summary>What <c>up</c> was asked for.</summary>
 internal sealed record NodeOptions(
-    string Node, string Data, string? Listen, string? Host, IReadOnlyList<string> Peers, AccessOptions Access);
+    string Node, string Data, string? Listen, string? Host, IReadOnlyList<string> Peers, AccessOptions Access,
+    string? Http, bool CheckConfig);

@@ -47,6 +47,7 @@ public static class CcrServiceCollectionExtensions
         services.TryAddSingleton(provider => RuntimeOf(provider).Transactions);
         services.AddKeyedSingleton(KeyedService.AnyKey, (provider, name) => RuntimeOf(provider).Database($"{name}"));
         services.AddHealthChecks().AddCheck<CcrHealthCheck>("ccr", tags: ["ready"]);
+        services.AddSingleton(provider => ApplicationConsole.Create(provider));
         OptionalHttp.Support?.AddTo(services, provider => RuntimeOf(provider).Parts.Service, CalledServices);
     }
 

@@ -8,6 +8,8 @@ namespace Ccr.AtomicActions;
 /// </summary>
 internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, ActionRecords records)
 {
+    private readonly int _startedFractionUs = lane.NowFractionUs;
+
     /// <summary>All have committed, as far as they can.</summary>
     /// <remarks>
     /// At a leaf the end is forced before it is confirmed. Suppose osaka confirmed, and its record were lost with the
@@ -27,7 +29,7 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
         // log-commit, whatever is below (docs/adr/0005).
         bool isForced = coordinator.DecidedAt == 0 || coordinator.ByHand.Taken is not null;
         long ended = damage > 0 ? damage : records.Forget(Outcome.Committed, isForced);
-        lane.Counters.Committed++;
+        Count(Outcome.Committed);
         up.Committed(damage > 0 || isForced ? ended : 0);
     }
 
@@ -46,7 +48,7 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
             records.Forget(Outcome.RolledBack, forced: false);
         }
 
-        lane.Counters.RolledBack++;
+        Count(Outcome.RolledBack);
         up.RolledBack();
     }
 
@@ -64,7 +66,15 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
             isCommitted ? null : coordinator.Why,
             HasRecord: isCommitted && records.IsLogged && coordinator.Damages.Count == 0,
             decidedAlone), after);
-        lane.Counters.Committed += isCommitted ? 1 : 0;
-        lane.Counters.RolledBack += isCommitted ? 0 : 1;
+        Count(outcome);
+    }
+
+    private void Count(Outcome outcome)
+    {
+        lane.Counters.Committed += outcome == Outcome.Committed ? 1 : 0;
+        lane.Counters.RolledBack += outcome == Outcome.Committed ? 0 : 1;
+        lane.OnEnded?.Invoke(new ActionEnded(
+            coordinator.Action, coordinator.Up is null, outcome,
+            ((lane.NowMs - coordinator.StartedMs) * 1_000) + lane.NowFractionUs - _startedFractionUs));
     }
 }

@@ -58,6 +58,12 @@ public sealed class Lane
     /// </summary>
     public long DurableTo { get; set; } = long.MaxValue;
 
+    /// <summary>The microseconds that <see cref="NowMs"/> leaves out. Only metrics use them.</summary>
+    internal int NowFractionUs { get; set; }
+
+    /// <summary>For the host's metrics. It must not throw.</summary>
+    internal Action<ActionEnded>? OnEnded { get; init; }
+
     /// <summary>What this lane has done since its start.</summary>
     public LaneCounters Counters { get; } = new();
 

@@ -8,8 +8,13 @@ namespace Ccr.CcrManager.Lanes;
 /// <summary>The real core of a lane: it is told the time before each step, for it knows no clock.</summary>
 internal sealed class CoreLane(Lane lane, TimeProvider time) : ILaneCore
 {
-    public static CoreLane Make(CcrManagerOptions options, int index, int lanes, TimeProvider time) =>
-        new(new Lane(index, lanes, OptionsOf(options)) { DurableTo = 0 }, time);
+    public static CoreLane Make(CcrManagerOptions options, int index, int lanes, TimeProvider time) => new(
+        new Lane(index, lanes, OptionsOf(options))
+        {
+            DurableTo = 0,
+            OnEnded = ended => ManagerMeter.Record(options.Node, ended),
+        },
+        time);
 
     /// <inheritdoc/>
     public int Live => lane.LiveCount;
@@ -64,7 +69,11 @@ internal sealed class CoreLane(Lane lane, TimeProvider time) : ILaneCore
     ];
 
     /// <summary>An age is as of now, not of the last input.</summary>
-    private void TellTime() => lane.NowMs = (long)time.GetElapsedTime(0).TotalMilliseconds;
+    private void TellTime()
+    {
+        TimeSpan now = time.GetElapsedTime(0);
+        (lane.NowMs, lane.NowFractionUs) = (now.Ticks / TimeSpan.TicksPerMillisecond, now.Microseconds);
+    }
 
     private static LaneOptions OptionsOf(CcrManagerOptions options) => new()
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -16,15 +17,22 @@ internal sealed class ActionTelemetry
     private string? _decider;
     private int _ended;
 
+    /// <summary>Null unless the console was open when the action began.</summary>
+    public CommitSteps? Steps { get; private init; }
+
     /// <summary>Called from an asynchronous method, so that the caller's own span stays current for it.</summary>
     public static ActionTelemetry? Begin(AtomicActionId action)
     {
-        if (!CcrTelemetry.HasListeners)
+        if (!CcrTelemetry.HasListeners && !TransactionFeed.IsWatched)
         {
             return null;
         }
 
-        ActionTelemetry begun = new() { _span = CcrTelemetry.Source.StartActivity("ccr.action") };
+        ActionTelemetry begun = new()
+        {
+            _span = CcrTelemetry.Source.StartActivity("ccr.action"),
+            Steps = TransactionFeed.IsWatched ? new CommitSteps(action) : null,
+        };
         if (begun._span is { IsAllDataRequested: true } span)
         {
             span.SetTag("ccr.action.id", action.ToString());
@@ -70,6 +78,7 @@ internal sealed class ActionTelemetry
 
     private void Record(CcrOutcome? outcome)
     {
+        Steps?.End(outcome, Stopwatch.GetElapsedTime(_begunAt));
         TagList tags = TagsOf(outcome);
         if (_isCounted)
         {

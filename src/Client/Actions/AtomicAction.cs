@@ -110,6 +110,7 @@ public sealed class AtomicAction : IAsyncDisposable
             }
 
             Enlisted.Add(branch);
+            State.Telemetry?.Steps?.Follow(branch);
         }
     }
 

@@ -12,7 +12,7 @@ public static class CcrTelemetry
     private static readonly string? Version = typeof(CcrTelemetry).Assembly.GetName().Version?.ToString(3);
     private static readonly Meter Meter = new(Name, Version);
 
-    private static readonly InstrumentAdvice<double> Seconds = new()
+    internal static readonly InstrumentAdvice<double> Seconds = new()
     {
         HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 10, 60],
     };

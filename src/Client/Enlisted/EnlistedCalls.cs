@@ -1,3 +1,4 @@
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -14,9 +15,12 @@ internal static class EnlistedCalls
     {
         try
         {
-            return branch.IsReadOnly
+            CommitSteps? steps = CommitSteps.Sent(branch, "Prepare");
+            ApplicationVote vote = branch.IsReadOnly
                 ? VoteOf(branch, await branch.CommitAloneAsync(cancellation).ConfigureAwait(false))
                 : await branch.PrepareAsync(cancellation).ConfigureAwait(false);
+            steps?.Received(branch, vote.Kind);
+            return vote;
         }
         catch (Exception e)
         {
@@ -41,9 +45,12 @@ internal static class EnlistedCalls
     {
         try
         {
-            return commits
+            CommitSteps? steps = CommitSteps.Sent(branch, commits ? "Commit" : "Rollback");
+            BranchEnd end = commits
                 ? await branch.CommitAsync(CancellationToken.None).ConfigureAwait(false)
                 : await branch.RollbackAsync(CancellationToken.None).ConfigureAwait(false);
+            steps?.Received(branch, end.Outcome);
+            return end;
         }
         catch (Exception)
         {
@@ -56,7 +63,10 @@ internal static class EnlistedCalls
     {
         try
         {
-            return await branch.CommitAloneAsync(cancellation).ConfigureAwait(false);
+            CommitSteps? steps = CommitSteps.Sent(branch, "Commit in one phase");
+            AloneEnd end = await branch.CommitAloneAsync(cancellation).ConfigureAwait(false);
+            steps?.Received(branch, end);
+            return end;
         }
         catch (Exception e)
         {
@@ -69,7 +79,10 @@ internal static class EnlistedCalls
     {
         try
         {
-            return branch.CommitAlone();
+            CommitSteps? steps = CommitSteps.Sent(branch, "Commit in one phase");
+            AloneEnd end = branch.CommitAlone();
+            steps?.Received(branch, end);
+            return end;
         }
         catch (Exception e)
         {
@@ -82,7 +95,10 @@ internal static class EnlistedCalls
     {
         try
         {
-            return await branch.DecideAsync(cancellation).ConfigureAwait(false);
+            CommitSteps? steps = CommitSteps.Sent(branch, "Commit with the decision");
+            AloneEnd end = await branch.DecideAsync(cancellation).ConfigureAwait(false);
+            steps?.Received(branch, end);
+            return end;
         }
         catch (Exception e)
         {

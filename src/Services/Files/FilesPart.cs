@@ -1,6 +1,7 @@
 using Ccr.Resources.Files;
 using Ccr.Services.Hosting;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.Services.Files;
 
@@ -15,5 +16,15 @@ internal static class FilesPart
             options.Data = settings.Data;
             options.Host = settings.Host;
             options.Access = settings.Access;
-        }));
+        }))
+    {
+        Describe = (services, report) =>
+        {
+            FileServerOptions options = services.GetRequiredService<FileServerOptions>();
+            SettingsReport.Require(options.Complaint());
+            SettingsReport.CheckListening(options.Listen, options.Data, options.Host);
+            report.AddCommon(options.Node, options.Data, options.Host, options.Access);
+            report.AddSection("Files", options);
+        },
+    };
 }

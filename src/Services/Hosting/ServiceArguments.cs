@@ -12,6 +12,9 @@ internal sealed class ServiceArguments
     /// <summary>True when the version was asked for.</summary>
     public bool Version { get; private set; }
 
+    /// <summary>True for --check-config.</summary>
+    public bool CheckConfig { get; private set; }
+
     /// <summary>Configuration keys and their values.</summary>
     public Dictionary<string, string?> Settings { get; } = new(StringComparer.OrdinalIgnoreCase);
 
@@ -33,6 +36,12 @@ internal sealed class ServiceArguments
             if (args[i] is "--version")
             {
                 result.Version = true;
+                continue;
+            }
+
+            if (args[i].Equals("--check-config", StringComparison.OrdinalIgnoreCase))
+            {
+                result.CheckConfig = true;
                 continue;
             }
 
@@ -61,6 +70,10 @@ internal sealed class ServiceArguments
         {
             (string node, string address) = PeerArgument.Parse(value);
             Settings[$"{section}:Peers:{node}"] = address;
+        }
+        else if (name.Equals("http", StringComparison.OrdinalIgnoreCase) && section != "Manager")
+        {
+            throw new ArgumentException("Only the manager serves HTTP: give --http to ccr-manager or ccr-node.");
         }
         else if (name.Contains(':', StringComparison.Ordinal) || ServiceSettings.IsCommon(name))
         {

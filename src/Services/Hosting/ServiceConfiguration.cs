@@ -21,6 +21,7 @@ internal static class ServiceConfiguration
 
     private static readonly SettingShape Common = SettingShape.Section()
         .With(SettingShape.Text, "Node", "Data", "Host")
+        .With(SettingShape.Text with { Example = "\"127.0.0.1:7480\"" }, "Http")
         .With(SettingShape.Access, "Access")
         .With(
             SettingShape.Section()

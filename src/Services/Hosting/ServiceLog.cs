@@ -5,9 +5,9 @@ namespace Ccr.Services.Hosting;
 /// <summary>What a service says to people beside what it hosts.</summary>
 internal static partial class ServiceLog
 {
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Sentence}")]
-    public static partial void Doubtful(ILogger logger, string sentence);
+    [LoggerMessage(900, LogLevel.Warning, "{Sentence}")]
+    public static partial void SettingIgnored(ILogger logger, string sentence);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "{Sentence}")]
-    public static partial void Ends(ILogger logger, string sentence);
+    [LoggerMessage(901, LogLevel.Error, "{Sentence}")]
+    public static partial void ServiceFailed(ILogger logger, string sentence);
 }

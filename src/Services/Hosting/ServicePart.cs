@@ -20,4 +20,7 @@ public sealed class ServicePart(
     internal Type Options { get; } = options;
 
     internal Action<IServiceCollection, ServiceSettings> Add => add;
+
+    /// <summary>Validates the settings in a host that is not started, and adds them to the report.</summary>
+    internal Action<IServiceProvider, SettingsReport>? Describe { get; init; }
 }

@@ -61,6 +61,7 @@ public static class ServiceProgram
         });
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(10));
         builder.Services.AddHostedService<SystemdNotifier>();
+        builder.Services.AddHostedService<SystemdWatchdog>();
         return builder;
     }
 
@@ -111,6 +112,12 @@ public static class ServiceProgram
         NodeLayout layout = new(builder.Configuration["Data"] is { Length: > 0 } data
             ? data
             : throw new ArgumentException("The node has no data directory: name one with --data DIRECTORY."));
+        if (arguments.CheckConfig)
+        {
+            SettingsReport.Print(Build(builder, program, parts, warnings), parts);
+            return;
+        }
+
         layout.Prepare();
         List<IDisposable> claims = [];
         try
@@ -142,7 +149,7 @@ public static class ServiceProgram
 
         IHost host = builder.Build();
         ILogger logger = host.Services.GetRequiredService<ILoggerFactory>().CreateLogger(program);
-        warnings.ForEach(warning => ServiceLog.Doubtful(logger, warning));
+        warnings.ForEach(warning => ServiceLog.SettingIgnored(logger, warning));
         return host;
     }
 
@@ -175,6 +182,9 @@ public static class ServiceProgram
           {string.Join("\n  ", ServiceSettings.NamesOf(options))}
 
         Times are milliseconds, or have a unit (5s, 2min); sizes are bytes, or have one (256MB).
+
+          --check-config            validates and prints the settings in force, and starts nothing
+          --http ADDRESS:PORT       the manager's console, /metrics, /healthz and /readyz (Http in a file)
 
         Other users of the node's sockets are named in the section Access, the same for all its services:
 

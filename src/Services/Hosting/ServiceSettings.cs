@@ -42,6 +42,9 @@ public sealed class ServiceSettings
     /// </summary>
     public string? Host => _configuration["Host"];
 
+    /// <summary>The address of the manager's HTTP port; null or empty if it has none.</summary>
+    internal string? Http => _configuration["Http"];
+
     /// <summary>Who else may use the node's sockets, and for what.</summary>
     /// <exception cref="ArgumentException">A setting is none, or has the wrong form; the message names it.</exception>
     public AccessOptions Access => AccessIn(_configuration);
@@ -64,6 +67,7 @@ public sealed class ServiceSettings
     internal static bool IsCommon(string key) =>
         key.Equals("Node", StringComparison.OrdinalIgnoreCase)
         || key.Equals("Data", StringComparison.OrdinalIgnoreCase)
+        || key.Equals("Http", StringComparison.OrdinalIgnoreCase)
         || key.Equals("Host", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The options that hold what all services share; the program sets them.</summary>
@@ -85,7 +89,7 @@ public sealed class ServiceSettings
             if (!known)
             {
                 throw new ArgumentException(
-                    $"There is no setting '{top.Key}': there are Node, Data, Host, and the sections {Sections}.");
+                    $"There is no setting '{top.Key}': there are Node, Data, Host, Http, and the sections {Sections}.");
             }
         }
 
@@ -109,7 +113,7 @@ public sealed class ServiceSettings
     {
         string[] known =
         [
-            "NODE", "DATA", "HOST",
+            "NODE", "DATA", "HOST", "HTTP",
             .. SettingsOf(options).Select(property => $"{section}{Level}{property.Name}".ToUpperInvariant()),
         ];
         foreach (string variable in variables)
@@ -144,6 +148,7 @@ public sealed class ServiceSettings
     /// <summary>The variables and the file that a service would read settings from, where they exist.</summary>
     internal static IEnumerable<string> SourcesAtHand() => Environment.GetEnvironmentVariables().Keys.Cast<string>()
         .Where(variable => variable.Equals(Variables + "Host", StringComparison.OrdinalIgnoreCase)
+            || variable.Equals(Variables + "Http", StringComparison.OrdinalIgnoreCase)
             || Sections.Split(' ').Any(
                 section => variable.StartsWith(Variables + section + Level, StringComparison.OrdinalIgnoreCase)))
         .Order(StringComparer.Ordinal)
@@ -176,7 +181,7 @@ public sealed class ServiceSettings
         return access;
     }
 
-    private static IEnumerable<PropertyInfo> SettingsOf(
+    internal static IEnumerable<PropertyInfo> SettingsOf(
         [DynamicallyAccessedMembers(Settings)] Type options) => options
         .GetProperties(BindingFlags.Public | BindingFlags.Instance)
         .Where(property => !IsSetByProgram(property) && (IsList(property) || (property.CanWrite && IsValue(property))));

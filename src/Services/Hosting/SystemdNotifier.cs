@@ -10,10 +10,15 @@ namespace Ccr.Services.Hosting;
 /// </summary>
 public sealed class SystemdNotifier(IHostApplicationLifetime lifetime) : IHostedService
 {
+    internal static string? SocketPath =>
+        Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 1 } path && !OperatingSystem.IsWindows()
+            ? path
+            : null;
+
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        if (Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 1 } path && !OperatingSystem.IsWindows())
+        if (SocketPath is { } path)
         {
             lifetime.ApplicationStarted.Register(() => Tell(path, "READY=1"));
             lifetime.ApplicationStopping.Register(() => Tell(path, "STOPPING=1"));
@@ -25,7 +30,7 @@ public sealed class SystemdNotifier(IHostApplicationLifetime lifetime) : IHosted
     /// <inheritdoc/>
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    private static void Tell(string path, string state)
+    internal static void Tell(string path, string state)
     {
         // A leading '@' stands for the abstract namespace.
         UnixDomainSocketEndPoint systemd = new(path[0] == '@' ? "\0" + path[1..] : path);

@@ -94,7 +94,7 @@ internal sealed class WindowsService : ServiceBase
             {
                 string sentence = _line.ToString().TrimEnd();
                 _line.Clear();
-                ServiceLog.Ends(events, sentence);
+                ServiceLog.ServiceFailed(events, sentence);
             }
         }
     }

@@ -1,6 +1,7 @@
 using Ccr.LocationServer;
 using Ccr.Services.Hosting;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.Services.Location;
 
@@ -15,5 +16,15 @@ internal static class LocationPart
             options.Data = settings.Data;
             options.Host = settings.Host;
             options.Access = settings.Access;
-        }));
+        }))
+    {
+        Describe = (services, report) =>
+        {
+            LocationOptions options = services.GetRequiredService<LocationOptions>();
+            SettingsReport.Require(options.Complaint());
+            SettingsReport.CheckListening(options.Listen, options.Data, options.Host);
+            report.AddCommon(options.Node, options.Data, options.Host, options.Access);
+            report.AddSection("Location", options);
+        },
+    };
 }

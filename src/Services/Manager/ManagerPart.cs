@@ -1,7 +1,13 @@
+using System.Data.Common;
+using System.Net;
 using Ccr.CcrManager;
+using Ccr.Client.Settings;
 using Ccr.Resources.Databases;
+using Ccr.Services.Endpoints;
 using Ccr.Services.Hosting;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using MySqlConnector;
 using Npgsql;
 
@@ -11,6 +17,30 @@ namespace Ccr.Services.Manager;
 internal static class ManagerPart
 {
     public static ServicePart Create() => new("manager", typeof(CcrManagerOptions), (services, settings) =>
+        Add(services, settings.Http, options =>
+        {
+            settings.Bind(section => section.Bind(options));
+            options.Node = settings.Node;
+            options.Data = settings.Data;
+            options.Host = settings.Host;
+            options.Access = settings.Access;
+        }))
+    {
+        Describe = Describe,
+    };
+
+    /// <summary>Adds a manager with its databases, and its HTTP port if there is an address for it.</summary>
+    public static void Add(IServiceCollection services, string? http, Action<CcrManagerOptions> configure)
+    {
+        if (!string.IsNullOrWhiteSpace(http))
+        {
+            IPEndPoint address = HttpAddress.Parse(http);
+            services.AddSingleton(provider => new NodeEndpoints(address, provider));
+            services.AddHostedService(provider => provider.GetRequiredService<NodeEndpoints>());
+        }
+
+        services.AddSingleton<LivenessCheck>(provider => cancellation =>
+            NodeEndpoints.IsAliveAsync(provider.GetRequiredService<CcrManagerService>(), cancellation));
         services.AddCcrDatabases(databases =>
         {
             databases.Drivers["postgresql"] = NpgsqlFactory.Instance;
@@ -18,10 +48,43 @@ internal static class ManagerPart
         }).AddCcrManager(options =>
         {
             options.ExitOnFailure = true;
-            settings.Bind(section => section.Bind(options));
-            options.Node = settings.Node;
-            options.Data = settings.Data;
-            options.Host = settings.Host;
-            options.Access = settings.Access;
-        }));
+            configure(options);
+        });
+    }
+
+    private static void Describe(IServiceProvider services, SettingsReport report)
+    {
+        CcrManagerOptions options = services.GetRequiredService<IOptions<CcrManagerOptions>>().Value;
+        DatabasesOptions databases = services.GetRequiredService<IOptions<DatabasesOptions>>().Value;
+        report.AddCommon(options.Node, options.Data, options.Host, options.Access);
+        SettingsReport.CheckListening(options.Listen, options.Data, options.Host);
+        report.Add("Http", services.GetService<NodeEndpoints>()?.Address);
+        report.AddSection("Manager", options);
+        report.AddSection(DatabasesOptions.Section, databases);
+        foreach ((string name, DatabaseOptions database) in databases.Databases)
+        {
+            string key = $"{DatabasesOptions.Section}:Databases:{name}";
+            SettingsReport.Require(database.Driver.Length > 0 || CanParse(database, databases) ? null
+                : $"{key}:Connection is not a valid connection string for {database.Kind}.");
+            report.Add($"{key}:Kind", database.Kind);
+            report.Add($"{key}:Connection", "(hidden)"); // after a typo, any part of it can hold the password
+            report.Add($"{key}:Driver", database.Driver);
+            report.Add($"{key}:Path", database.Path);
+        }
+    }
+
+    private static bool CanParse(DatabaseOptions database, DatabasesOptions all)
+    {
+        try
+        {
+            DbProviderFactory driver = all.Drivers[all.Kinds.Find(database.Kind)!.Name];
+            driver.CreateConnectionStringBuilder()!.ConnectionString =
+                ConnectionUrl.ToConnectionString(database.Connection, database.Kind);
+            return true;
+        }
+        catch (ArgumentException)
+        {
+            return false; // the driver's message may quote the password
+        }
+    }
 }

@@ -15,19 +15,19 @@ internal sealed class LoopbackAccess
     private readonly SocketAccess? _access;
     private readonly Rights _needed;
 
-    private LoopbackAccess(SocketOwner.Ask ask, FrameListenerOptions options)
+    private LoopbackAccess(SocketOwner.Ask ask, FrameListenerOptions options, Rights? needed)
     {
         _ask = ask;
         _access = options.Access;
-        _needed = options.ApplicationsToo ? Rights.Begin : Rights.Serve;
+        _needed = needed ?? (options.ApplicationsToo ? Rights.Begin : Rights.Serve);
     }
 
     /// <summary>The check for a listening socket. Null, and logged, if the system cannot identify users.</summary>
-    internal static LoopbackAccess? Of(Socket listening, FrameListenerOptions options)
+    internal static LoopbackAccess? Of(Socket listening, FrameListenerOptions options, Rights? needed = null)
     {
         if (SocketOwner.WayFor(listening) is { } ask)
         {
-            return new LoopbackAccess(ask, options);
+            return new LoopbackAccess(ask, options, needed);
         }
 
         string why = OperatingSystem.IsLinux()

@@ -42,11 +42,18 @@ public sealed partial class PostgreSqlDialect
             SELECT h.gid, array_agg(DISTINCT w.pid ORDER BY w.pid) AS pids
             FROM held h JOIN waits w ON w.what = h.what GROUP BY h.gid),
         blocked AS MATERIALIZED (
-            SELECT f.pids, count(DISTINCT q.pid) AS sessions
+            SELECT f.pids, count(DISTINCT q.pid) AS sessions,
+                   array_to_string((array_agg(DISTINCT q.pid))[1:3], ' ') AS listed
             FROM (SELECT DISTINCT pids FROM firsts) f JOIN queue q ON q.first = ANY (f.pids) GROUP BY f.pids)
-        SELECT h.gid, count(h.what), coalesce(max(b.sessions), 0), age(h.transaction)::bigint
+        SELECT h.gid, count(h.what), coalesce(max(b.sessions), 0), age(h.transaction)::bigint, max(b.listed)
         FROM held h LEFT JOIN firsts f ON f.gid = h.gid LEFT JOIN blocked b ON b.pids = f.pids
         GROUP BY h.gid, h.transaction
+        """;
+
+    // Every user may read these columns. The statement is left out, because it can contain data.
+    private const string SessionsQuery = """
+        SELECT pid::text, format('pid %s (%s)', pid, concat_ws(', ', usename, nullif(application_name, '')))
+        FROM pg_stat_activity
         """;
 
     private const string StandbyMessage =
@@ -74,10 +81,15 @@ public sealed partial class PostgreSqlDialect
             await Sql.ExecuteAsync(connection, "SET LOCAL enable_nestloop = off", cancel).ConfigureAwait(false);
             List<OrphanDetails> details = await Sql.RowsAsync(
                 connection, OrphanQuery,
-                static r => new OrphanDetails(r.Text(0), (int)r.Number(1), (int)r.Number(2), r.Number(3)), cancel)
-                .ConfigureAwait(false);
+                static r => new OrphanDetails(r.Text(0), (int)r.Number(1), (int)r.Number(2), r.Number(3))
+                {
+                    Waiters = r.IsDBNull(4) ? null : r.Text(4),
+                },
+                cancel).ConfigureAwait(false);
             await transaction.CommitAsync(cancel).ConfigureAwait(false);
-            return details;
+            return details.Exists(one => one.Waiters is not null)
+                ? await NameWaitersAsync(connection, details, cancel).ConfigureAwait(false)
+                : details;
         }
     }
 
@@ -122,6 +134,17 @@ public sealed partial class PostgreSqlDialect
     {
         long distance = unchecked((int)(lower - (uint)next));
         return unchecked(next + (ulong)distance);
+    }
+
+    /// <summary>Adds the user and the application to each process ID.</summary>
+    private static async Task<List<OrphanDetails>> NameWaitersAsync(
+        DbConnection connection, List<OrphanDetails> details, CancellationToken cancel)
+    {
+        ILookup<string, string> names =
+            (await Sql.RowsAsync(connection, SessionsQuery, static r => (Pid: r.Text(0), Name: r.Text(1)), cancel)
+                .ConfigureAwait(false)).ToLookup(one => one.Pid, one => one.Name);
+        return details.ConvertAll(one => one.Waiters is not { } pids ? one
+            : one with { Waiters = string.Join(", ", pids.Split(' ').SelectMany(pid => names[pid])) });
     }
 
     /// <summary>Null: nothing is prepared, and the row says only that the server is the primary.</summary>

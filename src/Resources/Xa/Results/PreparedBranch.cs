@@ -39,4 +39,8 @@ public sealed record PreparedBranch(
 /// PostgreSQL: transactions begun since its own; vacuum cleans nothing that is younger. Null elsewhere.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OrphanDetails(string NativeName, int? LocksHeld, int? SessionsBlocked, long? XidAge);
+public sealed record OrphanDetails(string NativeName, int? LocksHeld, int? SessionsBlocked, long? XidAge)
+{
+    /// <summary>The first of the blocked sessions, for people. Null if there is none, or they are unknown.</summary>
+    internal string? Waiters { get; init; }
+}

@@ -1,6 +1,6 @@
 using Ccr.Protocol.Messages;
 
-namespace Ccr.Ccrctl.Charts;
+namespace Ccr.Client.Watching;
 
 /// <summary>
 /// The columns of a sequence chart, from left to right: the Client, the Servers of the node that owns the action, its
@@ -10,6 +10,7 @@ internal sealed class Lifelines
 {
     private const string Manager = WirePhrases.ManagerLabel;
     private const string Server = "server ";
+    private const string AssociationLost = "association lost";
 
     private readonly List<string> _keys = [];
 
@@ -24,7 +25,15 @@ internal sealed class Lifelines
         ? _keys[index][Server.Length..]
         : _keys[index];
 
-    public int IndexOf(string party) => _keys.IndexOf(party);
+    /// <summary>The lifelines of an event; the same one twice for what happens at one of them.</summary>
+    public (int From, int To) EndsOf(TraceEvent item)
+    {
+        int from = _keys.IndexOf(item.From);
+        int to = _keys.IndexOf(item.To);
+        bool isNote = from < 0 || to < 0 || item.What == AssociationLost;
+        int at = from < 0 ? to : from;
+        return isNote ? (at, at) : (from, to);
+    }
 
     public static Lifelines Of(IReadOnlyList<TraceEvent> events)
     {

@@ -1,0 +1,118 @@
+using System.Diagnostics.Metrics;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.CcrManager;
+
+/// <summary>
+/// The observable instruments (docs/MONITORING.md). They show the health report, and cost nothing between collections.
+/// </summary>
+internal static class ManagerGauges
+{
+    private const string Transactions = "{transaction}", Branches = "{branch}", Database = "ccr.database";
+
+    /// <summary>All instruments of one collection share the reports, so it waits for a slow check only once.</summary>
+    private const int CollectionMs = 250;
+
+    private static readonly (HealthLevel Level, string Name)[] s_severities =
+        [(HealthLevel.Warning, "warning"), (HealthLevel.Critical, "critical"), (HealthLevel.Unknown, "unknown")];
+
+    private static readonly Lock s_publishing = new(), s_collecting = new();
+    private static (long AtMs, NodeHealth[] Reports)? s_collected;
+    private static bool s_isPublished;
+
+    /// <summary>Creates the instruments, once.</summary>
+    public static void Publish()
+    {
+        lock (s_publishing)
+        {
+            if (!s_isPublished)
+            {
+                s_isPublished = true;
+                PublishHealth();
+                PublishCounters();
+            }
+        }
+    }
+
+    private static void PublishHealth()
+    {
+        ManagerMeter.Meter.CreateObservableGauge(
+            "ccr.problems", Problems, "{problem}", "Problems that ccrctl check reports.");
+        Gauge(ReadingNames.Open, "ccr.transactions.open", Transactions, "Transactions that have not ended.");
+        Gauge(ReadingNames.InDoubt, "ccr.transactions.in_doubt", Transactions, "Transactions in doubt.");
+        Gauge(ReadingNames.InDoubtAgeMs, "ccr.transactions.in_doubt.age", "s", "Age of the oldest one in doubt.");
+        Gauge(ReadingNames.Unconfirmed, "ccr.transactions.unconfirmed", Transactions, "Decided, but not confirmed.");
+        Gauge(ReadingNames.Damaged, "ccr.transactions.damaged", Transactions, "Transactions with heuristic damage.");
+        Gauge(ReadingNames.Quarantined, "ccr.transactions.quarantined", Transactions, "Transactions in quarantine.");
+        Gauge(ReadingNames.DatabaseUp, "ccr.database.up", null, "1 if the database responds.", Database);
+        Gauge(ReadingNames.Prepared, "ccr.database.prepared", Branches, "Own prepared branches.", Database);
+        Gauge(ReadingNames.PreparedAgeMs, "ccr.database.prepared.age", "s", "Age of the oldest branch.", Database);
+        Gauge(ReadingNames.Orphaned, "ccr.database.orphaned", Branches, "Branches left by other logs.", Database);
+        Gauge(ReadingNames.PeerUp, "ccr.peer.up", null, "1 if the peer is connected.", "ccr.peer");
+        Gauge(ReadingNames.LogBytes, "ccr.log.size", "By", "Size of the transaction log.");
+        Gauge(ReadingNames.LogLimitBytes, "ccr.log.limit", "By", "Maximum size of the transaction log.");
+        Gauge(ReadingNames.DiskFreeBytes, "ccr.disk.free", "By", "Free space of the file system.", "ccr.directory");
+        Gauge(ReadingNames.DiskTotalBytes, "ccr.disk.size", "By", "Size of the file system.", "ccr.directory");
+        Gauge(
+            ReadingNames.CertificateSecondsLeft, "ccr.certificate.remaining", "s",
+            "Time until the certificate expires.", "ccr.certificate");
+        Gauge(ReadingNames.GroupProtected, "ccr.artemis.protected", null, "1 if the group is protected.", "ccr.group");
+        Gauge(ReadingNames.Draining, "ccr.draining", null, "1 while the node is drained.");
+    }
+
+    private static void PublishCounters()
+    {
+        Counter("ccr.log.flushes", "{flush}", "Flushes of the transaction log.", manager => manager.LogFlushes);
+        Counter(
+            "ccr.peer.messages", "{message}", "Messages of transactions sent to peers.",
+            manager => manager.Lanes.All.Sum(lane => lane.Traffic.MessagesSent));
+    }
+
+    /// <summary>A reading that could not be taken has no series, rather than the value 0.</summary>
+    private static void Gauge(string reading, string name, string? unit, string description, string? subject = null)
+    {
+        double perUnit = reading.EndsWith("Ms", StringComparison.Ordinal) ? 1000 : 1;
+        ManagerMeter.Meter.CreateObservableGauge(name, Observe, unit, description);
+
+        IEnumerable<Measurement<double>> Observe() =>
+            from report in Reports()
+            from one in report.Readings
+            where one.Name == reading
+            select subject is null
+                ? new Measurement<double>(one.Value / perUnit, Node(report.Node))
+                : new Measurement<double>(one.Value / perUnit, Node(report.Node), new(subject, one.Subject));
+    }
+
+    private static void Counter(string name, string unit, string description, Func<ManagerRuntime, long> read) =>
+        ManagerMeter.Meter.CreateObservableCounter(
+            name,
+            () => MetricSources.Managers.Select(one => new Measurement<double>(read(one), Node(one.Self.Node.Value))),
+            unit, description);
+
+    /// <summary>With zeros: a backend that receives pushed metrics would keep a vanished series for minutes.</summary>
+    private static IEnumerable<Measurement<double>> Problems() =>
+        from report in Reports()
+        from kind in ProblemKinds.All.Union(report.Problems.Select(problem => problem.Kind))
+        from severity in s_severities
+        select new Measurement<double>(
+            report.Problems.Count(problem => problem.Kind == kind && problem.Level == severity.Level),
+            Node(report.Node), new("ccr.kind", kind), new("ccr.severity", severity.Name));
+
+    private static KeyValuePair<string, object?> Node(string name) => new(ManagerMeter.NodeTag, name);
+
+    private static NodeHealth[] Reports()
+    {
+        lock (s_collecting)
+        {
+            if (s_collected is not { } last || Environment.TickCount64 - last.AtMs > CollectionMs)
+            {
+                NodeHealth[] reports =
+                    [.. MetricSources.Monitors.Select(health => health.Recent()).DistinctBy(report => report.Node)];
+                s_collected = last = (Environment.TickCount64, reports);
+            }
+
+            return last.Reports;
+        }
+    }
+}

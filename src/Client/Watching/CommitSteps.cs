@@ -1,0 +1,74 @@
+using System.Runtime.CompilerServices;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Client.Watching;
+
+/// <summary>
+/// What an application and its databases exchange to end one transaction, for the console's sequence chart. No manager
+/// sees these steps. They are recorded only while the console is open.
+/// </summary>
+internal sealed class CommitSteps(AtomicActionId action)
+{
+    private const string Application = "client";
+
+    private static ConditionalWeakTable<IApplicationBranch, CommitSteps>? s_followed;
+
+    private readonly List<TraceEvent> _events = [];
+
+    public IReadOnlyList<TraceEvent> Events
+    {
+        get
+        {
+            lock (_events)
+            {
+                return [.. _events];
+            }
+        }
+    }
+
+    /// <summary>Records a request to a branch. Returns null unless the branch is followed.</summary>
+    public static CommitSteps? Sent(IApplicationBranch branch, string request)
+    {
+        if (!TransactionFeed.IsWatched || s_followed is null || !s_followed.TryGetValue(branch, out CommitSteps? steps))
+        {
+            return null;
+        }
+
+        steps.Add(Application, LabelOf(branch), request);
+        return steps;
+    }
+
+    public void Follow(IApplicationBranch branch)
+    {
+        LazyInitializer.EnsureInitialized(ref s_followed, static () => []).AddOrUpdate(branch, this);
+        Add(Application, LabelOf(branch), "Begin");
+    }
+
+    public void Received(IApplicationBranch branch, Enum response) =>
+        Add(LabelOf(branch), Application, response.ToString());
+
+    public void Received(IApplicationBranch branch, AloneEnd end) => Add(
+        LabelOf(branch), Application,
+        end.IsDeclined ? "Declined"
+            : end.Committed switch { true => "Committed", false => "RolledBack", _ => "Unknown" });
+
+    /// <summary>Reports the transaction to the console. Null: the outcome is unknown.</summary>
+    public void End(CcrOutcome? outcome, TimeSpan duration)
+    {
+        Outcome end = outcome is null ? Outcome.InDoubt : outcome.IsCommitted ? Outcome.Committed : Outcome.RolledBack;
+        Add(Application, Application, outcome?.Refusal is { } why ? $"{end} ({why.Code})" : $"{end}");
+        TransactionFeed.Publish(new EndedTransaction(action, FeedRole.Application, end, duration.TotalSeconds, this));
+    }
+
+    private static string LabelOf(IApplicationBranch branch) => "server " + branch.Database;
+
+    private void Add(string from, string to, string what)
+    {
+        long nowUs = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        lock (_events)
+        {
+            _events.Add(new TraceEvent(action, nowUs, action.Owner.Node, from, to, what));
+        }
+    }
+}

@@ -1,0 +1,105 @@
+// The tables below the plots.
+import { html, svg } from './dom.js';
+import { nodes } from './nodes.js';
+import {
+  age, badge, bytes, card, command, count, empty, failure, muted, number, problemOf, reading, readings, table,
+  transaction,
+} from './parts.js';
+
+/** Every commit is prepared and in doubt for a moment. Listing those would only make the page flicker. */
+const isLasting = ({ ageMs }) => ageMs < 0 || ageMs >= 1000;
+
+const known = value => value >= 0 ? number(value) : 'unknown';
+
+const waiters = ({ blocked, waiters: names, database }) => blocked > 0
+  ? [badge('warning', `${count(blocked, 'session')} in ${database}`), muted(names)]
+  : muted(`${blocked === 0 ? 'nobody' : 'unknown'} in ${database}`);
+
+function held(state) {
+  const { error, items, total } = state.held;
+  const rows = items.filter(one => isLasting(one) || one.state !== 'in doubt').map(one => {
+    const branches = state.prepared.items.filter(branch => branch.id === one.id);
+    return [
+      transaction(one.id),
+      badge(problemOf(state, [one.state.replace(' ', '-')])?.level ?? 'neutral', one.state),
+      age(one.ageMs),
+      [one.superior, muted(one.note)],
+      one.branches.map(name => html('p', {}, name.replace(/^server /, ''))),
+      branches.length > 0 ? branches.map(waiters) : muted('unknown'),
+    ];
+  });
+  const columns = ['Transaction', 'State', 'Age', 'Waits for', 'Holds locks in', 'Waiting for its locks'];
+  return card('In doubt or damaged', total > items.length ? `The oldest ${items.length} of ${number(total)}` : '',
+    error ? failure(error)
+      : rows.length === 0 ? empty(`${state.node} has no transaction that is damaged, or in doubt for over a second.`)
+        : [table('Transactions in doubt', columns, rows), command(`${state.ccrctl} list --held`)]);
+}
+
+function databases(state) {
+  const { error, items, notes, isCut } = state.prepared;
+  const rows = readings(state, 'databaseUp').map(({ subject, value }) => {
+    const prepared = reading(state, 'prepared', subject);
+    return [
+      subject, value ? badge('ok', 'responding') : badge('critical', 'not responding'), known(prepared),
+      prepared === 0 ? '–' : age(reading(state, 'preparedAgeMs', subject)), known(reading(state, 'orphaned', subject)),
+    ];
+  });
+  const branches = items.filter(isLasting).map(one => [
+    one.id ? transaction(one.id) : html('code', {}, one.name), one.database, age(one.ageMs), one.verdict,
+    known(one.locks), waiters(one),
+  ]);
+  const columns = ['Prepared branch', 'Database', 'Age', 'The log says', 'Locks', 'Waiting for its locks'];
+  return card('Databases', isCut ? `Only ${items.length} of the branches are listed` : '',
+    error && failure(error),
+    notes.map(note => html('p', { class: 'failure unknown' }, note)),
+    rows.length > 0 ? table('Table of databases', ['Name', 'State', 'Prepared', 'Oldest', 'Orphans'], rows)
+      : !error && none(state, 'No database is registered.'),
+    branches.length > 0 && [table('Prepared branches', columns, branches), command(`${state.ccrctl} orphans`)]);
+}
+
+/** A reading is also missing if its check has failed. */
+const none = (state, sentence) => problemOf(state, ['check-failed', 'manager-failed', 'server-lost'])
+  ? failure('A check has failed: see above.') : empty(sentence);
+
+function groups(state) {
+  const rows = readings(state, 'groupProtected').map(({ subject, value }) => {
+    const problem = problemOf(state, ['artemis-unprotected'], subject);
+    return [subject, value ? badge('ok', 'protected') : [
+      badge(problem?.level ?? 'warning', 'not protected'), muted(problem?.cause),
+    ]];
+  });
+  return card('ARTEMIS groups', '',
+    rows.length > 0 ? table('Table of groups', ['Group', 'State'], rows) : none(state, 'No group runs on this node.'));
+}
+
+function capacity(state) {
+  const bar = (share, ...kinds) =>
+    svg('svg', { class: `bar ${problemOf(state, kinds)?.level ?? 'first'}`, 'aria-hidden': true },
+      svg('rect', { width: `${100 * share || 0}%`, height: '100%' }));
+  const limit = reading(state, 'logLimitBytes');
+  const rows = [
+    ...readings(state, 'logBytes').map(({ value }) => [
+      'Transaction log', [bar(value / limit, 'log-space', 'log-full'), `${bytes(value)} of ${bytes(limit)} used`],
+    ]),
+    ...readings(state, 'diskFreeBytes').map(({ subject, value }) => [
+      ['Disk ', html('code', {}, subject)],
+      [bar(1 - value / reading(state, 'diskTotalBytes', subject), 'disk-space', 'disk-full'), `${bytes(value)} free`],
+    ]),
+    ...readings(state, 'certificateSecondsLeft').sort((a, b) => a.value - b.value).map(({ subject, value }) => [
+      ['Certificate ', html('code', {}, subject)],
+      badge(problemOf(state, ['certificate-expiry'], subject)?.level ?? 'neutral',
+        value > 0 ? `expires in ${age(value * 1000)}` : 'expired'),
+    ]),
+  ];
+  return card('Space and certificates', '', rows.length > 0 ? table('Table of limits', ['Resource', 'State'], rows)
+    : none(state, 'This manager has no directory and no certificate.'));
+}
+
+const further = ({ title, error, columns, rows }) => card(title, '',
+  error ? failure(error) : rows.length === 0 ? empty('None.')
+    : table(title, columns, rows.map(({ level, cells }) => [...cells.slice(0, -1), badge(level, cells.at(-1))])));
+
+export const sections = state => [
+  held(state), nodes(state), state.tables.map(further), databases(state),
+  html('div', { class: 'pair' }, groups(state), capacity(state)),
+];

@@ -1,0 +1,69 @@
+// The top of the page: is anything wrong, and what should be run first?
+import { html, svg } from './dom.js';
+import { membersOf } from './nodes.js';
+import { age, badge, command, count, muted, number, problemOf, reading, readings } from './parts.js';
+
+const PROBLEMS_SHOWN = 5;
+
+const SYMBOLS = {
+  ok: 'M7 12.5l3.3 3.3L17 9',
+  warning: 'M12 6.5V13m0 4v.1',
+  critical: 'M8 8l8 8m0-8l-8 8',
+  unknown: 'M9 9.3a3 3 0 1 1 4.4 2.6c-.9.5-1.4 1-1.4 1.9m0 3.7v.1',
+};
+
+export const verdict = (level, headline, explanation) => [
+  svg('svg', { class: 'symbol', viewBox: '0 0 24 24', 'aria-hidden': true },
+    svg('circle', { cx: 12, cy: 12, r: 12 }), svg('path', { d: SYMBOLS[level] })),
+  html('div', {}, html('h1', {}, headline), muted(explanation)),
+];
+
+/** The arguments of verdict(). */
+export function summaryOf({ level, problems, node }) {
+  if (level === 'ok') {
+    return [level, 'Nothing is wrong', `Every check of ${node} has passed.`];
+  }
+  const parts = [['critical', 'critical problem'], ['unknown', 'failed check'], ['warning', 'warning']]
+    .map(([of, name]) => [problems.filter(one => one.level === of).length, name])
+    .filter(([total]) => total > 0).map(([total, name]) => count(total, name));
+  return [level, new Intl.ListFormat('en').format(parts), 'The worst comes first, with the first command to run.'];
+}
+
+const titleOf = kind => (kind[0].toUpperCase() + kind.slice(1)).replaceAll('-', ' ').replace('Artemis', 'ARTEMIS');
+
+const list = some => html('ul', {}, some.map(one =>
+  html('li', { class: 'problem', 'data-key': `${one.kind} ${one.subject}` },
+    badge(one.level, one.level),
+    html('h2', {}, titleOf(one.kind), one.subject && `: ${one.subject}`,
+      one.ageMs >= 0 && html('span', { class: 'muted' }, ` for ${age(one.ageMs)}`)),
+    html('p', {}, one.cause),
+    command(one.command))));
+
+export const problemList = ({ problems }) => [
+  list(problems.slice(0, PROBLEMS_SHOWN)),
+  problems.length > PROBLEMS_SHOWN && html('details', {},
+    html('summary', {}, count(problems.length - PROBLEMS_SHOWN, 'more problem')),
+    list(problems.slice(PROBLEMS_SHOWN))),
+];
+
+export function tiles(state) {
+  const tile = (title, value, note, ...kinds) =>
+    html('div', { class: `card ${value === undefined ? 'unknown' : problemOf(state, kinds)?.level ?? ''}` },
+      html('dt', {}, title),
+      html('dd', { class: 'value' }, typeof value === 'number' ? number(value) : value ?? '?'),
+      html('dd', { class: 'muted' }, value === undefined ? 'could not be read' : note));
+  const share = flags => state.manager.error ? undefined
+    : flags.length > 0 ? `${flags.filter(Boolean).length} of ${flags.length}` : '–';
+  const shareOf = name => share(readings(state, name).map(one => one.value));
+  const inDoubt = reading(state, 'inDoubt');
+  const oldest = inDoubt ? `the oldest for ${age(reading(state, 'inDoubtAgeMs'))}` : 'transactions';
+  return [
+    tile('Open', reading(state, 'open'), 'at the manager'),
+    tile('In doubt', inDoubt, oldest, 'in-doubt'),
+    tile('Heuristic damage', reading(state, 'damaged'), 'transactions', 'heuristic-damage'),
+    tile(state.replicas.length > 0 ? 'Replicas and nodes' : 'Nodes',
+      share(membersOf(state).map(one => one.level === 'ok')), 'up', 'peer-unreachable'),
+    tile('Databases', shareOf('databaseUp'), 'responding', 'database-unreachable'),
+    tile('ARTEMIS groups', shareOf('groupProtected'), 'protected', 'artemis-unprotected'),
+  ];
+}
