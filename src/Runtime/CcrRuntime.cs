@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Transactions;
+using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol;
@@ -171,6 +172,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
         {
             await _stopping.CancelAsync().ConfigureAwait(false);
             await ((Task)_started.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            MetricSources.Remove(Health);
             await _parts.StopAsync(hurry).ConfigureAwait(false);
             _stopping.Dispose();
         }
@@ -187,6 +189,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
                 async () =>
                 {
                     await _parts.StartAsync(_stopping.Token).ConfigureAwait(false);
+                    MetricSources.Add(Health);
                     return _parts;
                 },
                 _stopping.Token);

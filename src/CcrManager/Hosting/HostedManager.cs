@@ -66,6 +66,11 @@ internal sealed class HostedManager : ILogOwner, IAsyncDisposable
                 throw new LogFailedException(runtime.Failure!);
             }
 
+            if (!start.IsAdopted) // the process's own manager reports the health of adopted logs
+            {
+                MetricSources.Add(runtime);
+            }
+
             runtime.LetClientsIn();
             return hosted;
         }
@@ -94,6 +99,7 @@ internal sealed class HostedManager : ILogOwner, IAsyncDisposable
             return;
         }
 
+        MetricSources.Remove(Runtime);
         try
         {
             for (int i = _companions.Count - 1; i >= 0; i--)

@@ -62,6 +62,8 @@ internal sealed class ReplicaHost(CcrSetup setup, IHostApplicationLifetime? life
 
     public Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action) => _replica!.OutcomeOf(manager, action);
 
+    public Heartbeat? Heartbeat => _replica?.Heartbeat;
+
     public void Ended() => _replica?.Ended();
 
     public ValueTask PrepareAsync(bool isNeeded, CancellationToken cancellation) =>

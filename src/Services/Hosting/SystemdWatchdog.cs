@@ -8,7 +8,8 @@ namespace Ccr.Services.Hosting;
 internal delegate Task<bool> LivenessCheck(CancellationToken cancellation);
 
 /// <summary>Pings systemd's watchdog while the thread pool runs and every check passes (sd_notify(3)).</summary>
-internal sealed class SystemdWatchdog(IEnumerable<LivenessCheck> checks) : BackgroundService
+internal sealed class SystemdWatchdog(IEnumerable<LivenessCheck> checks, IHostApplicationLifetime lifetime)
+    : BackgroundService
 {
     private const int PingsPerTimeout = 4;
 
@@ -27,7 +28,7 @@ internal sealed class SystemdWatchdog(IEnumerable<LivenessCheck> checks) : Backg
             bool[] passed = await Task.WhenAll(checks.Select(check => check(stoppingToken))).ConfigureAwait(false);
             try
             {
-                if (!passed.Contains(false))
+                if (lifetime.ApplicationStarted.IsCancellationRequested && !passed.Contains(false))
                 {
                     SystemdNotifier.Tell(path, "WATCHDOG=1");
                 }

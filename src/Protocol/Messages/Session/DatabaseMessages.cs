@@ -122,6 +122,9 @@ public sealed record Orphan(
     long AgeMs, long Locks, long Blocked, string Verdict)
     : IBerValue
 {
+    /// <summary>The first of the sessions that wait for it, for people; null if none is known.</summary>
+    public string? Waiters { get; init; }
+
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
     {
@@ -136,6 +139,7 @@ public sealed record Orphan(
         writer.WriteInteger(C7, Locks);
         writer.WriteInteger(C8, Blocked);
         writer.WriteClipped(C9, Verdict);
+        writer.WriteOptionalText(C10, Waiters);
         writer.End(mark);
     }
 
@@ -145,7 +149,10 @@ public sealed record Orphan(
         Orphan value = new(
             inner.ReadServerName(C0), inner.ReadText(C1), inner.ReadText(C2), inner.ReadOptionalAction(C3),
             inner.ReadOptionalBranch(C4), inner.ReadText(C5), inner.ReadInteger(C6), inner.ReadInteger(C7),
-            inner.ReadInteger(C8), inner.ReadText(C9));
+            inner.ReadInteger(C8), inner.ReadText(C9))
+        {
+            Waiters = inner.ReadOptionalText(C10),
+        };
         inner.End();
         return value;
     }

@@ -13,4 +13,5 @@ internal static class ComponentTags
     internal const int C7 = 0x87;
     internal const int C8 = 0x88;
     internal const int C9 = 0x89;
+    internal const int C10 = 0x8A;
 }

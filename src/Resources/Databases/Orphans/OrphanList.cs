@@ -103,7 +103,10 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
         claim?.Branch.Id ?? found.Managed?.Branch,
         (claim?.Promised ?? found.Managed?.Manager)?.ToString() ?? "",
         found.Age is { } age ? Math.Max(0, (long)age.TotalMilliseconds) : -1,
-        cost?.LocksHeld ?? -1, cost?.SessionsBlocked ?? -1, verdict.Text);
+        cost?.LocksHeld ?? -1, cost?.SessionsBlocked ?? -1, verdict.Text)
+        {
+            Waiters = cost?.Waiters,
+        };
 
     private sealed record Part(IReadOnlyList<Orphan> Items, IReadOnlyList<string> Notes);
 }
