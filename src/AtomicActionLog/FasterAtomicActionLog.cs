@@ -89,6 +89,9 @@ public sealed class FasterAtomicActionLog : IAtomicActionLog
     /// <inheritdoc/>
     public bool IsFull => _space.IsFull(UsedOctets, _live.Octets);
 
+    /// <summary>The bytes of the live records, and how many fill the log. Any thread may ask.</summary>
+    public (long Bytes, long Limit) LiveSize => (_live.Octets, _space.LiveBytesMax);
+
     /// <summary>Octets that the log takes on the disk.</summary>
     public long UsedOctets => _tail.Address - _geometry.StartOf(_firstSegment);
 

@@ -15,8 +15,11 @@ internal sealed class LogSpace(long limitBytes, LogGeometry geometry)
     internal static long UsedBy(long tail, int firstSegment, LogGeometry geometry) =>
         tail - geometry.StartOf(firstSegment);
 
+    /// <summary>With more live bytes, new actions are refused.</summary>
+    internal long LiveBytesMax => limitBytes / 4;
+
     /// <summary>True when new actions are to be refused.</summary>
-    internal bool IsFull(long used, long live) => live > limitBytes / 4 || used > limitBytes / 4 * 3;
+    internal bool IsFull(long used, long live) => live > LiveBytesMax || used > limitBytes / 4 * 3;
 
     /// <summary>True when a checkpoint is due, fits, and sets enough free to be worth it.</summary>
     internal bool WantsCheckpoint(long used, long live)

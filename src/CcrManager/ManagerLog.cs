@@ -121,4 +121,13 @@ internal static partial class ManagerLog
         + "resolves them. Mount a persistent volume at that directory (docker run -v NAME:FOLDER; in Kubernetes a "
         + "StatefulSet's volumeClaimTemplate).")]
     public static partial void LogVanishes(ILogger logger, string root, string where);
+
+    [LoggerMessage(34, LogLevel.Warning, "{Line}")]
+    public static partial void PeerUnreachable(ILogger logger, string line);
+
+    [LoggerMessage(35, LogLevel.Warning, "{Line}")]
+    public static partial void LinkRejected(ILogger logger, string line);
+
+    [LoggerMessage(36, LogLevel.Warning, "{Line}")]
+    public static partial void LinkRejectedByPeer(ILogger logger, string line);
 }

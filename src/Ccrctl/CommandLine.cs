@@ -6,6 +6,7 @@ using Ccr.Ccrctl.Commands;
 using Ccr.Ccrctl.FileSteps;
 using Ccr.Ccrctl.Store;
 using Ccr.Protocol;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Ccrctl;
 
@@ -38,7 +39,7 @@ public static class CommandLine
             }
 
             terminal.Error.WriteLine($"See {InvokedAs} {PathOf(parse.CommandResult.Command)}--help.");
-            return ExitCodes.Usage;
+            return words is [CheckCommand.Name, ..] ? (int)HealthLevel.Unknown : ExitCodes.Usage;
         }
 
         try
@@ -82,6 +83,7 @@ public static class CommandLine
         {
             context.Data,
             context.Json,
+            CheckCommand.Create(context),
             StatusCommand.Create(context),
             ListCommand.Create(context),
             ShowCommand.Create(context),
@@ -94,6 +96,8 @@ public static class CommandLine
             HeuristicCommands.Resolve(context),
             HeuristicCommands.ResolveOrphan(context),
             HeuristicCommands.Forget(context),
+            DrainCommand.Create(context),
+            PeerCommands.Create(context),
             NodeCommands.Create(context),
             new ServiceCommands(context).Create(),
             DecodeCommand.Create(context),
@@ -136,7 +140,8 @@ public static class CommandLine
             bool isLauncher = IsLauncher(parseResult.CommandResult.Command);
             output.Write(command == "run" && !isLauncher ? FileStep.Grammar : "");
             output.Write(isLauncher ? "" : Examples.Of(command, InvokedAs));
-            output.Write(ExitCodes.Help);
+            bool isCheck = PathOf(parseResult.CommandResult.Command).TrimEnd() == CheckCommand.Name;
+            output.Write(isCheck ? CheckCommand.ExitCodeHelp : ExitCodes.Help);
             return code;
         }
     }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Ccr.Ccrctl.Nodes;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -16,7 +17,7 @@ internal static class JsonForms
         ["epoch"] = identity.Epoch,
     };
 
-    public static JsonObject Of(Status status) => new()
+    public static JsonObject Of(Status status, DatabaseStates databases) => new()
     {
         ["identity"] = Of(status.Identity),
         ["version"] = status.Version,
@@ -31,13 +32,28 @@ internal static class JsonForms
             ["kind"] = s.Kind,
             ["incarnation"] = s.Incarnation,
             ["connected"] = s.Connected,
+            ["answers"] = databases.Answers(s.Server),
         }),
         ["peers"] = Array(status.Peers, p => new JsonObject
         {
             ["identity"] = Of(p.Identity),
             ["address"] = p.Address,
             ["state"] = p.State,
+            ["version"] = p.Version,
         }),
+        ["databaseProblems"] = Array(databases.Problems, Of),
+    };
+
+    public static JsonObject Of(HealthProblem problem) => new()
+    {
+        ["kind"] = problem.Kind,
+        ["level"] = Words.Of(problem.Level),
+        ["node"] = problem.Node,
+        ["subject"] = problem.Subject,
+        ["count"] = problem.Count,
+        ["ageMs"] = problem.AgeMs,
+        ["cause"] = problem.Cause,
+        ["command"] = problem.Command,
     };
 
     public static JsonObject Of(Orphan orphan) => new()

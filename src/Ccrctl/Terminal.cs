@@ -49,7 +49,10 @@ public sealed class Terminal
         System.Console.Error,
         new UserInput(System.Console.In, System.Console.OpenStandardInput),
         !System.Console.IsInputRedirected && !System.Console.IsOutputRedirected,
-        !System.Console.IsOutputRedirected);
+        !System.Console.IsOutputRedirected)
+    {
+        IsOfProcess = true,
+    };
 
     /// <summary>For data.</summary>
     public TextWriter Output => PrintableOutput;
@@ -73,6 +76,9 @@ public sealed class Terminal
 
     /// <summary>Reads the environment variables that hold connection strings.</summary>
     internal Func<string, string?> Variable { get; init; } = Environment.GetEnvironmentVariable;
+
+    /// <summary>False inside another program. Commands then never search for the user's applications.</summary>
+    internal bool IsOfProcess { get; private init; }
 
     /// <summary>The error stream for what controls the terminal on purpose: a progress bar.</summary>
     internal TextWriter RawError => PrintableError.Raw;

@@ -16,6 +16,14 @@ internal static class Words
         _ => $"outcome {(int)outcome}",
     };
 
+    public static string Of(HealthLevel level) => level switch
+    {
+        HealthLevel.Ok => "ok",
+        HealthLevel.Warning => "warning",
+        HealthLevel.Critical => "critical",
+        _ => "unknown",
+    };
+
     public static string Of(DamageKind kind) => kind switch
     {
         DamageKind.Mix => "mix",

@@ -38,7 +38,7 @@ public sealed class LocationHostedService(
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         _service = await LocationService.StartAsync(options, time, log).ConfigureAwait(false);
-        log.LogInformation("The Location Server of {Node} listens on {Address}.", options.Node, _service.Address);
+        log.LocationStarted(options.Node, _service.Address);
     }
 
     /// <inheritdoc/>

@@ -53,7 +53,7 @@ public sealed class LocationService : IAsyncDisposable
         PeerSet peers = new(
             node, options.Peers.ToDictionary(peer => NodeName.Parse(peer.Key), peer => peer.Value), dialer, log);
         LookUps lookUps = new(table, peers, time, TimeSpan.FromMilliseconds(options.LookUpMs));
-        FrameListenerOptions listening = new() { Log = line => log.LogWarning("{Line}", line), Time = time };
+        FrameListenerOptions listening = new() { Log = line => log.LocationListener(line), Time = time };
 
         SocketAccess access = SocketAccess.Of(options.Access);
         FrameListener peerListener = FrameListener.Start(

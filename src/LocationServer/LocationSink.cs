@@ -22,7 +22,7 @@ internal abstract class LocationSink(ILogger log) : IFrameSink
             : Serve(connection, message);
         if (wrong is not null)
         {
-            Log.LogWarning("{Who} breaks the protocol: {Wrong}", connection.Description, wrong);
+            Log.LocationClientBroken(connection.Description, wrong);
             connection.Close(wrong);
         }
     }
@@ -30,7 +30,7 @@ internal abstract class LocationSink(ILogger log) : IFrameSink
     public void OnBatchEnd(FramedConnection connection) => connection.Flush();
 
     public void OnClosed(FramedConnection connection, string reason) =>
-        Log.LogDebug("{Who} is gone: {Reason}", connection.Description, reason);
+        Log.LocationClientClosed(connection.Description, reason);
 
     /// <summary>Answers one message; a sentence when it is none that may be sent to us.</summary>
     protected abstract string? Serve(FramedConnection connection, LocationMessage message);

@@ -25,18 +25,18 @@ internal sealed class ManagerConnection(
             while (true)
             {
                 Session session = await dialer.ToManagerAsync(OpenAsync, stopping).ConfigureAwait(false);
-                log.LogDebug("The session with the CCR Manager of {Node} is open.", node);
+                log.LocationSessionOpened(node);
                 await using CancellationTokenRegistration registration = stopping.UnsafeRegister(
                     static open => ((FramedConnection)open!).Close("The Location Server is "
                         + "stopping."), session.Connection);
                 await session.Connection.Ended.ConfigureAwait(false);
-                log.LogDebug("The session with the CCR Manager of {Node} ended: {Why}", node, session.EndReason);
+                log.LocationSessionEnded(node, session.EndReason);
                 await Task.Delay(PauseAfterEnd, time, stopping).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            log.LogDebug("The session with the CCR Manager has ended for good: the Location Server stops.");
+            log.LocationStopping();
         }
     }
 
@@ -51,7 +51,7 @@ internal sealed class ManagerConnection(
             : Serve(session, message);
         if (wrong is not null)
         {
-            log.LogWarning("The session with the CCR Manager of {Node} is ended: {Wrong}", node, wrong);
+            log.LocationSessionBroken(node, wrong);
             connection.Close(wrong);
         }
     }
@@ -98,7 +98,7 @@ internal sealed class ManagerConnection(
             case RequestRefused { Reference: 0 } refused:
                 return refused.Refusal.Text;
             case RequestRefused refused:
-                log.LogWarning("The CCR Manager rejected the request: {Why}", refused.Refusal.Text);
+                log.LocationSessionRejected(refused.Refusal.Text);
                 return null;
             case Locate asked:
                 _ = LocateAsync(session.Connection, asked);

@@ -8,7 +8,7 @@ namespace Ccr.LocationServer;
 internal sealed class NodeSink(SharedTable table, LookUps lookUps, SocketAccess access, ILogger log)
     : LocationSink(log)
 {
-    private readonly RareWords _refused = new(line => log.LogWarning("{Line}", line), TimeProvider.System);
+    private readonly RareWords _refused = new(line => log.LocationRequestDenied(line), TimeProvider.System);
 
     protected override string? Serve(FramedConnection connection, LocationMessage message)
     {
@@ -45,13 +45,12 @@ internal sealed class NodeSink(SharedTable table, LookUps lookUps, SocketAccess 
             (t.Register(asked.Place, asked.LeaseMs, nowMs, out int granted), granted));
         if (refusal is not null)
         {
-            Log.LogWarning("A registration was rejected: {Why}", refusal.Text);
+            Log.RegistrationRejected(refusal.Text);
             Refuse(connection, asked.Reference, refusal);
             return;
         }
 
-        Log.LogDebug(
-            "Server {Server} ({Kind}, incarnation {Incarnation}) is registered for {LeaseMs} ms.",
+        Log.PlaceRegistered(
             asked.Place.Server, asked.Place.Kind, asked.Place.Incarnation, grantedMs);
         connection.Send(new PlaceRegistered(asked.Reference, grantedMs));
     }

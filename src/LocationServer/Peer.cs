@@ -61,8 +61,7 @@ internal sealed class Peer(NodeName node, string address, PeerDialer dialer, ILo
         };
         if (wrong is not null)
         {
-            log.LogWarning(
-                "The Location Server of {Node} at {Address} breaks the protocol: {Wrong}", Node, Address, wrong);
+            log.LocationPeerBroken(Node, Address, wrong);
             connection.Close(wrong);
         }
     }
@@ -80,7 +79,7 @@ internal sealed class Peer(NodeName node, string address, PeerDialer dialer, ILo
             lost = [.. _questions.Values.Where(question => question.Connection == connection)];
         }
 
-        log.LogDebug("The connection to the Location Server of {Node} ended: {Reason}", Node, reason);
+        log.LocationPeerClosed(Node, reason);
         lost.ForEach(question => question.Answer.TrySetResult(PeerAnswer.Silent));
     }
 
@@ -210,8 +209,7 @@ internal sealed class Peer(NodeName node, string address, PeerDialer dialer, ILo
         }
         catch (Exception failure) when (PeerDialer.IsFailure(failure))
         {
-            log.LogDebug(
-                "The Location Server of {Node} at {Address} is unreachable: {Why}", Node, Address, failure.Message);
+            log.LocationPeerUnreachable(Node, Address, failure.Message);
             return null;
         }
     }

@@ -80,9 +80,7 @@ internal sealed class PeerSet : IAsyncDisposable
 
         if (addresses.Count > Limits.LocationPeersMax)
         {
-            _log.LogWarning(
-                "{Count} peers are announced; lookups query the first {Most} of them, by name.",
-                addresses.Count, Limits.LocationPeersMax);
+            _log.TooManyPeers(addresses.Count, Limits.LocationPeersMax);
         }
     }
 

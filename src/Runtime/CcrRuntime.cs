@@ -29,7 +29,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
         Setup = setup;
         _parts = new RunningParts(setup, lifetime);
         _started = new Lazy<Task<RunningParts>>(StartApart);
-        Health = new HealthMonitor(() => new HealthFindings(setup.Program, null), TimeProvider.System);
+        Health = ApplicationHealth.MonitorOf(this);
     }
 
     /// <summary>The session with the manager.</summary>

@@ -16,6 +16,11 @@ public static class FolderOwner
         FileOwner.TakeFromFolder(path);
     }
 
+    /// <summary>True if it belongs to this user. Other systems than Linux are not asked.</summary>
+    /// <exception cref="IOException">It does not exist.</exception>
+    public static bool IsThisUser(string path) =>
+        !OperatingSystem.IsLinux() || FileOwner.Of(path).User == SocketPeer.OwnUserId;
+
     /// <summary>Why this user may not write a file, and what to do; without its full stop.</summary>
     internal static string Denial(string path)
     {

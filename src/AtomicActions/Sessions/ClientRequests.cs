@@ -216,7 +216,10 @@ internal sealed class ClientRequests(Lane lane)
 
         // Used up even where it is refused: what its session prepares all the same is to be rolled back.
         bool isLeased = action.Owner.Equals(lane.SelfTitle) && lane.Leases.Use(session, lane.Self.Epoch, action);
-        return isLeased && WhyNotOpened() is null ? Opened(session, action, timeoutMs) : null;
+
+        // A drain (retry-later) lets this one finish: its Client has begun it before.
+        Refusal? why = Closed is { Code: RefusalCode.RetryLater } ? WhyFull() : WhyNotOpened();
+        return isLeased && why is null ? Opened(session, action, timeoutMs) : null;
     }
 
     /// <summary>As <see cref="FindCoordinator"/>; a Client's is opened where its identifier was leased.</summary>
@@ -229,7 +232,9 @@ internal sealed class ClientRequests(Lane lane)
         : lane.Actions.Of(action).FirstOrDefault(
             c => c.Branches.FindLocal(branch) is { At: { } at } && at.Session == session);
 
-    private Refusal? WhyNotOpened() => Closed
-        ?? (lane.Actions.Count < Limits.OpenActionsPerLaneMax ? null : new Refusal(RefusalCode.Limit,
-            $"{Limits.OpenActionsPerLaneMax} actions are open here; try again when some have ended."));
+    private Refusal? WhyNotOpened() => Closed ?? WhyFull();
+
+    private Refusal? WhyFull() =>
+        lane.Actions.Count < Limits.OpenActionsPerLaneMax ? null : new Refusal(RefusalCode.Limit,
+            $"{Limits.OpenActionsPerLaneMax} actions are open here; try again when some have ended.");
 }

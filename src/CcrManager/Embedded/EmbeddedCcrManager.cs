@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Configuration;
@@ -118,6 +119,8 @@ public sealed class EmbeddedCcrManager : IHostedService, IAsyncDisposable
                 slot, _slots.OptionsOf(slot, isAdopted: true, Network), static (_, _) => { }, true,
                 CancellationToken.None),
             () => Failure is null, _time, _logger);
+        _own?.Runtime.Health.Add(new AdoptionHealth(_adoption));
+        _own?.Runtime.Health.Add(store as IHealthSource);
         if (AdoptsAtStart)
         {
             await _adoption.LookAsync().ConfigureAwait(false);

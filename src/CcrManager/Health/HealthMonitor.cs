@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 
@@ -15,18 +16,33 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     private static readonly TimeSpan s_gaugeWait = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
+    private readonly ConcurrentDictionary<IHealthSource, Task> _checks = [];
     private IHealthSource[] _sources = [];
+    private Action? _cancel;
+    private bool _isStopped;
     private Run? _run;
     private volatile NodeHealth? _last;
 
     /// <summary>The limit for each source. It is longer than that of a database, and shorter than ccrctl's.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(9);
 
-    public void Add(IHealthSource source)
+    /// <summary>Null is ignored.</summary>
+    public void Add(IHealthSource? source)
     {
         lock (_lock)
         {
-            (_sources, _run) = ([.. _sources, source], null);
+            _sources = source is null ? _sources : [.. _sources, source];
+            _run = _run is { Report.IsCompleted: false } ? _run : null;
+        }
+    }
+
+    /// <summary>The manager is ending, and will not answer the checks any more.</summary>
+    public void Stop()
+    {
+        lock (_lock)
+        {
+            _isStopped = true;
+            _cancel?.Invoke();
         }
     }
 
@@ -76,16 +92,40 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     {
         HealthFindings findings = begin();
         using CancellationTokenSource late = new(Timeout, time);
+        lock (_lock)
+        {
+            _cancel = () => _ = late.CancelAsync();
+            sources = _isStopped ? [] : sources;
+        }
+
         await Task.WhenAll(sources.Select(one => CheckAsync(one, findings, late.Token))).ConfigureAwait(false);
+        lock (_lock)
+        {
+            _cancel = null;
+            if (_isStopped)
+            {
+                findings = begin();
+                findings.Add(new HealthProblem(
+                    ProblemKinds.ManagerFailed, HealthLevel.Critical, "", "The manager has stopped.", ""));
+            }
+        }
+
         return _last = findings.ToReport();
     }
 
-    private static async Task CheckAsync(IHealthSource source, HealthFindings findings, CancellationToken late)
+    private async Task CheckAsync(IHealthSource source, HealthFindings findings, CancellationToken late)
     {
+        // A source may block, for example on a file system that hangs. It must not take a thread with each run.
+        if (_checks.GetValueOrDefault(source) is { IsCompleted: false })
+        {
+            findings.Failed("", $"The check of {source.Subject} timed out.");
+            return;
+        }
+
         try
         {
-            // A source may block, for example on a file system that hangs.
-            await Task.Run(() => source.CheckAsync(findings, late), late).WaitAsync(late).ConfigureAwait(false);
+            Task check = _checks[source] = Task.Run(() => source.CheckAsync(findings, late), late);
+            await check.WaitAsync(late).ConfigureAwait(false);
         }
         catch (Exception e)
         {

@@ -55,10 +55,7 @@ internal sealed class HostedManager : ILogOwner, IAsyncDisposable
                 hosted._companions.Add(companion);
                 await companion.StartAsync(surroundings, cancellation).ConfigureAwait(false);
                 runtime.Databases ??= companion as IDatabaseDesk;
-                if (companion is IHealthSource source)
-                {
-                    runtime.Health.Add(source);
-                }
+                runtime.Health.Add(companion as IHealthSource);
             }
 
             if (Interlocked.Exchange(ref areCompanionsStarting, 0) == 0)

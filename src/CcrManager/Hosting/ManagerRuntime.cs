@@ -70,11 +70,12 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _failure = new ManagerFailure(_held, end, logger);
         _log = parts.OpenLog(options, _layout, logger);
         Self = _log.Self;
-        Health = new HealthMonitor(() => new HealthFindings(Self.Node.Value, _layout.Root), time);
+        Health = new HealthMonitor(NewFindings, time);
 
         _trace = new TraceStore(
             options.Trace ? _layout.TraceDirectory : null, Self.Node, options.TraceLimitBytes, logger);
         SessionTable sessions = new(time);
+        _drain = new Drain(sessions, UpdateAdmission, time, logger);
         ServerRegistry registry = new();
         LocationHandler location = new(Self.Node, registry, options, time);
         LaneRouterProxy world = new();
@@ -82,15 +83,15 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         int lanes = options.Lanes == 0
             ? Math.Min(Environment.ProcessorCount, CcrManagerOptionsValidator.LanesMax)
             : options.Lanes;
+        PeerStore book = new(new PeerTable(Self.Node, saved), file, logger);
         _first = _shared is null // a shared store recognizes its old copies itself
-            ? StartupPeers.Of(Self, saved, options.PeerAddresses().Keys)
+            ? StartupPeers.Of(Self, saved, options.PeerAddresses().Keys.Except(book.Retired))
             : StartupPeers.Of(Self, [], []);
         _isDeferred = !_first.Heard.IsCompleted;
         _lanes = new LaneSet(lanes, i => new LaneHost(i, MakeCore(parts, options, i, lanes), around));
         _failure.Lanes = location.Lanes = _lanes;
 
         OwnLog own = new(_log, _failure.LogIsOld);
-        PeerStore book = new(new PeerTable(Self.Node, saved), file, logger);
         _links = new LinkTable(Self, own, book, _lanes, time, logger);
         _credentials = options.Network?.Certificate is { } certificate
             ? NodeCredentials.Of(certificate)
@@ -119,12 +120,6 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
 
     /// <summary>Who this manager is.</summary>
     public ManagerIdentity Self { get; }
-
-    /// <summary>What is wrong with this node.</summary>
-    public HealthMonitor Health { get; }
-
-    /// <summary>True while it takes new transactions. It does not depend on peers or databases.</summary>
-    public bool IsReady => Failure is null && !_stopping && !_wasFull;
 
     /// <summary>Where peers reach it, "HOST:PORT".</summary>
     public string Address => _links.Address;
@@ -201,8 +196,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         }
 
         _stopping = true;
-        _sessionReceiver.Admit(new Refusal(
-            RefusalCode.Stopping, $"Node {Self.Node} is stopping: try again when it is back."));
+        UpdateAdmission();
         long since = _time.GetTimestamp();
         int unfinished = await UnfinishedAsync().ConfigureAwait(false);
         bool quiet = false;
@@ -229,6 +223,8 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
 
         _stopping = true;
         _lanes.Silence();
+        Health.Stop();
+        _disk?.Dispose();
         if (_ticker is not null)
         {
             await _ticker.DisposeAsync().ConfigureAwait(false);
@@ -269,6 +265,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _feed = new LogFeed(_log, _lanes, _failure) { LanesMayWrite = _shared is null };
         _logSlot.Log = _feed;
         _shared?.OnLost(_failure.SlotLost);
+        StartHealth();
 
         FrameListenerOptions options = new() { Time = _time, Log = line => ManagerLog.Listener(_logger, line) };
         bool isAlone = _shared is not null && _options.Network is null && _links.Book.Known.Count == 0;
@@ -332,7 +329,8 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
     }
 
     private string? NeverReached() => _options.Peers.Keys.FirstOrDefault(peer => NodeName.Parse(peer) is var node
-        && node != Self.Node && _links.Book.Find(node) is null && !_dialer.IsAnsweredByReplica(node));
+        && node != Self.Node && _links.Book.Find(node) is null && !_dialer.IsAnsweredByReplica(node)
+        && !_links.Book.Retired.Contains(node));
 
     private ILaneCore MakeCore(ManagerParts parts, CcrManagerOptions options, int lane, int lanes)
     {
@@ -375,16 +373,13 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             ManagerLog.LogHasRoom(_logger);
         }
 
-        _sessionReceiver.Admit(!_wasFull ? null : new Refusal(
-            RefusalCode.LogFull,
-            $"The log of {Self.Node} is near its limit: try again when other transactions have ended, or raise the "
-                + "limit."));
+        UpdateAdmission();
     }
 
     private IEnumerable<Counter> LogCounters() =>
     [
         new Counter("deviceFlushes", _feed?.Forces ?? 0), new Counter("logFull", _wasFull ? 1 : 0),
-            new Counter("octetsToPeers", _links.OctetsSent),
+        new Counter("octetsToPeers", _links.OctetsSent), new Counter("draining", _drain.IsOn ? 1 : 0),
     ];
 
     /// <summary>How many actions, branches, damages and actions set aside there are, and answers under way.</summary>

@@ -51,7 +51,7 @@ internal static class ManagerSettings
             ServiceNames(configuration).Concat(
                 root.Keys!.Keys.SelectMany(section => configuration.GetSection(section).AsEnumerable())),
             root);
-        reader.Report(warning => logger?.LogWarning("{Warning}", warning), isUsed);
+        reader.Report(SettingsLog.To(logger), isUsed);
         IConfiguration read = new AlreadyRead(reader.Values);
         foreach (IConfigurationSection one in read.GetSection(Databases).GetChildren())
         {

@@ -51,6 +51,9 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     /// <summary>How many lanes the peer has.</summary>
     public int PeerLanes { get; set; }
 
+    /// <summary>The peer's release; null if it is too old to tell.</summary>
+    public string? PeerRelease { get; set; }
+
     /// <summary>
     /// What the peer has said of itself, while it is asked whether its log goes on from what was seen.
     /// </summary>

@@ -64,7 +64,7 @@ internal sealed partial class LinkDialer : IAsyncDisposable
     {
         _table = table;
         _first = first;
-        _unreached = new RareWords(line => ManagerLog.Listener(logger, line), time);
+        _unreached = new RareWords(line => ManagerLog.PeerUnreachable(logger, line), time);
         _lanes = lanes;
         _options = options;
         _credentials = credentials;
@@ -165,11 +165,20 @@ internal sealed partial class LinkDialer : IAsyncDisposable
             {
                 Target target = TargetOf(node);
                 if (!target.IsDialing && _time.GetTimestamp() >= target.NotBefore && IsKeptLinked(target)
-                    && _table.To(node, ownOnly: true) is null)
+                    && _table.To(node, ownOnly: true) is null && !_table.Book.Retired.Contains(node))
                 {
                     Dial(target);
                 }
             }
+        }
+    }
+
+    /// <summary>Why the last attempt to reach a node failed; null if none has since it was last heard of.</summary>
+    public string? FailureOf(NodeName node)
+    {
+        lock (_lock)
+        {
+            return _targets.GetValueOrDefault(node) is { Failures: > 0 } target ? target.Failure : null;
         }
     }
 

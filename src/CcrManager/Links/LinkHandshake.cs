@@ -1,3 +1,4 @@
+using Ccr.CcrManager.Operator;
 using Ccr.CcrManager.Replicas;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -15,8 +16,8 @@ internal sealed class LinkHandshake(
     LinkTable table, OwnLog log, StartupPeers first, Action<NodeName> isAlive, int lanes, TimeProvider time,
     ILogger logger)
 {
-    private readonly RareWords _refused = new(line => ManagerLog.Listener(logger, line), time);
-    private readonly RareWords _refusedUs = new(line => ManagerLog.Listener(logger, line), time);
+    private readonly RareWords _refused = new(line => ManagerLog.LinkRejected(logger, line), time);
+    private readonly RareWords _refusedUs = new(line => ManagerLog.LinkRejectedByPeer(logger, line), time);
 
     /// <summary>We opened the link: say who we are.</summary>
     public void Open(Link link)
@@ -26,6 +27,7 @@ internal sealed class LinkHandshake(
             ManagerLimits.ProtocolVersion, log.Self, lanes, self.Address, self.LocationAddress)
         {
             Known = table.Book.Find(link.Expected)?.Identity,
+            Release = StatusReporter.Release,
         });
         link.Connection.Flush();
     }
@@ -36,9 +38,11 @@ internal sealed class LinkHandshake(
         switch (message)
         {
             case LinkHello hello when !link.OpenedHere:
+                link.PeerRelease = hello.Release;
                 TakeHello(link, LinkHelloFacts.Of(hello));
                 break;
             case LinkWelcome welcome when link.OpenedHere:
+                link.PeerRelease = welcome.Release;
                 TakeWelcome(link, LinkHelloFacts.Of(welcome));
                 break;
             case Reached when link.Asked is { } peer:
@@ -146,6 +150,7 @@ internal sealed class LinkHandshake(
             ManagerLimits.ProtocolVersion, log.Self, lanes, self.Address, self.LocationAddress)
         {
             Known = known,
+            Release = StatusReporter.Release,
         });
     }
 

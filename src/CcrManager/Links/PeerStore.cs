@@ -10,6 +10,9 @@ internal sealed class PeerStore(PeerTable table, PeerFile file, ILogger logger)
     private readonly Lock _lock = new();
     private bool _isBehind;
 
+    /// <summary>The nodes that an operator has retired. It never waits for the file.</summary>
+    public IReadOnlyList<NodeName> Retired { get; private set; } = table.Retired;
+
     /// <summary>All nodes that are known, by name.</summary>
     public IReadOnlyList<Announcement> Known
     {
@@ -55,6 +58,7 @@ internal sealed class PeerStore(PeerTable table, PeerFile file, ILogger logger)
             }
 
             table.Accept(seen);
+            Retired = table.Retired;
             return verdict;
         }
     }
@@ -110,8 +114,21 @@ internal sealed class PeerStore(PeerTable table, PeerFile file, ILogger logger)
                 return false;
             }
 
+            Retired = table.Retired;
             file.Save(table.ToSave);
             return true;
+        }
+    }
+
+    /// <inheritdoc cref="PeerTable.Retire"/>
+    /// <exception cref="IOException">It could not be saved, and may not last.</exception>
+    public void Retire(NodeName node)
+    {
+        lock (_lock)
+        {
+            table.Retire(node);
+            Retired = table.Retired;
+            file.Save(table.ToSave);
         }
     }
 }

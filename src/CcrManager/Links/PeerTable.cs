@@ -33,7 +33,7 @@ public sealed record PeerVerdict(PeerNews News, Refusal? Refusal);
 /// </summary>
 /// <remarks>
 /// A log that reset-node has set aside is kept as an announcement without an address: of the log that is current it
-/// means "may be replaced", of another one "never again".
+/// means "may be replaced", of another one "never again". A retired node has only such entries.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerTable
@@ -66,6 +66,9 @@ public sealed class PeerTable
     /// <summary>Everything that is to be saved.</summary>
     public IReadOnlyList<Announcement> ToSave => [.. _known.Values, .. _setAside.Values.SelectMany(list => list)];
 
+    /// <summary>The nodes that an operator has retired.</summary>
+    internal NodeName[] Retired => [.. _setAside.Keys.Where(node => !_known.ContainsKey(node))];
+
     /// <summary>What is known of a node, or null.</summary>
     public Announcement? Find(NodeName node) => _known.GetValueOrDefault(node);
 
@@ -86,6 +89,14 @@ public sealed class PeerTable
 
         if (!_known.TryGetValue(identity.Node, out Announcement? known))
         {
+            if (IsSetAside(identity))
+            {
+                // Nodes that have not retired it yet keep announcing it.
+                return !firstHand ? new PeerVerdict(PeerNews.Known, null) : Refused(
+                    $"{identity.Node} was retired at {_self}. To accept it again, run 'ccrctl node reset "
+                    + $"{identity.Node}' there.");
+            }
+
             return _known.Count < ManagerLimits.PeersMax
                 ? new PeerVerdict(PeerNews.New, null)
                 : new PeerVerdict(PeerNews.Known, new Refusal(
@@ -145,12 +156,21 @@ public sealed class PeerTable
         }
     }
 
-    /// <summary>The operator accepts that a node goes on with another log; false when the node is not known.</summary>
+    /// <summary>Forgets a node, and rejects its log from now on. A new log may take its name.</summary>
+    internal void Retire(NodeName node)
+    {
+        if (_known.Remove(node, out Announcement? known))
+        {
+            SetAside(known.Identity);
+        }
+    }
+
+    /// <summary>Accepts another log of a node, or ends its retirement. False when the node is not known.</summary>
     public bool Reset(NodeName node)
     {
         if (!_known.TryGetValue(node, out Announcement? known))
         {
-            return false;
+            return _setAside.Remove(node);
         }
 
         SetAside(known.Identity);

@@ -8,7 +8,7 @@ namespace Ccr.CcrManager.Operator;
 internal static class FrameBudget
 {
     /// <summary>So many of the items, from the first on, fit; one at least, where there is one.</summary>
-    public static int Count<TItem>(IReadOnlyList<TItem> items)
+    public static int Count<TItem>(IReadOnlyList<TItem> items, int bytesMax = ManagerLimits.ReplyOctetsMax)
         where TItem : IBerValue
     {
         BerWriter writer = new();
@@ -19,7 +19,7 @@ internal static class FrameBudget
             writer.Reset();
             items[i].Write(writer, BerTag.Sequence);
             octets += writer.Length;
-            if (octets > ManagerLimits.ReplyOctetsMax)
+            if (octets > bytesMax)
             {
                 return Math.Max(1, i);
             }

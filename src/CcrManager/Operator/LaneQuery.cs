@@ -5,6 +5,13 @@ namespace Ccr.CcrManager.Operator;
 /// <summary>Asks every lane something on its own thread, and goes on when the last has answered.</summary>
 internal static class LaneQuery
 {
+    public static Task<TAnswer[]> AskAsync<TAnswer>(LaneSet lanes, Func<LaneHost, ILaneCore, TAnswer> ask)
+    {
+        TaskCompletionSource<TAnswer[]> answered = new();
+        Ask(lanes, ask, answered.SetResult);
+        return answered.Task;
+    }
+
     public static void Ask<TAnswer>(LaneSet lanes, Func<LaneHost, ILaneCore, TAnswer> ask, Action<TAnswer[]> answered)
     {
         TAnswer[] answers = new TAnswer[lanes.Count];

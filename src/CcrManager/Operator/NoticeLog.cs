@@ -41,4 +41,13 @@ internal static partial class NoticeLog
 
     [LoggerMessage(68, LogLevel.Warning, "The records for sequence charts cannot be read: {Why}")]
     public static partial void TraceNotRead(ILogger logger, string why);
+
+    [LoggerMessage(70, LogLevel.Warning, "New transactions are rejected, because {Operator} has drained the node.")]
+    public static partial void DrainStarted(ILogger logger, string @operator);
+
+    [LoggerMessage(71, LogLevel.Information, "New transactions are accepted again: {Operator} has ended the drain.")]
+    public static partial void DrainCancelled(ILogger logger, string @operator);
+
+    [LoggerMessage(72, LogLevel.Warning, "Node {Node} was retired by {Operator}.")]
+    public static partial void PeerRetired(ILogger logger, string node, string @operator);
 }

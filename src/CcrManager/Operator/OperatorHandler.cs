@@ -90,6 +90,7 @@ internal sealed class OperatorHandler(
 
     private void Reset(Session session, ResetNode reset)
     {
+        bool wasRetired = links.Book.Retired.Contains(reset.Node);
         try
         {
             if (!links.Book.Reset(reset.Node))
@@ -111,6 +112,7 @@ internal sealed class OperatorHandler(
         ManagerLog.NodeReset(logger, reset.Node.Value, reset.Operator);
         session.Send(new Accomplished(
             reset.Reference,
+            wasRetired ? $"{reset.Node} is no longer retired at {links.Self.Node}." :
             $"{links.Self.Node} now accepts {reset.Node} with a new log. Transactions that are in doubt with the old "
             + "log stay in doubt until they are resolved."));
     }

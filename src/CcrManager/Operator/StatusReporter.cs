@@ -10,8 +10,8 @@ internal sealed class StatusReporter(
     LinkTable links, SessionTable sessions, ServerRegistry servers, Func<IEnumerable<Counter>> logCounters,
     TimeProvider time)
 {
-    private static readonly string s_version =
-        typeof(StatusReporter).Assembly.GetName().Version?.ToString(3) ?? "0";
+    /// <summary>This release of Ccr.</summary>
+    public static readonly string Release = typeof(StatusReporter).Assembly.GetName().Version?.ToString(3) ?? "0";
 
     private readonly long _since = time.GetTimestamp();
 
@@ -32,7 +32,7 @@ internal sealed class StatusReporter(
     }
 
     private Status Make(LaneSet lanes, Dictionary<string, long>[] counts) => new(
-        0, links.Self, s_version, (long)time.GetElapsedTime(_since).TotalMilliseconds, lanes.Count, links.Address,
+        0, links.Self, Release, (long)time.GetElapsedTime(_since).TotalMilliseconds, lanes.Count, links.Address,
         [.. Counters(lanes, counts)], servers.Status(), [.. Peers()]);
 
     private IEnumerable<Counter> Counters(LaneSet lanes, Dictionary<string, long>[] counts)
@@ -65,7 +65,7 @@ internal sealed class StatusReporter(
         {
             Link? link = links.To(known.Identity.Node, ownOnly: false);
             string state = link is null ? "not connected" : link.OpenedHere ? "connected" : "connected to us only";
-            yield return new PeerStatus(known.Identity, known.Address, state);
+            yield return new PeerStatus(known.Identity, known.Address, state) { Version = link?.PeerRelease };
         }
     }
 }

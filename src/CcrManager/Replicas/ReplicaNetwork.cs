@@ -37,6 +37,9 @@ internal sealed class ReplicaNetwork : IServiceNetwork
     /// <summary>True while the program is stopping, or has no working log.</summary>
     public Func<bool> IsUnavailable { get; set; } = static () => false;
 
+    /// <summary>True while an operator has drained the manager. Callers then choose other replicas.</summary>
+    public bool IsDrained { get; set; }
+
     /// <inheritdoc/>
     public bool HasStore { get; set; }
 
@@ -60,7 +63,8 @@ internal sealed class ReplicaNetwork : IServiceNetwork
     public Tuple<int, string>? Forwarded => _forwarded;
 
     /// <summary>True when the program can work in new branches.</summary>
-    public bool TakesBranches => HasStarted() && !IsUnavailable() && (!_isForwardedExpected || _forwarded is not null);
+    public bool TakesBranches =>
+        HasStarted() && !IsUnavailable() && !IsDrained && (!_isForwardedExpected || _forwarded is not null);
 
     /// <summary>With a certificate a manager listens on all interfaces, unless its options say otherwise.</summary>
     public void Configure(CcrManagerOptions options, bool isAdopted)
@@ -89,7 +93,7 @@ internal sealed class ReplicaNetwork : IServiceNetwork
         // A request can arrive a moment before the store has this replica's addresses.
         for (long since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < IntroductionWait;)
         {
-            if (IsUnavailable() || Own is not { } own)
+            if (IsUnavailable() || IsDrained || Own is not { } own)
             {
                 break;
             }

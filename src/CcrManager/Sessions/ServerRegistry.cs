@@ -1,3 +1,4 @@
+using Ccr.CcrManager.Health;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Sessions;
@@ -5,7 +6,11 @@ namespace Ccr.CcrManager.Sessions;
 /// <summary>The Servers of this node: name, incarnation, and the session that speaks for each.</summary>
 internal sealed class ServerRegistry
 {
-    private sealed record Entry(string Kind, long Incarnation, IReadOnlyList<string> Addresses, Session? Session);
+    private sealed record Entry(string Kind, long Incarnation, IReadOnlyList<string> Addresses, Session? Session)
+    {
+        /// <summary>When a Server that reports its health ended without saying so first.</summary>
+        public long? LostAtMs { get; init; }
+    }
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Entry> _servers = new(StringComparer.Ordinal);
@@ -84,8 +89,32 @@ internal sealed class ServerRegistry
         {
             foreach ((string server, Entry entry) in _servers.Where(known => known.Value.Session == session).ToList())
             {
-                _servers[server] = entry with { Session = null };
+                _servers[server] = entry with
+                {
+                    Session = null,
+                    LostAtMs = session.Health is { IsLeaving: false } ? Environment.TickCount64 : null,
+                };
             }
+        }
+    }
+
+    /// <summary>The connected Servers that report their health.</summary>
+    public (string Name, SessionHealth Health)[] Reporting()
+    {
+        lock (_lock)
+        {
+            return [.. _servers.Where(one => one.Value.Session?.Health is not null)
+                .Select(one => (one.Key, one.Value.Session!.Health!))];
+        }
+    }
+
+    /// <summary>Those of them that have ended unexpectedly.</summary>
+    public (string Name, string Kind, long AgeMs)[] Lost()
+    {
+        lock (_lock)
+        {
+            return [.. _servers.Where(one => one.Value.LostAtMs is not null)
+                .Select(one => (one.Key, one.Value.Kind, Environment.TickCount64 - one.Value.LostAtMs!.Value))];
         }
     }
 

@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Lanes;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
@@ -43,11 +44,18 @@ internal sealed class Session(SessionId id, FramedConnection connection, long op
     /// <summary>True once a Client has opened an action: it has left the transaction wait queue.</summary>
     public bool HasOpened { get; set; }
 
+    /// <summary>True once a Client has asked for identifiers, with which it begins actions by itself.</summary>
+    public bool HasLeased { get; private set; }
+
+    /// <summary>Null unless it has offered to answer questions about its health.</summary>
+    public SessionHealth? Health { get; set; }
+
     /// <summary>
     /// True when one more lease is allowed, after those below <paramref name="lowest"/> are given up.
     /// </summary>
     public bool TryLease(int count, long lowest)
     {
+        HasLeased = true;
         _leases.RemoveAll(end => end <= lowest);
         return count > 0 && _leases.Count < Limits.LeasesPerSessionMax;
     }

@@ -31,6 +31,9 @@ internal sealed class SessionHandlers
 
     public LocationHandler Location { get; }
 
+    /// <summary>Set before the first session.</summary>
+    public MaintenanceHandler? Maintenance { get; set; }
+
     /// <summary>This manager's log, as others have seen it.</summary>
     public OwnLog OwnLog => _links.Log;
 
@@ -112,6 +115,7 @@ internal sealed class SessionHandlers
                     reference, part, reference == orphans.Reference ? FrameBudget(orphans.Notes) : [])
                 {
                     More = more,
+                    Unanswered = orphans.Unanswered,
                 });
         }
         else
@@ -126,12 +130,14 @@ internal sealed class SessionHandlers
         : [.. notes.Take(NotesMax), $"{notes.Count - NotesMax} more notes are omitted."];
 
     /// <summary>Operator's messages that concern no action's lane.</summary>
-    public bool TakeFromOperator(Session session, SessionMessage message) => _operators.Take(session, message);
+    public bool TakeFromOperator(Session session, SessionMessage message) =>
+        _operators.Take(session, message) || Maintenance?.Take(session, message) == true;
 
     /// <summary>A session has ended.</summary>
     public void SessionEnded(Session session)
     {
         Registry.SessionEnded(session);
+        session.Health?.SessionEnded();
         if (session.Role == SessionRole.Client)
         {
             Databases?.ClientLeft();

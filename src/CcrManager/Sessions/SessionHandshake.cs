@@ -1,3 +1,4 @@
+using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Operator;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
@@ -154,7 +155,11 @@ internal sealed class SessionHandshake(
         }
 
         session.Log = hello is { Role: SessionRole.Server, Follows: true } ? new FollowedLog(handlers.OwnLog) : null;
-        session.Connection.Send(new Welcome(ManagerLimits.ProtocolVersion, handlers.OwnLog.Self));
+        session.Connection.Send(new Welcome(ManagerLimits.ProtocolVersion, handlers.OwnLog.Self)
+        {
+            ReportsHealth = true,
+        });
+        session.Health = hello.ReportsHealth ? new SessionHealth(session, time) : null; // not before the welcome
         ManagerLog.SessionBegun(logger, session.ToString());
         if (hello.Role == SessionRole.Location)
         {

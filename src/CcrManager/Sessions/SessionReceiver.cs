@@ -70,6 +70,10 @@ internal sealed class SessionReceiver(
                 Break(session, wrong);
             }
         }
+        else if (message is NodeHealth answer && session.Health is { } health)
+        {
+            health.Take(answer);
+        }
         else if (!Take(session, message, frame.Length))
         {
             Break(session, $"A {session.Role} may not send {Failpoints.KindOf(message)}.");

@@ -83,6 +83,9 @@ internal sealed class BatchLog : IAtomicActionLog
 
     public bool IsFull => _live.Octets > LiveOctetsMax;
 
+    /// <summary>The bytes of the live records, and how many fill the log. Any thread may ask.</summary>
+    public (long Bytes, long Limit) LiveSize => (_live.Octets, LiveOctetsMax);
+
     public void Append(LogContent content)
     {
         lock (_lock)

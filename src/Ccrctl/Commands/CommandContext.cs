@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Client;
+using Ccr.Protocol;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Ccrctl.Commands;
@@ -13,7 +14,8 @@ internal sealed class CommandContext(Terminal terminal)
 
     public Option<string?> Data { get; } = new("--data")
     {
-        Description = $"the node's data directory; else ${NodeChoice.Variable}, ., ./data or the one node in ./data",
+        Description = $"the directory of a node or an application; else ${NodeChoice.Variable}, ., ./data, the one "
+            + "node in ./data, or a running application",
         HelpName = "DIR",
         Recursive = true,
     };
@@ -27,6 +29,31 @@ internal sealed class CommandContext(Terminal terminal)
     public bool WantsJson(ParseResult parse) => parse.GetValue(Json);
 
     public NodeLayout Node(ParseResult parse) => NodeChoice.Of(parse.GetValue(Data));
+
+    /// <summary>The node that is meant, or else the running managers of the application that is.</summary>
+    public async Task<IReadOnlyList<NodeLayout>> ManagersAsync(ParseResult parse, CancellationToken cancellation) =>
+        await EmbeddedAsync(parse, cancellation) is [_, ..] found ? [.. found.Select(one => one.Node)] : [Node(parse)];
+
+    /// <summary>The same, for a command that works on one manager.</summary>
+    public async Task<NodeLayout> ManagerAsync(ParseResult parse, CancellationToken cancellation)
+    {
+        (NodeLayout Node, string Name)[] found = await EmbeddedAsync(parse, cancellation);
+        string[] choices = [.. found.Select(one => $"--data {ShellWord.Quoted(one.Node.Root)} ({one.Name})")];
+        if (found is [var only])
+        {
+            Terminal.Error.WriteLine($"ccrctl: using {choices[0]}");
+            return only.Node;
+        }
+
+        return found.Length == 0 ? Node(parse)
+            : throw new CommandFailedException(ExitCodes.Usage, "Several managers are running. Choose one:")
+            {
+                MoreLines = [.. choices.Select(one => $"  {one}")],
+            };
+    }
+
+    public async Task<OperatorClient> ConnectAsync(ParseResult parse, CancellationToken cancellation) =>
+        await OperatorClient.ConnectAsync(await ManagerAsync(parse, cancellation), cancellation);
 
     /// <summary>An argument that names an action: "tokyo:3.42", or "3.42" for one that this node owns.</summary>
     public static Argument<string> ActionArgument() => new("ID")
@@ -42,6 +69,11 @@ internal sealed class CommandContext(Terminal terminal)
             ? action
             : throw new CommandFailedException(
                 ExitCodes.Usage, $"'{text}' is not a transaction ID: write it as list does, for example {owner}:3.42.");
+
+    private async Task<(NodeLayout Node, string Name)[]> EmbeddedAsync(ParseResult parse, CancellationToken cancel) =>
+        NodeChoice.HasCandidate(parse.GetValue(Data)) ? await EmbeddedManagers.InAsync(Node(parse), cancel)
+        : Terminal.IsOfProcess ? await EmbeddedManagers.OfUserAsync(cancel)
+        : [];
 
     private static bool TryParse(string text, NodeName owner, [NotNullWhen(true)] out AtomicActionId? action) =>
         AtomicActionId.TryParse(text.Contains(':', StringComparison.Ordinal) ? text : $"{owner}:{text}", out action);

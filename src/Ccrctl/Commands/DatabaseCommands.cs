@@ -9,7 +9,7 @@ namespace Ccr.Ccrctl.Commands;
 /// <summary>ccrctl databases and ccrctl orphans: what a node's manager knows of its databases.</summary>
 internal static class DatabaseCommands
 {
-    private const string KindHead = "database/";
+    private const string KindHead = DatabaseStates.KindHead;
 
     public static Command Databases(CommandContext context)
     {
@@ -40,22 +40,24 @@ internal static class DatabaseCommands
                 return await StoreOrphans.RunAsync(request, parse.GetValue(database), cancellation);
             }
 
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             Orphans orphans = await manager.OrphansAsync(parse.GetValue(database), cancellation);
+            bool isComplete = IsComplete(orphans);
             if (context.WantsJson(parse))
             {
                 context.Terminal.Json(new JsonObject
                 {
                     ["orphans"] = JsonForms.Array(orphans.Items, JsonForms.Of),
                     ["notes"] = JsonForms.Array(orphans.Notes, note => JsonValue.Create(note)),
+                    ["complete"] = isComplete,
                 });
             }
             else
             {
-                Print(context.Terminal, orphans);
+                Print(context.Terminal, orphans, isComplete);
             }
 
-            return ExitCodes.Done;
+            return isComplete ? ExitCodes.Done : ExitCodes.Unreachable;
         });
         return command;
     }
@@ -88,7 +90,7 @@ internal static class DatabaseCommands
         command.SetAction(async (parse, cancellation) =>
         {
             string text = parse.GetRequiredValue(connection);
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             string added = parse.GetRequiredValue(name);
             string doubts = await manager.RegisterDatabaseAsync(
                 added, parse.GetRequiredValue(kind),
@@ -127,7 +129,8 @@ internal static class DatabaseCommands
             }
 
             return Report(context, parse, await DatabaseRemover.RemoveAsync(
-                context.Node(parse), removed, isGone ? DatabaseRemoval.Gone : DatabaseRemoval.WhenClean, cancellation));
+                await context.ManagerAsync(parse, cancellation), removed,
+                isGone ? DatabaseRemoval.Gone : DatabaseRemoval.WhenClean, cancellation));
         });
         return command;
     }
@@ -137,8 +140,12 @@ internal static class DatabaseCommands
         Command command = new("scan", "Scan all databases now, and finish prepared branches as the log says");
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
-            return Report(context, parse, await manager.ScanDatabasesAsync(cancellation));
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
+            string lines = await manager.ScanDatabasesAsync(cancellation);
+            Report(context, parse, lines);
+            return lines.Contains(WirePhrases.About("") + WirePhrases.NotScanned, StringComparison.Ordinal)
+                ? ExitCodes.Unreachable
+                : ExitCodes.Done;
         });
         return command;
     }
@@ -146,10 +153,10 @@ internal static class DatabaseCommands
     private static async Task<int> ListAsync(
         CommandContext context, ParseResult parse, CancellationToken cancellation)
     {
-        await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+        await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
         Status status = await manager.StatusAsync(cancellation);
-        ServerStatus[] all =
-            [.. status.Servers.Where(s => s.Kind.StartsWith(KindHead, StringComparison.Ordinal))];
+        ServerStatus[] all = [.. status.Servers.Where(DatabaseStates.IsDatabase)];
+        DatabaseStates states = await DatabaseStates.OfAsync(manager, status, cancellation);
         if (context.WantsJson(parse))
         {
             context.Terminal.Json(new JsonObject
@@ -159,21 +166,30 @@ internal static class DatabaseCommands
                     ["database"] = s.Server,
                     ["kind"] = s.Kind[KindHead.Length..],
                     ["served"] = s.Connected,
+                    ["answers"] = states.Answers(s.Server),
                 }),
             });
         }
         else
         {
             context.Terminal.Table(
-                ["database", "kind", "served"],
-                all.Select(s => new[] { s.Server, s.Kind[KindHead.Length..], s.Connected ? "yes" : "no" }),
+                ["database", "kind", "served", "state"],
+                all.Select(s => new[]
+                {
+                    s.Server, s.Kind[KindHead.Length..], s.Connected ? "yes" : "no",
+                    states.Answers(s.Server) switch { true => "answers", false => DatabaseStates.NoAnswer, null => "" },
+                }),
                 "This node has no databases: register one with 'databases add'.");
+            states.Remark(context.Terminal);
         }
 
         return ExitCodes.Done;
     }
 
-    private static void Print(Terminal terminal, Orphans orphans)
+    /// <summary>An older manager names a failure only in a note, so there any note may hide branches.</summary>
+    private static bool IsComplete(Orphans orphans) => (orphans.Unanswered ?? orphans.Notes).Count == 0;
+
+    private static void Print(Terminal terminal, Orphans orphans, bool isComplete)
     {
         terminal.Table(
             ["database", "name", "owner", "action", "age", "locks", "blocked", "the log says"],
@@ -182,7 +198,7 @@ internal static class DatabaseCommands
                 o.Database, o.Name, o.Owner, o.Action?.ToString() ?? "", o.AgeMs < 0 ? "" : Words.Age(o.AgeMs),
                 Number(o.Locks), Number(o.Blocked), o.Verdict,
             }),
-            "No branch is prepared.");
+            isComplete ? "No branch is prepared." : "Not all databases could be scanned.");
         foreach (string note in orphans.Notes)
         {
             terminal.Output.WriteLine(note);

@@ -34,7 +34,7 @@ internal static class HeuristicCommands
         });
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             AtomicActionId action = CommandContext.ActionOf(parse, id, manager.Identity.Node);
             bool commits = parse.GetValue(commit);
             string word = commits ? "commit" : "rollback";
@@ -74,7 +74,7 @@ internal static class HeuristicCommands
         });
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             string orphan = parse.GetRequiredValue(name);
             bool commits = parse.GetValue(commit);
             bool byHand = commits || parse.GetValue(rollback);
@@ -107,7 +107,7 @@ internal static class HeuristicCommands
         confirmation.AddTo(command);
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             AtomicActionId action = CommandContext.ActionOf(parse, id, manager.Identity.Node);
             confirmation.Require(
                 parse, context.Terminal,
@@ -135,7 +135,7 @@ internal static class HeuristicCommands
                     ExitCodes.Usage, $"'{text}' is not a node name: use 1 to 24 characters of a-z, 0-9 and '-'.");
             }
 
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             confirmation.Require(
                 parse, context.Terminal,
                 $"Node {manager.Identity.Node} knows {node} with another log. You are about to accept a new one. The "

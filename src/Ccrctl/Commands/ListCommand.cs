@@ -39,19 +39,24 @@ internal static class ListCommand
                 return await StoreLogs.ListAsync(request, parse.GetValue(held), most, cancellation);
             }
 
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             Actions actions = await manager.ActionsAsync(null, parse.GetValue(held), most, cancellation);
+
+            // A transaction that a database decides has no record here, and can hold locks all the same.
+            DatabaseStates? databases =
+                parse.GetValue(held) ? await DatabaseStates.OfAsync(manager, null, cancellation) : null;
             if (context.WantsJson(parse))
             {
                 context.Terminal.Json(new JsonObject
                 {
                     ["total"] = actions.Total,
                     ["actions"] = JsonForms.Array(actions.Items, JsonForms.Of),
+                    ["databaseProblems"] = databases is null ? null : JsonForms.Array(databases.Problems, JsonForms.Of),
                 });
             }
             else
             {
-                Print(context.Terminal, actions, most, parse.GetValue(held));
+                Print(context.Terminal, actions, most, databases);
             }
 
             return ExitCodes.Done;
@@ -59,7 +64,7 @@ internal static class ListCommand
         return command;
     }
 
-    private static void Print(Terminal terminal, Actions actions, int most, bool held)
+    private static void Print(Terminal terminal, Actions actions, int most, DatabaseStates? databases)
     {
         terminal.Table(
             ["action", "superior", "state", "age", "outcome", "branches", "note"],
@@ -69,7 +74,10 @@ internal static class ListCommand
                 string.Join(", ", a.Branches.Select(b => b.To)),
                 a.Damages.Count == 0 ? a.Note : $"DAMAGE at {a.Damages[0].Node}. {a.Note}",
             }),
-            held ? "Nothing is held." : "No atomic action is open.");
+            databases is null ? "No atomic action is open."
+                : databases.Problems.Length == 0 ? "Nothing is held."
+                : "The manager holds nothing, but its databases need attention.");
+        databases?.Remark(terminal);
         if (actions.Total > actions.Items.Count)
         {
             // An earlier manager gives what fits one frame, whatever the limit.

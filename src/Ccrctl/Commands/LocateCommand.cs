@@ -18,7 +18,7 @@ internal static class LocateCommand
         command.SetAction(async (parse, cancellation) =>
         {
             await using LocationClient location =
-                await LocationClient.ConnectAsync(context.Node(parse), cancellation);
+                await LocationClient.ConnectAsync(await context.ManagerAsync(parse, cancellation), cancellation);
             PlaceFound found = await location.LookUpAsync(
                 parse.GetRequiredValue(name), parse.GetValue(fresh), cancellation);
             Place place = found.Place;

@@ -21,7 +21,7 @@ internal static class RecoverCommand
         };
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             AtomicActionId? action = parse.GetValue(id) is { } text
                 ? CommandContext.ActionOf(text, manager.Identity.Node)
                 : null;

@@ -15,7 +15,7 @@ internal static class ShowCommand
         Command command = new("show", "Show a transaction with its branches and its outcome") { id };
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             AtomicActionId action = CommandContext.ActionOf(parse, id, manager.Identity.Node);
             Actions found = await manager.ActionsAsync(action, false, 1000, cancellation);
             if (found.Items.Count == 0)

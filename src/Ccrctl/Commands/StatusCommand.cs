@@ -22,15 +22,16 @@ internal static class StatusCommand
                 return await StoreStatus.RunAsync(request, cancellation);
             }
 
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             Status status = await manager.StatusAsync(cancellation);
+            DatabaseStates databases = await DatabaseStates.OfAsync(manager, status, cancellation);
             if (context.WantsJson(parse))
             {
-                context.Terminal.Json(JsonForms.Of(status));
+                context.Terminal.Json(JsonForms.Of(status, databases));
             }
             else
             {
-                Print(context.Terminal, status);
+                Print(context.Terminal, status, databases);
             }
 
             return ExitCodes.Done;
@@ -38,7 +39,7 @@ internal static class StatusCommand
         return command;
     }
 
-    private static void Print(Terminal terminal, Status status)
+    private static void Print(Terminal terminal, Status status, DatabaseStates databases)
     {
         terminal.Output.WriteLine(
             $"node {status.Identity.Node}, epoch {status.Identity.Epoch}, log {status.Identity.Log}, "
@@ -54,15 +55,19 @@ internal static class StatusCommand
             status.Servers.Select(s => new[]
             {
                 s.Server, s.Kind, s.Incarnation.ToString(CultureInfo.InvariantCulture),
-                s.Connected ? "connected" : "not connected",
+                databases.Answers(s.Server) == false ? DatabaseStates.NoAnswer
+                    : s.Connected ? "connected"
+                    : "not connected",
             }),
             "No Servers.");
         terminal.Table(
-            ["peer", "epoch", "address", "state"],
+            ["peer", "epoch", "address", "state", "version"],
             status.Peers.Select(p => new[]
             {
                 p.Identity.Node.Value, p.Identity.Epoch.ToString(CultureInfo.InvariantCulture), p.Address, p.State,
+                p.Version ?? (p.State.StartsWith("connected", StringComparison.Ordinal) ? "0.2.0 or older" : ""),
             }),
             "No peers.");
+        databases.Remark(terminal);
     }
 }

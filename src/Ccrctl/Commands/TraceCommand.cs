@@ -18,7 +18,7 @@ internal static class TraceCommand
             new("trace", "Show the sequence chart of a transaction across all its nodes") { id };
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await OperatorClient.ConnectAsync(context.Node(parse), cancellation);
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             AtomicActionId action = CommandContext.ActionOf(parse, id, manager.Identity.Node);
             Trace trace = await manager.TraceAsync(action, cancellation);
             if (trace.Events.Count == 0)

@@ -18,21 +18,15 @@ public static class NodeChoice
         return new NodeLayout(string.IsNullOrEmpty(named) ? AtHand(Directory.GetCurrentDirectory()) : named);
     }
 
+    /// <summary>True if a directory is named, or a node is in or below the working directory.</summary>
+    internal static bool HasCandidate(string? data) =>
+        $"{data}{Environment.GetEnvironmentVariable(Variable)}".Length > 0
+        || NodesIn(Directory.GetCurrentDirectory()).Length > 0;
+
     /// <summary>The one node in, or one or two folders below, a folder: ".", "./data" or "./data/NAME".</summary>
     internal static string AtHand(string folder)
     {
-        string data = Path.Combine(folder, "data");
-        foreach (string candidate in new[] { folder, data })
-        {
-            if (File.Exists(Path.Combine(candidate, ManagerSocket)))
-            {
-                return candidate;
-            }
-        }
-
-        string[] below = !Directory.Exists(data)
-            ? []
-            : [.. Directory.GetDirectories(data).Where(d => File.Exists(Path.Combine(d, ManagerSocket))).Order()];
+        string[] below = NodesIn(folder);
         return below.Length switch
         {
             1 => below[0],
@@ -43,5 +37,15 @@ public static class NodeChoice
                 $"Which node? There are {string.Join(", ", below.Select(Path.GetFileName))}: name its data directory "
                 + $"with --data DIR, or in {Variable}."),
         };
+    }
+
+    private static string[] NodesIn(string folder)
+    {
+        static bool IsNode(string directory) => File.Exists(Path.Combine(directory, ManagerSocket));
+
+        string data = Path.Combine(folder, "data");
+        return Array.Find([folder, data], IsNode) is { } node ? [node]
+            : Directory.Exists(data) ? [.. Directory.GetDirectories(data).Where(IsNode).Order()]
+            : [];
     }
 }

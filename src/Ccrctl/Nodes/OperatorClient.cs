@@ -12,14 +12,18 @@ public sealed class OperatorClient : IAsyncDisposable
 
     private readonly RequestConnection<SessionMessage> _requests;
 
-    private OperatorClient(RequestConnection<SessionMessage> requests, ManagerIdentity identity)
+    private OperatorClient(RequestConnection<SessionMessage> requests, Welcome welcome)
     {
         _requests = requests;
-        Identity = identity;
+        Identity = welcome.Identity;
+        ReportsHealth = welcome.ReportsHealth;
     }
 
     /// <summary>Who the manager is.</summary>
     public ManagerIdentity Identity { get; }
+
+    /// <summary>False up to release 0.2.0.</summary>
+    internal bool ReportsHealth { get; }
 
     /// <summary>Opens the session.</summary>
     /// <exception cref="CommandFailedException">The node cannot be reached, or refuses.</exception>
@@ -33,7 +37,7 @@ public sealed class OperatorClient : IAsyncDisposable
                 RequestConnection<SessionMessage>.Unnumbered,
                 new Hello(ProtocolVersion, SessionRole.Operator, "ccrctl", null),
                 cancellation).ConfigureAwait(false);
-            return new OperatorClient(requests, Expect<Welcome>(answer).Identity);
+            return new OperatorClient(requests, Expect<Welcome>(answer));
         }
         catch
         {
@@ -150,6 +154,21 @@ public sealed class OperatorClient : IAsyncDisposable
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _requests.DisposeAsync();
+
+    internal Task<NodeHealth> HealthAsync(CancellationToken cancellation) =>
+        AskAsync<NodeHealth>(r => IfSupported(new AskHealth(r)), cancellation);
+
+    internal Task<string> DrainAsync(bool drains, CancellationToken cancellation) =>
+        OrderAsync(r => IfSupported(new DrainNode(r, drains, Environment.UserName)), cancellation);
+
+    internal Task<string> RetireAsync(NodeName node, CancellationToken cancellation) =>
+        OrderAsync(r => IfSupported(new RetirePeer(r, node, Environment.UserName)), cancellation);
+
+    private SessionMessage IfSupported(SessionMessage request) => ReportsHealth ? request
+        : throw new CommandFailedException(
+            ExitCodes.Refused,
+            $"{Identity.Node} runs an older release, which does not support this command. Until it is upgraded, "
+            + "'list --held' and 'orphans' show its state.");
 
     /// <summary>A list of which only the first part fitted: asks for the others.</summary>
     private async Task<List<TItem>> WholeAsync<TPart, TItem>(

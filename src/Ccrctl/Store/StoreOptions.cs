@@ -70,6 +70,7 @@ internal sealed class StoreOptions(CommandContext context)
         return !string.IsNullOrEmpty(text) ? new StoreRequest(context.Terminal, text, kind)
             {
                 Slot = slot,
+                IsFromVariable = parse.GetValue(_store) is null,
                 WantsJson = context.WantsJson(parse),
             }
             : kind is null && slot is null ? null
@@ -87,6 +88,8 @@ internal sealed class StoreRequest(Terminal terminal, string connection, string?
 
     /// <summary>Null: all slots.</summary>
     public string? Slot { get; init; }
+
+    public bool IsFromVariable { get; init; }
 
     public bool WantsJson { get; init; }
 

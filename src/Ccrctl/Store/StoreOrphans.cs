@@ -14,7 +14,12 @@ namespace Ccr.Ccrctl.Store;
 internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store) : IAsyncDisposable
 {
     private readonly List<(string Name, ReadOnlyDatabase Database)> _databases = [];
-    private readonly List<string> _failures = [];
+
+    /// <summary>The databases that were not read. They are down, or a connection string or right is missing.</summary>
+    public List<(string Database, string Why, bool IsDown)> Failures { get; } = [];
+
+    /// <summary>The databases that it has connected to.</summary>
+    public IEnumerable<string> Names => _databases.Select(one => one.Name);
 
     public static async Task<int> RunAsync(StoreRequest request, string? only, CancellationToken cancel)
     {
@@ -33,7 +38,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
     }
 
     /// <summary>The store holds no connection strings, so they come from the variables that a replica has.</summary>
-    private async Task ConnectAsync(string? only, CancellationToken cancel)
+    public async Task ConnectAsync(string? only, CancellationToken cancel)
     {
         string here = (await store.ReadAsync(
             connection => Sql.RowsAsync(
@@ -48,7 +53,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
             if (request.Terminal.Variable(variable) is { Length: > 0 } text)
             {
                 string kind = ConnectionUrl.KindOf(text) ?? store.Kind.Name;
-                await TryAsync(async () => _databases.Add(
+                await TryAsync(name, async () => _databases.Add(
                     (name, await ReadOnlyDatabase.ConnectAsync($"The database {name}", text, kind, cancel))));
             }
             else if (named.Any(place => Fingerprint.AreSame(place, here)))
@@ -57,7 +62,8 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
             }
             else if ((only ?? name) == name)
             {
-                _failures.Add($"The database {name} was not scanned. Put its connection string in {variable}.");
+                Failures.Add(
+                    (name, $"The database {name} was not scanned. Put its connection string in {variable}.", false));
             }
         }
 
@@ -84,7 +90,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
             .. (await ScanAsync(only, cancel)).Where(one => earlier.Contains((one.Database, one.Branch.NativeName)))
                 .Select(one => OrphanOf(one.Database, one.Branch, slots, decided)),
         ];
-        string[] notes = [.. _failures.Distinct(), .. StoredSlot.NotesOf(slots)];
+        string[] notes = [.. Failures.Select(one => one.Why).Distinct(), .. StoredSlot.NotesOf(slots)];
         if (request.WantsJson)
         {
             request.Terminal.Json(new JsonObject
@@ -102,20 +108,21 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
                     one.Database, one.Name, one.Owner, one.Action?.ToString() ?? "",
                     one.AgeMs < 0 ? "" : Words.Age(one.AgeMs), one.Verdict,
                 }),
-                _failures.Count == 0 ? "No branch is prepared." : "Not all databases could be scanned.");
+                Failures.Count == 0 ? "No branch is prepared." : "Not all databases could be scanned.");
             Array.ForEach(notes, request.Terminal.Remark);
         }
 
-        return Math.Max(StoredSlot.ExitCodeOf(slots), _failures.Count == 0 ? ExitCodes.Done : ExitCodes.Unreachable);
+        return Math.Max(StoredSlot.ExitCodeOf(slots), Failures.Count == 0 ? ExitCodes.Done : ExitCodes.Unreachable);
     }
 
-    private async Task<List<(string Database, PreparedBranch Branch)>> ScanAsync(
+    public async Task<List<(string Database, PreparedBranch Branch)>> ScanAsync(
         string? only, CancellationToken cancel)
     {
         List<(string, PreparedBranch)> found = [];
         foreach ((string name, ReadOnlyDatabase database) in _databases.Where(one => (only ?? one.Name) == one.Name))
         {
-            await TryAsync(async () => found.AddRange((await database.ScanAsync(cancel)).Select(one => (name, one))));
+            await TryAsync(
+                name, async () => found.AddRange((await database.ScanAsync(cancel)).Select(one => (name, one))));
         }
 
         return found;
@@ -129,7 +136,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
         Dictionary<Guid, string> decided = [];
         foreach ((string name, ReadOnlyDatabase database) in _databases.Where(_ => actions.Length > 0))
         {
-            await TryAsync(async () => (await database.ReadAsync(
+            await TryAsync(name, async () => (await database.ReadAsync(
                 connection => database.Kind.Rows!.CommittedAsync(connection, actions, cancel), cancel))
                 .ToList().ForEach(action => decided[action] = name));
         }
@@ -138,7 +145,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
     }
 
     /// <summary>A database that fails does not hide the others.</summary>
-    private async Task TryAsync(Func<Task> use)
+    private async Task TryAsync(string database, Func<Task> use)
     {
         try
         {
@@ -146,7 +153,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
         }
         catch (CommandFailedException e)
         {
-            _failures.Add(e.Message);
+            Failures.Add((database, e.Message, e.ExitCode == ExitCodes.Unreachable));
         }
     }
 

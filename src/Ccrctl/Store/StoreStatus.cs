@@ -8,14 +8,25 @@ namespace Ccr.Ccrctl.Store;
 /// <summary>ccrctl status of a log store: its slots, and whether their owners are alive.</summary>
 internal static class StoreStatus
 {
+    public const string Alive = "alive";
+
     /// <summary>A row holds no time, so it is watched for as long as three heartbeats take.</summary>
     private const int Looks = 18, LookMs = 200;
 
     public static async Task<int> RunAsync(StoreRequest request, CancellationToken cancel)
     {
         await using ReadOnlyDatabase store = await request.ConnectAsync(cancel);
+        (StoredSlot Slot, string Liveness)[] seen = await WatchAsync(store, request.Slot, cancel);
+        Print(request, seen);
+        return StoredSlot.ExitCodeOf([.. seen.Select(one => one.Slot)]);
+    }
+
+    /// <summary>One slot or all, each with the liveness of its owner.</summary>
+    public static async Task<(StoredSlot Slot, string Liveness)[]> WatchAsync(
+        ReadOnlyDatabase store, string? only, CancellationToken cancel)
+    {
         List<SlotRow> first = await StoreReader.RowsAsync(store, cancel);
-        bool IsSilent(SlotRow row) => row.Status == SlotRow.Taken && (request.Slot ?? row.Node) == row.Node
+        bool IsSilent(SlotRow row) => row.Status == SlotRow.Taken && (only ?? row.Node) == row.Node
             && first.Exists(one => (one.Node, one.Mark, one.Beat) == (row.Node, row.Mark, row.Beat));
 
         List<SlotRow> rows = first;
@@ -25,16 +36,14 @@ internal static class StoreStatus
             rows = await StoreReader.RowsAsync(store, cancel);
         }
 
-        List<StoredSlot> slots = await StoreReader.SlotsAsync(store, request.Slot, cancel);
-        (StoredSlot, string)[] seen =
+        List<StoredSlot> slots = await StoreReader.SlotsAsync(store, only, cancel);
+        return
         [
             .. slots.Select(slot => (slot, slot.Row.Status != SlotRow.Taken ? "stopped"
-                : !IsSilent(slot.Row) ? "alive"
+                : !IsSilent(slot.Row) ? Alive
                 : slot.Row is { IsDirect: true, HasSession: false } ? "gone"
                 : "silent")),
         ];
-        Print(request, seen);
-        return StoredSlot.ExitCodeOf(slots);
     }
 
     private static void Print(StoreRequest request, (StoredSlot Slot, string Liveness)[] seen)

@@ -12,6 +12,7 @@ internal sealed class ActionAtManager(
     private readonly long _openedAt = action.Client.Time.GetTimestamp();
     private readonly int _timeoutMs = timeout is { } t ? (int)Math.Clamp(t.TotalMilliseconds, 1, int.MaxValue) : 0;
     private long _endingReference;
+    private int _isEnded;
     private string? _toProve;
 
     public ManagerSession Session => session;
@@ -150,7 +151,17 @@ internal sealed class ActionAtManager(
         action.State.Telemetry?.End(null); // a known outcome has ended it before
         action.Client.Ended(action.Id, isKnown: !IsUnknown);
         action.Client.Host?.Ended();
+        CountAsEnded();
         lease?.GiveBack();
+    }
+
+    /// <summary>A drain no longer waits for this process.</summary>
+    public void CountAsEnded()
+    {
+        if (Interlocked.Exchange(ref _isEnded, 1) == 0)
+        {
+            lease?.Ended();
+        }
     }
 
     /// <summary>It rolled the action back unasked, on the receiving thread.</summary>

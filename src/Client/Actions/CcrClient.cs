@@ -289,6 +289,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     {
         _actions.TryRemove(action.Id, out _);
         action.State.Telemetry?.End(null);
+        action.AtManager.CountAsEnded();
     }
 
     /// <summary>Commitment was asked for on a session that broke: asks for the outcome until it is told.</summary>
@@ -332,6 +333,14 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
             case TransOpenAck abandoned: // its caller no longer waits
                 _actions.TryRemove(abandoned.Action, out _);
                 session.Send(new TransRollback(session.NextReference(), abandoned.Action));
+                session.Flush();
+                break;
+            case DrainNode order:
+                _leases.SetDrained(session, order.Drains);
+                break;
+            case AskHealth ask:
+                session.Send(new NodeHealth(
+                    ask.Reference, "", [], [new(ReadingNames.OpenAtClients, "", _leases.CountOpen(session))]));
                 session.Flush();
                 break;
             case RequestRefused { Reference: 0 } refused:
@@ -413,8 +422,12 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     {
         ManagerSession session = await _connecting.ExecuteAsync(
             static async (client, stop) => await ManagerSession.ConnectAsync(
-                client.Host?.Socket ?? client._managerSocket, SessionRole.Client, client._options.Program, client,
-                client._options.Time, stop).ConfigureAwait(false),
+                client.Host?.Socket ?? client._managerSocket,
+                new Hello(ManagerSession.ProtocolVersion, SessionRole.Client, client._options.Program, Address: null)
+                {
+                    ReportsHealth = true,
+                },
+                client, client._options.Time, stop).ConfigureAwait(false),
             this, _disposing.Token).ConfigureAwait(false);
         Manager = session.Identity;
         return session;

@@ -15,6 +15,29 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
     private readonly List<LeaseBlock> _blocks = [];
     private Task? _asking;
     private (ManagerSession? Of, long End) _given;
+    private ManagerSession? _drained;
+
+    /// <summary>The transient refusal of a node that an operator has drained.</summary>
+    public static Refusal Drained(NodeName node) =>
+        new(RefusalCode.RetryLater, $"Node {node} is drained for maintenance, and rejects new transactions.");
+
+    /// <summary>While a session's node is drained, no identifier is given out.</summary>
+    public void SetDrained(ManagerSession of, bool isDrained)
+    {
+        lock (_lock)
+        {
+            _drained = isDrained ? of : null;
+        }
+    }
+
+    /// <summary>How many transactions of a session have begun and not ended.</summary>
+    public int CountOpen(ManagerSession of)
+    {
+        lock (_lock)
+        {
+            return _blocks.Where(b => b.Session == of).Sum(b => b.Open);
+        }
+    }
 
     /// <summary>An identifier, and the block that it has to be given back to.</summary>
     public async ValueTask<(LeaseBlock Block, AtomicActionId Action)> NextAsync(CancellationToken cancellation)
@@ -27,6 +50,11 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
                 LeaseBlock? block = _blocks.Find(b => b.Left > 0 && !b.Session.IsLost);
                 if (block is not null)
                 {
+                    if (block.Session == _drained)
+                    {
+                        throw new CcrRefusedException(Drained(block.Session.Identity.Node));
+                    }
+
                     AtomicActionId action = block.Take();
                     if (block.Left == BlockSize / 2)
                     {

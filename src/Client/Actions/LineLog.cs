@@ -29,7 +29,7 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
         {
             if (_logger is not null)
             {
-                Line(_logger, level, line);
+                ClientNotice(_logger, level, line);
             }
 
             log?.Invoke(line);
@@ -40,6 +40,6 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
         }
     }
 
-    [LoggerMessage(EventId = 1, Message = "{Line}")]
-    private static partial void Line(ILogger logger, LogLevel level, string line);
+    [LoggerMessage(EventId = 1010, Message = "{Line}")]
+    private static partial void ClientNotice(ILogger logger, LogLevel level, string line);
 }

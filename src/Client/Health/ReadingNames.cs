@@ -10,6 +10,7 @@ internal static class ReadingNames
     public const string Damaged = "damaged";
     public const string Quarantined = "quarantined";
     public const string Open = "open";
+    public const string OpenAtClients = "openAtClients"; // only during a drain
     public const string LogBytes = "logBytes";
     public const string LogLimitBytes = "logLimitBytes";
     public const string Draining = "draining";
@@ -30,7 +31,7 @@ internal static class ReadingNames
     /// <summary>Combines the values of two managers in a process. Counts add up, or the worse value wins.</summary>
     public static long Combine(string name, long first, long second) => name switch
     {
-        InDoubt or Unconfirmed or Damaged or Quarantined or Open or Prepared => first + second,
+        InDoubt or Unconfirmed or Damaged or Quarantined or Open or OpenAtClients or Prepared => first + second,
         DatabaseUp or PeerUp or DiskFreeBytes or CertificateSecondsLeft or GroupProtected => Math.Min(first, second),
         _ => Math.Max(first, second),
     };

@@ -81,6 +81,12 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             return;
         }
 
+        if (_options.Health is not null && Volatile.Read(ref _session) is { ManagerReportsHealth: true } session)
+        {
+            session.Send(new NodeHealth(0, "", [], [])); // or the manager would report this Server as lost
+            session.Flush();
+        }
+
         await _stopping.CancelAsync().ConfigureAwait(false);
         if (_registrar is not null)
         {
@@ -99,6 +105,10 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         {
             case BranchMessage order:
                 _work.Order(session, order);
+                break;
+            case AskHealth ask:
+                session.Send(CheckHealth() with { Reference = ask.Reference });
+                session.Flush();
                 break;
             case LogReached reached:
                 Volatile.Write(ref _reached, reached.Position);
@@ -130,6 +140,21 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         }
 
         _work.SessionLost(session);
+    }
+
+    private NodeHealth CheckHealth()
+    {
+        HealthFindings findings = new("", Path.GetDirectoryName(Path.GetFullPath(_options.ManagerSocket)));
+        try
+        {
+            _options.Health?.Invoke(findings);
+        }
+        catch (Exception e)
+        {
+            findings.Failed(_options.Name, $"The check of the Server {_options.Name} failed: {e.Message}");
+        }
+
+        return findings.ToReport();
     }
 
     private async Task RunAsync()
@@ -179,6 +204,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         {
             Known = Seen(), // by which an old copy of the manager's log knows that it is one
             Follows = true,
+            ReportsHealth = _options.Health is not null,
         };
         ManagerSession session = await ManagerSession.ConnectAsync(
             _options.CurrentSocket?.Invoke() ?? _options.ManagerSocket, hello, this, _options.Time, cancellation)

@@ -29,6 +29,9 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     /// <summary>Who the manager is.</summary>
     public ManagerIdentity Identity => _identity!;
 
+    /// <summary>False up to release 0.2.0, where a health message would end the session.</summary>
+    public bool ManagerReportsHealth { get; private set; }
+
     /// <summary>True once the session has ended.</summary>
     public bool IsLost => _connection.IsClosed || Volatile.Read(ref _lostReason) is not null;
 
@@ -146,7 +149,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
             return;
         }
 
-        if (message is IReferenceMessage { Reference: not 0 and long reference }
+        if (message is IReferenceMessage { Reference: not 0 and long reference } and not AskHealth
             && _pending.TryRemove(reference, out TaskCompletionSource<SessionMessage>? pending))
         {
             _events.OnAnswer(this, message);
@@ -184,6 +187,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
         switch (message)
         {
             case Welcome { Version: ProtocolVersion } welcome:
+                ManagerReportsHealth = welcome.ReportsHealth;
                 _welcome.TrySetResult(welcome.Identity);
                 break;
             case Welcome welcome:

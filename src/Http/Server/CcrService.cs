@@ -76,11 +76,11 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
             RequestPatience = TimeSpan.FromMilliseconds(_options.RequestPatienceMs),
             Program = _options.Name,
             Time = _time,
-            Log = line => LogLine(_logger, line),
+            Log = line => ServiceSession(_logger, line),
         };
         // Managers tell the key to those who begin a branch here; the Location Server would tell it to everybody.
         _place = Router is { Network.Certificate: not null } ? null : new LocationKeeper(options);
-        _warnings = new RareWords(line => LogWarningLine(_logger, line), _time); // strangers do not fill the log
+        _warnings = new RareWords(line => ServiceWarning(_logger, line), _time); // strangers do not fill the log
         string[] marks = _options.RequireResponseHeader ? [ResponseMarks.Announcement] : [];
         Volatile.Write(ref _server, CcrServer.Start(
             options with
@@ -174,9 +174,9 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     /// <inheritdoc/>
     IReadOnlyList<FoundBranch> IBranchResource.Found() => [];
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "{Line}")]
-    private static partial void LogLine(ILogger logger, string line);
+    [LoggerMessage(1020, LogLevel.Information, "{Line}")]
+    private static partial void ServiceSession(ILogger logger, string line);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Line}")]
-    private static partial void LogWarningLine(ILogger logger, string line);
+    [LoggerMessage(1021, LogLevel.Warning, "{Line}")]
+    private static partial void ServiceWarning(ILogger logger, string line);
 }

@@ -15,7 +15,7 @@ internal static class ServiceSection
         SettingsReader reader = new(
             services.GetRequiredService<IConfiguration>().GetSection(Section).AsEnumerable(),
             SettingShape.Section().With(SettingShape.Of(typeof(CcrServiceOptions)), Section));
-        reader.Report(warning => services.GetService<ILogger<CcrService>>()?.LogWarning("{Warning}", warning));
+        reader.Report(SettingsLog.To(services.GetService<ILogger<CcrService>>()));
         new ConfigurationBuilder().AddInMemoryCollection(reader.Values).Build().GetSection(Section).Bind(options);
     }
 }

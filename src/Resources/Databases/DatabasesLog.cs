@@ -5,29 +5,35 @@ namespace Ccr.Resources.Databases;
 /// <summary>What a node's databases say to people.</summary>
 internal static partial class DatabasesLog
 {
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Database {Name}: {Sentence}")]
+    [LoggerMessage(1100, LogLevel.Warning, "Database {Name}: {Sentence}")]
     public static partial void Failed(ILogger logger, string name, string sentence);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "Database {Name} answers again.")]
+    [LoggerMessage(1101, LogLevel.Information, "Database {Name} answers again.")]
     public static partial void IsWell(ILogger logger, string name);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "Database {Name} ({Kind}) is served.")]
+    [LoggerMessage(1102, LogLevel.Information, "Database {Name} ({Kind}) is served.")]
     public static partial void Served(ILogger logger, string name, string kind);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "{Sentence}")]
+    [LoggerMessage(1103, LogLevel.Information, "{Sentence}")]
     public static partial void TakenOut(ILogger logger, string sentence);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Database {Name}: no session with the manager: {Reason}")]
+    [LoggerMessage(1104, LogLevel.Warning, "Database {Name}: no session with the manager: {Reason}")]
     public static partial void NoSession(ILogger logger, string name, string reason);
 
     [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "Database {Name}: {Count} branches of another log have been prepared for more than {Seconds} s and "
+        1105, LogLevel.Warning,
+        "Database {Name}: {Count} branches of another log have been prepared for more than {Seconds} s and "
             + "hold their locks, for example {Branch}. Only the manager of that log ends them (SEM-3): start it. If "
             + "that log is lost, see 'ccrctl orphans' and 'ccrctl resolve-orphan'.")]
     public static partial void OldBranches(ILogger logger, string name, int count, int seconds, string branch);
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "Database {Name}: {Operator} {Deed} the branch {Branch} manually.")]
+        1106, LogLevel.Warning, "Database {Name}: {Operator} {Deed} the branch {Branch} manually.")]
     public static partial void ByHand(ILogger logger, string name, string @operator, string deed, string branch);
+
+    [LoggerMessage(1107, LogLevel.Warning, "Database {Name}: {Sentence}")]
+    public static partial void DatabaseUnreachable(ILogger logger, string name, string sentence);
+
+    [LoggerMessage(1108, LogLevel.Warning, "{Reason} Old decision rows are kept until that is over.")]
+    public static partial void DecisionsNotDeleted(ILogger logger, string reason);
 }

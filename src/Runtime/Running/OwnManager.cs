@@ -1,4 +1,5 @@
 using Ccr.CcrManager;
+using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
@@ -58,6 +59,9 @@ internal sealed class OwnManager : IManagerCompanionFactory, IAsyncDisposable
 
     /// <summary>Recovers the logs of dead processes. Null until it is started.</summary>
     public Adoption? Adoption => _manager.Adoption;
+
+    /// <summary>Null until it is started, and after it has stopped.</summary>
+    public HealthMonitor? Health => _manager.Own?.Runtime.Health;
 
     private NodeDatabases Own => Running.Single(one => !one.IsAdopted);
 

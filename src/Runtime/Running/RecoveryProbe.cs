@@ -6,7 +6,7 @@ namespace Ccr;
 /// <summary>Asks whether the manager can reach a database. It has its own connections, and may fail alone.</summary>
 internal static class RecoveryProbe
 {
-    /// <summary>Null when it can; otherwise the reason, and what to do.</summary>
+    /// <summary>Null when it can; otherwise the reason.</summary>
     /// <exception cref="Client.CcrRefusedException">This user may not ask.</exception>
     /// <exception cref="IOException">The manager cannot be asked.</exception>
     public static async Task<string?> WhyNotAsync(RunningParts parts, string database, CancellationToken cancellation)
@@ -16,15 +16,14 @@ internal static class RecoveryProbe
             reference => new ScanDatabases(reference) { Database = database }, cancellation).ConfigureAwait(false);
         string name = WirePhrases.About(database), head = $"{name}{NodeDatabases.NotScanned} ";
         string line = answer.Text.Split('\n').FirstOrDefault(one => one.StartsWith(name, StringComparison.Ordinal))
-            ?? $"{head}The manager does not serve it";
-        if (!line.StartsWith(head, StringComparison.Ordinal))
-        {
-            return null;
-        }
+            ?? head + DatabaseHealth.NotServed;
+        return line.StartsWith(head, StringComparison.Ordinal) ? line[head.Length..] : null;
+    }
 
-        return $"The application can reach the database {database}, but recovery cannot, so a crash would leave rows "
-            + $"locked there. {line[head.Length..].TrimEnd('.')}. " + (!parts.IsEmbedded
+    /// <summary>The reason with its consequence, and what to do.</summary>
+    public static string Explain(RunningParts parts, string database, string why) =>
+        $"The application can reach the database {database}, but recovery cannot, so a crash would leave rows "
+            + $"locked there. {why.TrimEnd('.')}. " + (!parts.IsEmbedded
                 ? "The node connects with the connection string alone, without the application's data source settings."
                 : $"The manager needs up to {DatabaseLimits.ConnectionsMax + 1} connections of its own.");
-    }
 }

@@ -4,7 +4,6 @@ using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -45,8 +44,11 @@ internal sealed class ReplicaHost(CcrSetup setup, IHostApplicationLifetime? life
     /// <summary>False until the place of the log is chosen.</summary>
     public bool HasStore => _replica is not null || _inDirectory is not null;
 
-    /// <summary>The managers that are running, the one for old directory logs included.</summary>
-    public IEnumerable<OwnManager> Managers => new[] { _replica?.Current, _inDirectory, _oldLogs }.OfType<OwnManager>();
+    /// <summary>The manager of the program's own transactions; null while it has none.</summary>
+    public OwnManager? Current => _replica?.Current ?? _inDirectory;
+
+    /// <summary>Recovers the logs that earlier runs have left in the usual directory.</summary>
+    public Adoption? OldLogs => _oldLogs?.Adoption;
 
     public CancellationToken Outage => _replica?.Outage ?? default;
 
@@ -55,10 +57,9 @@ internal sealed class ReplicaHost(CcrSetup setup, IHostApplicationLifetime? life
         : $"The log store is not available, because {_finding.Reason}. UseLogInDatabase or UseLog names its place.";
 
     /// <summary>Where the choice is only postponed, all databases have answered that there is no log yet.</summary>
-    public HealthCheckResult Health => _replica?.Health
-        ?? ((HasStore || _finding.State != StoreSearch.Postponed) && WhyUnavailable is { } why
-            ? HealthCheckResult.Unhealthy(why)
-            : HealthCheckResult.Healthy());
+    public string? WhyDown => _replica is { } replica ? replica.WhyDown
+        : !HasStore && _finding.State != StoreSearch.Postponed ? WhyUnavailable
+        : null;
 
     public Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action) => _replica!.OutcomeOf(manager, action);
 

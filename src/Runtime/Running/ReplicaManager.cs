@@ -7,7 +7,6 @@ using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 
 namespace Ccr;
@@ -64,15 +63,12 @@ internal sealed class ReplicaManager : IAsyncDisposable
     public CancellationToken Outage => _outage.Token;
 
     public string? WhyUnavailable =>
-        _store.Heartbeat.IsDown ? Down(_store.Heartbeat.Failure)
+        _store.Heartbeat.IsDown && _store.WhyDown is { } why ? why
         : _current is { Failure: null } ? null
         : $"This process has no slot in the log store of the database {Database} at the moment. {_whyNone}";
 
-    public HealthCheckResult Health =>
-        (_store.Heartbeat.Failure is { } failure ? Down(failure) : WhyUnavailable) is { } why
-            ? HealthCheckResult.Unhealthy(why)
-        : string.Join(' ', _store.Problems) is [_, ..] problems ? HealthCheckResult.Degraded(problems)
-        : HealthCheckResult.Healthy();
+    /// <summary>The same, from the first heartbeat that has failed.</summary>
+    public string? WhyDown => _store.WhyDown ?? WhyUnavailable;
 
     public Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action) => _store.OutcomeOf(manager, action);
 
@@ -200,9 +196,6 @@ internal sealed class ReplicaManager : IAsyncDisposable
         _outage.Dispose();
         _stopping.Dispose();
     }
-
-    private string Down(IOException? failure) =>
-        $"The log store in the database {Database} does not answer. {failure?.Message}".TrimEnd();
 
     /// <summary>Asks the store, and waits for the next manager if the slot is gone.</summary>
     private async Task LookAsync(bool isNeeded)

@@ -192,7 +192,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             if (await isReached.ConfigureAwait(false) && Replica?.WhyUnavailable is null
                 && await RecoveryProbe.WhyNotAsync(this, database, cancellation).ConfigureAwait(false) is { } why)
             {
-                HostingLog.RecoveryCannotConnect(setup.Logger, why);
+                HostingLog.RecoveryCannotConnect(setup.Logger, RecoveryProbe.Explain(this, database, why));
             }
         }
         catch (Exception e) when (e is CcrRefusedException or IOException)

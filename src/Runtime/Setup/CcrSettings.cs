@@ -54,7 +54,7 @@ internal sealed class CcrSettings
         {
             TypedPath.Expand(
                 place, node is null ? nameof(LogFolder) : nameof(NodeFolder),
-                warning => logger?.LogWarning("{Warning}", warning));
+                SettingsLog.To(logger));
         }
 
         return ManagerSettings.ReadAll(all, ShapeOf(serves), logger, path => path.Split(':') switch

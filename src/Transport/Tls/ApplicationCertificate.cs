@@ -110,6 +110,9 @@ public sealed class ApplicationCertificate
         return now.Pinned is { } own ? [own] : [.. now.Authorities.Select(TlsFolder.Fingerprint)];
     }
 
+    /// <summary>When the current certificate expires.</summary>
+    internal DateTimeOffset End => Current.Shown.TargetCertificate.NotAfter.ToUniversalTime();
+
     /// <summary>Short-lived certificates are renewed when a third of their time is left, so it warns later.</summary>
     internal IEnumerable<string> Warnings(DateTimeOffset now)
     {

@@ -10,16 +10,20 @@ public static class CertificateEnds
 {
     /// <summary>A sentence for each that ends within <see cref="TransportLimits.CertificateEndsSoon"/>.</summary>
     /// <exception cref="IOException">One cannot be read; the message is a sentence.</exception>
-    public static IReadOnlyList<string> Warnings(TlsFolder folder, DateTimeOffset now)
+    public static IReadOnlyList<string> Warnings(TlsFolder folder, DateTimeOffset now) =>
+        [.. Of(folder, now).Select(one => one.Warning).OfType<string>()];
+
+    /// <summary>The node's own certificate, and those that it trusts.</summary>
+    internal static List<(string Name, DateTimeOffset End, string? Warning)> Of(TlsFolder folder, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(folder);
-        List<string> warnings = [];
+        List<(string, DateTimeOffset, string?)> all = [];
         if (folder.Exists)
         {
             using X509Certificate2 own = TlsFiles.ReadCertificate(folder.NodeCertificate);
-            Add(warnings, own, now, folder.Renewal.IsUnderWay
+            all.Add(Of(own, now, folder.Renewal.IsUnderWay
                 ? "when all other nodes trust the next one, switch to it: ccrctl node renew --show"
-                : "'ccrctl node renew' creates the next one");
+                : "'ccrctl node renew' creates the next one"));
         }
 
         // Of a node that is renewed, the one that ends last counts.
@@ -27,19 +31,18 @@ public static class CertificateEnds
             .Select(node => node.MaxBy(one => one.NotAfter)!))
         {
             string advice = $"trust the next one, which 'ccrctl node renew' creates at {TlsFolder.SubjectOf(last)}";
-            Add(warnings, last, now, advice);
+            all.Add(Of(last, now, advice));
         }
 
-        return warnings;
+        return all;
     }
 
-    private static void Add(List<string> warnings, X509Certificate2 one, DateTimeOffset now, string advice)
+    private static (string, DateTimeOffset, string?) Of(X509Certificate2 one, DateTimeOffset now, string advice)
     {
-        if (one.NotAfter.ToUniversalTime() - now.UtcDateTime < TransportLimits.CertificateEndsSoon)
-        {
-            NodeName? node = TlsFolder.SubjectOf(one);
-            string ends = one.NotAfter.ToUniversalTime() < now.UtcDateTime ? "has ended" : "ends";
-            warnings.Add($"The certificate of {node} {ends} on {one.NotAfter.ToUniversalTime():yyyy-MM-dd}: {advice}.");
-        }
+        NodeName? node = TlsFolder.SubjectOf(one);
+        DateTimeOffset end = one.NotAfter.ToUniversalTime();
+        return ($"{node}", end, end - now < TransportLimits.CertificateEndsSoon
+            ? $"The certificate of {node} {(end < now ? "has ended" : "ends")} on {end:yyyy-MM-dd}: {advice}."
+            : null);
     }
 }

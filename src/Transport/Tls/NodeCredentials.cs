@@ -47,6 +47,13 @@ public sealed class NodeCredentials
     /// <exception cref="IOException">They cannot be read; the message is a sentence.</exception>
     public static NodeCredentials? OfApplication(TlsFolder folder) => Of(folder, "application");
 
+    /// <summary>When each certificate expires, with a sentence if that is soon.</summary>
+    /// <exception cref="IOException">One cannot be read.</exception>
+    public IReadOnlyList<(string Name, DateTimeOffset End, string? Warning)> Expiries(DateTimeOffset now) =>
+        _application is null
+            ? CertificateEnds.Of(Folder, now)
+            : [(Directory, _application.End, _application.Warnings(now).FirstOrDefault())];
+
     /// <summary>Settings for one handshake with whoever connects.</summary>
     internal SslServerAuthenticationOptions Accepting(PeerValidator judge) => _application?.Accepting(judge) ?? new()
     {

@@ -45,16 +45,23 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMessage
 {
+    /// <summary>It knows <see cref="AskHealth"/> and the maintenance messages. False up to release 0.2.0.</summary>
+    public bool ReportsHealth { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
     {
         writer.WriteInteger(C0, Version);
         writer.WriteIdentity(C1, Identity);
+        writer.WriteFlag(C2, ReportsHealth);
     }
 
     internal static Welcome Read(ref BerReader reader) => new(
-        reader.ReadInt32(C0, 1, 65535), reader.ReadIdentity(C1));
+        reader.ReadInt32(C0, 1, 65535), reader.ReadIdentity(C1))
+    {
+        ReportsHealth = reader.ReadFlag(C2),
+    };
 }
 
 /// <summary>A request that cannot be served; reference 0: the session as a whole.</summary>

@@ -11,7 +11,7 @@ namespace Ccr.Resources.Databases;
 internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
 {
     private readonly Signal _wake = new();
-    private readonly FailureLog _failures = new("decisions", parts.Logger);
+    private string? _lastFailure;
     private volatile bool _hasOneLeft;
     private long _sweepAtMs = DatabaseLimits.SweepMs;
 
@@ -41,7 +41,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
                 {
                     _sweepAtMs = parts.NowMs + DatabaseLimits.SweepMs;
                     await SweepAsync(stop).ConfigureAwait(false);
-                    _failures.IsWell();
+                    _lastFailure = null;
                 }
             }
             catch (Exception) when (stop.IsCancellationRequested)
@@ -50,7 +50,10 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
             }
             catch (Exception e)
             {
-                _failures.Say($"Old decisions are kept for now. {e.Message}");
+                if (e.Message != _lastFailure)
+                {
+                    DatabasesLog.DecisionsNotDeleted(parts.Logger, _lastFailure = e.Message);
+                }
             }
         }
     }
@@ -132,7 +135,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
     }
 
     /// <summary>
-    /// Null of a database that was dropped. Where one cannot be asked, the exception says which, and what to do.
+    /// Null of a database that was dropped. Where one cannot be asked, the exception says which.
     /// </summary>
     private static async Task<T?> AskAsync<T>(
         DatabaseServer server, Func<CancellationToken, Task<T>> ask, CancellationToken stop)
@@ -149,9 +152,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
                 return null;
             }
 
-            string name = server.Definition.Name;
-            throw new IOException(
-                $"{name}: {server.Database.Explain(e).TrimEnd('.')}. {UnreachableAdvice.For(name)}", e);
+            throw new IOException(DatabaseHealth.NoAnswer(server.Definition.Name, server.Database.Explain(e)), e);
         }
     }
 }

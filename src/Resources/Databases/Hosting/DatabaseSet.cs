@@ -28,6 +28,9 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     public IReadOnlyList<DatabaseServer> All =>
         [.. _byName.Values.OrderBy(one => one.Definition.Name, StringComparer.Ordinal)];
 
+    /// <summary>Those that are registered and not served, for example without their driver.</summary>
+    public string[] NotServed => [.. parts.Registry.All.Select(one => one.Name).Where(name => Find(name) is null)];
+
     /// <summary>True when nothing that the manager promised is known or feared at any of them.</summary>
     public bool AreSettled => _byName.Values.All(one => one.Worker.IsSettled);
 

@@ -55,7 +55,8 @@ internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : I
     {
     }
 
-    private async Task<ManagerSession> SessionAsync(CancellationToken cancel)
+    /// <summary>The current session, which is opened if there is none.</summary>
+    public async Task<ManagerSession> SessionAsync(CancellationToken cancel)
     {
         await _one.WaitAsync(cancel).ConfigureAwait(false);
         try

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.CcrManager;
+using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
@@ -12,7 +13,7 @@ namespace Ccr.Resources.Databases;
 /// The databases of a node, living with its manager: each a Server that finishes what the log decided, rolls back what
 /// it surely did not, and leaves alone what is not ours. Answers what Clients and operators ask about them.
 /// </summary>
-internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanion, IDatabaseDesk
+internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanion, IDatabaseDesk, IHealthSource
 {
     /// <summary>Follows the name of a database in the answer to a scan. Programs look for it.</summary>
     public const string NotScanned = WirePhrases.NotScanned;
@@ -22,6 +23,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     private DatabaseRegistry? _registry;
     private DatabaseSet? _databases;
     private Registrar? _registrar;
+    private DatabaseHealth? _health;
     private OrphanHandler? _orphans;
     private ManagerQueries? _questions;
     private Task _configuring = Task.CompletedTask;
@@ -45,6 +47,11 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
 
     /// <summary>True once it is disposed of.</summary>
     public bool IsOver => _stopping.IsCancellationRequested;
+
+    string IHealthSource.Subject => "the databases";
+
+    Task IHealthSource.CheckAsync(HealthFindings findings, CancellationToken cancellation) =>
+        _health!.CheckAsync(findings, cancellation);
 
     /// <summary>Waits until nothing of this log is prepared; returns a sentence for each exception.</summary>
     /// <param name="isLast">The manager stops next, and has no Client any more.</param>
@@ -100,6 +107,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _registrar = new Registrar(_databases, parts);
         _questions = new ManagerQueries(socket, surroundings.Time);
         _orphans = new OrphanHandler(_databases, parts, _questions);
+        _health = new DatabaseHealth(_databases, parts, surroundings.IsAdopted);
 
         IReadOnlyList<DatabaseDefinition> configured = [.. options.Databases.Select(Definition)];
         if (options.AreOfProgram)
@@ -310,6 +318,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
                 ? $"{one.Definition.Name}: {one.Worker.OwnAtLastScan} prepared branches of {_around!.Identity.Node}."
                 : $"{one.Definition.Name}: {NotScanned} {why}";
         })).ConfigureAwait(false);
+        results =
+            [.. results, .. _databases.NotServed.Select(name => $"{name}: {NotScanned} {DatabaseHealth.NotServed}")];
         return results.Length == 0 ? "This node has no databases." : string.Join('\n', results.Select(Printable.Of));
     }
 
@@ -318,7 +328,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     {
         if (_databases!.Find(name) is not { Worker.Refused: null } server)
         {
-            return $"{name}: {NotScanned} {_databases.Find(name)?.Worker.Refused ?? "The manager does not serve it."}";
+            return $"{name}: {NotScanned} {_databases.Find(name)?.Worker.Refused ?? DatabaseHealth.NotServed}";
         }
 
         using CancellationTokenSource late = new(DatabaseLimits.Patience, _around!.Time);

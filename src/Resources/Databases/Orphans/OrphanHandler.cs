@@ -22,12 +22,15 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
     public async Task<Orphans> ListAsync(AskOrphans ask, CancellationToken cancel)
     {
         IReadOnlyList<DatabaseServer> asked = ask.Database is null ? databases.All : [Of(ask.Database)];
-        (IReadOnlyList<Orphan> items, IReadOnlyList<string> notes) =
-            await new OrphanList(parts, _verdicts, _commits).OfAsync(asked, cancel).ConfigureAwait(false);
-        return new Orphans(ask.Reference, items, [
+        Orphans found = await new OrphanList(parts, _verdicts, _commits).OfAsync(asked, cancel).ConfigureAwait(false);
+        string[] missing = ask.Database is null ? databases.NotServed : [];
+        return new Orphans(ask.Reference, found.Items, [
             .. parts.Registry.ByHand.Where(one => ask.Database is null || one.Database == ask.Database)
                 .Select(one => $"{one.Database}: {one.Name}: {one.Sentence} Its manager has not recorded that yet."),
-            .. notes]);
+            .. found.Notes, .. missing.Select(name => $"{name}: {DatabaseHealth.NotServed}")])
+        {
+            Unanswered = [.. found.Unanswered!, .. missing],
+        };
     }
 
     /// <summary>Ends one as the log says, or by hand; gives a sentence.</summary>

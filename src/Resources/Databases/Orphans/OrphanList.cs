@@ -17,12 +17,15 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
         Fate.Undecided, "not looked up, for want of time: resolve-orphan does what the log says");
 
     /// <summary>All of some databases.</summary>
-    public async Task<(IReadOnlyList<Orphan> Items, IReadOnlyList<string> Notes)> OfAsync(
-        IReadOnlyList<DatabaseServer> asked, CancellationToken cancel)
+    public async Task<Orphans> OfAsync(IReadOnlyList<DatabaseServer> asked, CancellationToken cancel)
     {
         KnownNodes nodes = await verdicts.KnownNodesAsync(cancel).ConfigureAwait(false);
         Part[] all = await Task.WhenAll(asked.Select(one => OfOneAsync(one, nodes, cancel))).ConfigureAwait(false);
-        return ([.. all.SelectMany(one => one.Items)], [.. all.SelectMany(one => one.Notes)]);
+        string[] unanswered = [.. asked.Where((_, i) => all[i].Items is null).Select(one => one.Definition.Name)];
+        return new Orphans(0, [.. all.SelectMany(one => one.Items ?? [])], [.. all.SelectMany(one => one.Notes)])
+        {
+            Unanswered = unanswered,
+        };
     }
 
     private async Task<Part> OfOneAsync(DatabaseServer server, KnownNodes nodes, CancellationToken cancel)
@@ -30,7 +33,7 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
         string name = server.Definition.Name;
         if (server.Worker.Refused is { } refused)
         {
-            return new Part([], [$"{name}: {refused}"]);
+            return new Part(null, [$"{name}: {refused}"]);
         }
 
         using CancellationTokenSource late = new(DatabaseLimits.Patience, parts.Time);
@@ -41,12 +44,12 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return new Part([], [
+            return new Part(null, [
                 $"{name}: {server.Worker.Unreachable ?? $"{server.Database.Product} does not answer in time."}"]);
         }
         catch (Exception e) when (!cancel.IsCancellationRequested)
         {
-            return new Part([], [$"{name}: {server.Database.Explain(e)}"]);
+            return new Part(null, [$"{name}: {server.Database.Explain(e)}"]);
         }
     }
 
@@ -108,5 +111,6 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
             Waiters = cost?.Waiters,
         };
 
-    private sealed record Part(IReadOnlyList<Orphan> Items, IReadOnlyList<string> Notes);
+    /// <summary>One database. Without items it could not be read.</summary>
+    private sealed record Part(IReadOnlyList<Orphan>? Items, IReadOnlyList<string> Notes);
 }

@@ -8,6 +8,9 @@ internal sealed class FailureLog(string name, ILogger logger)
     private readonly Lock _lock = new();
     private string _last = "";
 
+    /// <summary>The log event. It takes the name and the sentence.</summary>
+    public Action<ILogger, string, string> Write { get; init; } = DatabasesLog.Failed;
+
     /// <summary>A failure, in a sentence.</summary>
     public void Say(string sentence)
     {
@@ -21,7 +24,7 @@ internal sealed class FailureLog(string name, ILogger logger)
             _last = sentence;
         }
 
-        DatabasesLog.Failed(logger, name, sentence);
+        Write(logger, name, sentence);
     }
 
     /// <summary>It works again.</summary>

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
@@ -6,39 +7,48 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Warns once of each branch of another log that stays prepared. A young one is normal: replicas and other nodes
-/// commit in the same database.
+/// Tracks the age of Ccr's prepared branches in one database, and warns once of each branch of another log that stays
+/// prepared. A young one is normal: replicas and other nodes commit in the same database.
 /// </summary>
 internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILogger logger)
 {
     /// <summary>A branch of this age is not part of an ordinary commit.</summary>
-    public const int OldMs = 20_000;
+    public const int OldMs = HealthLimits.PreparedMs;
 
+    private readonly Lock _lock = new();
     private Dictionary<string, (long SinceMs, bool IsReported)> _seen = [];
 
-    /// <summary>Takes the result of a scan.</summary>
-    public void Look(IReadOnlyList<PreparedBranch> shown, long nowMs)
+    /// <summary>Takes the result of a scan, and returns Ccr's branches in it.</summary>
+    public List<(PreparedBranch Branch, long AgeMs, bool IsOwn)> Look(IReadOnlyList<PreparedBranch> shown, long nowMs)
     {
-        Dictionary<string, (long SinceMs, bool IsReported)> seen = [];
+        List<(PreparedBranch, long, bool)> all = [];
         List<PreparedBranch> old = [];
-        foreach (PreparedBranch one in shown.Where(one => one is { IsHere: true, IsForeign: false } && !IsOwn(one)))
+        lock (_lock)
         {
-            // MySQL and MariaDB do not tell the age of a branch.
-            (long sinceMs, bool isReported) = _seen.GetValueOrDefault(
-                one.NativeName, (nowMs - (long)(one.Age?.TotalMilliseconds ?? 0), false));
-            bool isOld = nowMs - sinceMs >= OldMs;
-            seen[one.NativeName] = (sinceMs, isOld);
-            if (isOld && !isReported)
+            Dictionary<string, (long SinceMs, bool IsReported)> seen = [];
+            foreach (PreparedBranch one in shown.Where(one => one is { IsHere: true, IsForeign: false }))
             {
-                old.Add(one);
+                // MySQL and MariaDB do not tell the age of a branch.
+                (long sinceMs, bool isReported) = _seen.GetValueOrDefault(
+                    one.NativeName, (nowMs - (long)(one.Age?.TotalMilliseconds ?? 0), false));
+                bool isOld = nowMs - sinceMs >= OldMs, isOwn = IsOwn(one);
+                seen[one.NativeName] = (sinceMs, isOld);
+                all.Add((one, Math.Max(0, nowMs - sinceMs), isOwn));
+                if (isOld && !isReported && !isOwn)
+                {
+                    old.Add(one);
+                }
             }
+
+            _seen = seen;
         }
 
-        _seen = seen;
         if (old.Count > 0)
         {
             DatabasesLog.OldBranches(logger, database, old.Count, OldMs / 1000, Printable.Of(old[0].NativeName));
         }
+
+        return all;
     }
 
     private bool IsOwn(PreparedBranch found) => Claim.Of(found, self, database)?.Promised is { } promised

@@ -16,10 +16,9 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
     private readonly Signal _wake = new();
     private readonly DemandQueue _demands = new();
     private readonly ScanSchedule _schedule = new(parts);
-    private readonly FailureLog _failures = new(name, parts.Logger);
+    private readonly FailureLog _failures = new(name, parts.Logger) { Write = DatabasesLog.DatabaseUnreachable };
     private readonly FailureLog _refusals = new(name, parts.Logger);
     private readonly FailureLog _rights = new(name, parts.Logger);
-    private readonly OldBranchWatch _old = new(name, parts.Self, parts.Logger);
     private IManagerLink? _link;
     private IManagerLink? _reportedTo;
     private BranchScan? _scan;
@@ -34,6 +33,9 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
 
     /// <summary>Sees the result of each scan before the manager does, and may stop the manager.</summary>
     public Func<IReadOnlyList<PreparedBranch>, CancellationToken, Task>? Inspect { get; set; }
+
+    /// <summary>How long each branch has been prepared.</summary>
+    public OldBranchWatch Ages { get; } = new(name, parts.Self, parts.Logger);
 
     /// <summary>Why the database is not served, or null. It is not touched then.</summary>
     public string? Refused { get; private set; }
@@ -190,7 +192,7 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
         IReadOnlyList<PreparedBranch> shown = await database.ScanAsync(cancel).ConfigureAwait(false);
         _scanMs = parts.NowMs - began;
         await (Inspect?.Invoke(shown, cancel) ?? Task.CompletedTask).ConfigureAwait(false);
-        _old.Look(shown, parts.NowMs);
+        Ages.Look(shown, parts.NowMs);
         if (OwnAtLastScan < 0)
         {
             parts.Registry.AreUnused([name], areUnused: false); // any Client may work there

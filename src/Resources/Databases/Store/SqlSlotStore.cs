@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Ccr.CcrManager;
+using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -9,12 +10,13 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Databases;
 
 /// <summary>The slots of an application in one of its own databases (ADR 0021), as one process uses them.</summary>
-internal sealed class SqlSlotStore : ISlotStore, IAsyncDisposable
+internal sealed class SqlSlotStore : ISlotStore, IHealthSource, IAsyncDisposable
 {
     private const int SlotsMax = 999, ClaimsMax = 100, EndedLogsKept = 8;
     private const int RetryMs = 1_000, ReportedRetryMs = 20_000;
+    private const string StatusCommand = "ccrctl status --store CONNECTION-STRING";
 
-    private readonly string _application;
+    private readonly string _application, _database;
     private readonly StoreParts _parts;
     private readonly StoreWatch _watch;
     private readonly SlotTakeover _takeover;
@@ -33,6 +35,7 @@ internal sealed class SqlSlotStore : ISlotStore, IAsyncDisposable
         SocketDirectory? directory = null, bool isNamed = true)
     {
         _application = SlotNames.SharedNameOf(application);
+        _database = database;
         _directory = directory ?? SocketDirectory.Create();
         StoreDatabases databases = new(options, database) { IsNamed = isNamed };
         SlotTable table = new(databases, _application);
@@ -75,6 +78,31 @@ internal sealed class SqlSlotStore : ISlotStore, IAsyncDisposable
     public IEnumerable<string> Abandoned => Heartbeat.Seen.Rows
         .Where(row => row.IsUsable && IsAbandoned(row) && IsDue(row))
         .Select(row => row.Node).OrderBy(node => NumberOf(_application, node));
+
+    /// <summary>Null while the store answers the heartbeat.</summary>
+    public string? WhyDown => Heartbeat.Failure is var failure && (failure is not null || Heartbeat.IsDown)
+        ? $"The log store in the database {_database} does not answer. {failure?.Message}".TrimEnd()
+        : null;
+
+    public static HealthProblem Unreachable(string database, string cause) =>
+        new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, database, cause, StatusCommand);
+
+    /// <summary>It reports what the heartbeat has seen, and sends no statement.</summary>
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
+    {
+        if (WhyDown is { } why)
+        {
+            findings.Add(Unreachable(_database, why));
+        }
+
+        foreach (string cause in Problems)
+        {
+            findings.Add(
+                new HealthProblem(ProblemKinds.StoreDegraded, HealthLevel.Critical, _database, cause, StatusCommand));
+        }
+
+        return Task.CompletedTask;
+    }
 
     /// <inheritdoc cref="Heartbeat.LookAsync"/>
     /// <param name="isNeeded">A transaction is waiting, so even an empty database gets the tables.</param>

@@ -27,7 +27,7 @@ internal sealed partial class StoreReports(string database, ILogger logger)
         else if (_open.GetValueOrDefault(subject).Text != text)
         {
             _open[subject] = (text, null);
-            LogProblem(logger, text);
+            StoreProblem(logger, text);
         }
     }
 
@@ -48,35 +48,35 @@ internal sealed partial class StoreReports(string database, ILogger logger)
         string text = $"The log store in the database {database} is an old copy: {evidence}. It was restored, cloned, "
             + "recreated or failed over. Unless that was a failover to a synchronous standby, compare the data.";
         _open[showsLoss ? "old copy" : "other copy"] = (text, Stopwatch.GetTimestamp());
-        LogProblem(logger, text);
+        StoreProblem(logger, text);
     }
 
-    public void FailedOver(bool isSynchronous) => LogWarning(
+    public void FailedOver(bool isSynchronous) => StoreNotice(
         logger, $"The log store in the database {database} has failed over, and has lost no write of this process. "
         + (isSynchronous
             ? "The standby was synchronous, so all slots are recovered as usual."
             : "It is not known to have all writes of the others, so the slot of a dead replica will be reported."));
 
-    public void Down(string why) => LogDown(logger, database, why);
+    public void Down(string why) => StoreUnreachable(logger, database, why);
 
-    public void Up() => LogUp(logger, database);
+    public void Up() => StoreReachable(logger, database);
 
-    public void Lost(string why) => LogWarning(logger, why);
+    public void Lost(string why) => StoreNotice(logger, why);
 
-    public void SessionsStay(string why) => LogWarning(
+    public void SessionsStay(string why) => StoreNotice(
         logger, $"The sessions of a replica that was taken over cannot be ended, and may hold locks. {why}");
 
     private static TimeSpan LastsOf(string subject) => subject == "old copy" ? LossLasts : CopyLasts;
 
     [LoggerMessage(50, LogLevel.Error, "{Text}")]
-    private static partial void LogProblem(ILogger logger, string text);
+    private static partial void StoreProblem(ILogger logger, string text);
 
     [LoggerMessage(51, LogLevel.Warning, "The log store in the database {Database} does not answer. {Why}")]
-    private static partial void LogDown(ILogger logger, string database, string why);
+    private static partial void StoreUnreachable(ILogger logger, string database, string why);
 
     [LoggerMessage(52, LogLevel.Information, "The log store in the database {Database} answers again.")]
-    private static partial void LogUp(ILogger logger, string database);
+    private static partial void StoreReachable(ILogger logger, string database);
 
     [LoggerMessage(53, LogLevel.Warning, "{Text}")]
-    private static partial void LogWarning(ILogger logger, string text);
+    private static partial void StoreNotice(ILogger logger, string text);
 }

@@ -37,6 +37,8 @@ internal sealed class FileService : IAsyncDisposable
     /// <summary>Which start this is.</summary>
     internal long Incarnation => _store.Incarnation;
 
+    private DiskWatch[] Watches { get; init; } = [];
+
     /// <summary>Begins to serve.</summary>
     /// <param name="options">Checked here.</param>
     /// <param name="time">The clock.</param>
@@ -63,7 +65,8 @@ internal sealed class FileService : IAsyncDisposable
                 WaitLimitMs = options.WaitLimitMs,
                 WaitJitterPercent = options.WaitJitterPercent,
                 Time = time,
-                Warn = line => log.LogWarning("{Line}", line),
+                Warn = line => log.FilesWarning(line),
+                NoSpace = new RareWords(log.WriteFailed, time).Say,
                 Failed = failed,
             },
             cancellation).ConfigureAwait(false);
@@ -89,6 +92,7 @@ internal sealed class FileService : IAsyncDisposable
         await _server.DisposeAsync().ConfigureAwait(false);
         await _local.DisposeAsync().ConfigureAwait(false);
         await _remote.DisposeAsync().ConfigureAwait(false);
+        Array.ForEach(Watches, one => one.Dispose());
         _disk.Dispose();
         _store.Dispose();
     }
@@ -98,8 +102,8 @@ internal sealed class FileService : IAsyncDisposable
     {
         NodeLayout layout = new(options.Data);
         SocketAccess access = SocketAccess.Of(options.Access);
-        FilesSink sink = new(store, access, line => log.LogError("{Line}", line));
-        FrameListenerOptions listening = new() { Log = line => log.LogWarning("{Line}", line), Time = time };
+        FilesSink sink = new(store, access, line => log.FileRequestFailed(line));
+        FrameListenerOptions listening = new() { Log = line => log.FilesListener(line), Time = time };
         FrameListener remote = FrameListener.Start("tcp:" + options.Listen, sink, listening with
         {
             Credentials = NodeCredentials.OfNode(layout.Tls),
@@ -109,6 +113,11 @@ internal sealed class FileService : IAsyncDisposable
         });
         FrameListener? local = null;
         DiskThreads? disk = null;
+        DiskWatch[] watches =
+        [
+            new(options.RootFolder, layout.Root, FreeSpace.Of, log),
+            new(options.StateFolder, layout.Root, FreeSpace.Of, log),
+        ];
         try
         {
             local = FrameListener.Start(
@@ -116,12 +125,16 @@ internal sealed class FileService : IAsyncDisposable
             NodeLayout.WriteAddress(layout.FilesAddressFile, remote.Address);
             disk = new DiskThreads(options.DiskThreads);
             CcrServer server = CcrServer.Start(
-                ServerOptions(store, options, layout, [local.Address, remote.Address], time, log),
+                ServerOptions(store, options, layout, [local.Address, remote.Address], time, log) with
+                {
+                    Health = findings => Array.ForEach(watches, one => one.Check(findings)),
+                },
                 new FileBranches(store, disk));
-            return new FileService(store, disk, local, remote, server);
+            return new FileService(store, disk, local, remote, server) { Watches = watches };
         }
         catch
         {
+            Array.ForEach(watches, one => one.Dispose());
             disk?.Dispose();
             if (local is not null)
             {
@@ -146,7 +159,7 @@ internal sealed class FileService : IAsyncDisposable
             ManagerSeen = store.ManagerSeen(),
             OnManagerSeen = store.KeepManager,
             Program = $"ccr-files {typeof(FileService).Assembly.GetName().Version?.ToString(3)}",
-            Log = line => log.LogInformation("{Line}", line),
+            Log = line => log.FilesSession(line),
             Time = time,
         };
 }

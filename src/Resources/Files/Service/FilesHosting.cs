@@ -48,8 +48,7 @@ public sealed class FilesHostedService(
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         _service = await FileService.StartAsync(options, time, log, Fail, cancellationToken).ConfigureAwait(false);
-        log.LogInformation(
-            "The file Server {Name} (incarnation {Incarnation}) serves {Root} at {Addresses}.",
+        log.FilesStarted(
             options.ServerName, _service.Incarnation, options.RootFolder, string.Join(" and ", _service.Addresses));
     }
 
@@ -64,7 +63,7 @@ public sealed class FilesHostedService(
 
     private void Fail(string reason)
     {
-        log.LogCritical("The file Server stops, because the result of a write is unknown: {Reason}", reason);
+        log.FilesFailed(reason);
         Environment.ExitCode = ExitFailed;
         lifetime.StopApplication();
     }

@@ -169,6 +169,11 @@ internal sealed partial class FileStore : IDisposable
     /// <summary>An action has many places: the text says at which one it failed.</summary>
     private Refusal RefusalOf(Exception failure)
     {
+        if (FreeSpace.IsExhausted(failure))
+        {
+            _options.NoSpace(failure.Message);
+        }
+
         string at = _options.Name.Length == 0 ? "" : _options.Name + ": ";
         return failure is OutOfMemoryException
             ? new Refusal(RefusalCode.Limit, at + "The file Server is out of memory: retry later, or give it more.")

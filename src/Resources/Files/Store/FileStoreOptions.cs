@@ -39,6 +39,9 @@ internal sealed class FileStoreOptions
     /// <summary>Told what an operator should know.</summary>
     internal Action<string> Warn { get; init; } = _ => { };
 
+    /// <summary>Told of each write that fails because the disk is full.</summary>
+    internal Action<string> NoSpace { get; init; } = _ => { };
+
     /// <summary>
     /// Told once when a commitment could not be completed: what is on the disk is unknown, and the process has to
     /// stop. Recovery does it again.

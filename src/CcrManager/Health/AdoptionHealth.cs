@@ -1,0 +1,34 @@
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.CcrManager.Health;
+
+/// <summary>Reports on the logs that this process has taken over from dead ones, or has failed to (SEM-17).</summary>
+internal sealed class AdoptionHealth(Adoption adoption) : IHealthSource
+{
+    public string Subject => "the logs that were taken over";
+
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
+    {
+        foreach ((string node, string reason) in adoption.Failing)
+        {
+            findings.Add(new HealthProblem(
+                ProblemKinds.TakeoverFailed, HealthLevel.Critical, node,
+                $"The log of {node} cannot be recovered. {reason}", findings.Ccrctl("orphans")));
+        }
+
+        return Task.WhenAll(adoption.Adopted.Select(async adopted =>
+        {
+            NodeHealth report = await adopted.Runtime.Health.RefreshAsync(cancellation).ConfigureAwait(false);
+            if (adoption.Adopted.Contains(adopted)) // it may have been finished and released meanwhile
+            {
+                findings.Include(report with { Problems = [.. report.Problems.Select(OfAnotherLog)] });
+            }
+        }));
+    }
+
+    /// <summary>Another log's trouble does not keep this process from taking transactions.</summary>
+    private static HealthProblem OfAnotherLog(HealthProblem problem) => ProblemKinds.RefusesTransactions(problem.Kind)
+        ? problem with { Kind = ProblemKinds.TakeoverFailed, Subject = problem.Node }
+        : problem;
+}

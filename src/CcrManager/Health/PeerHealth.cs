@@ -1,0 +1,40 @@
+using Ccr.CcrManager.Links;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+
+namespace Ccr.CcrManager.Health;
+
+/// <summary>Reports the peers that this node cannot reach. It uses the results of the dialer's own attempts.</summary>
+internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerOptions options) : IHealthSource
+{
+    public string Subject => "the peers";
+
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
+    {
+        HashSet<NodeName> linked =
+            [.. links.All.Where(one => one is { Phase: LinkPhase.Up, OpenedHere: true }).Select(one => one.Peer!.Node)];
+        NodeName[] wanted = dialer.Wanted();
+        NodeName[] known = [.. links.Book.Known.Select(one => one.Identity.Node)];
+        foreach (NodeName node in known.Union(options.PeerAddresses().Keys).Except(links.Book.Retired))
+        {
+            if (linked.Contains(node))
+            {
+                findings.Read(ReadingNames.PeerUp, node.Value, 1);
+            }
+            else if ((wanted.Contains(node) || !MayGoAway(node, known)) && dialer.FailureOf(node) is { } why)
+            {
+                findings.Read(ReadingNames.PeerUp, node.Value, 0);
+                findings.Add(new HealthProblem(
+                    ProblemKinds.PeerUnreachable, HealthLevel.Warning, node.Value,
+                    $"The node {node} cannot be reached. {why}", findings.Ccrctl("status")));
+            }
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Replicas come and go. They also replace their application's former directory slots.</summary>
+    private static bool MayGoAway(NodeName node, NodeName[] known) => SlotNames.IsShared(node)
+        || known.Any(other => SlotNames.IsShared(other) && SlotNames.AreOfOneApplication(node, other));
+}

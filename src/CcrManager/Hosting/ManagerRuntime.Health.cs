@@ -1,0 +1,67 @@
+using Ccr.CcrManager.Health;
+using Ccr.CcrManager.Operator;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.CcrManager;
+
+/// <content>The manager's health, and whether it admits new transactions.</content>
+internal sealed partial class ManagerRuntime
+{
+    private readonly Lock _admission = new();
+    private readonly Drain _drain;
+    private DiskWatch? _disk;
+
+    /// <summary>What is wrong with this node.</summary>
+    public HealthMonitor Health { get; }
+
+    /// <summary>True while it takes new transactions. It does not depend on peers or databases.</summary>
+    public bool IsReady => Failure is null && WhyNotAdmitted is null && _disk is not { IsFull: true };
+
+    private Refusal? WhyNotAdmitted =>
+        _stopping ? new Refusal(RefusalCode.Stopping, $"Node {Self.Node} is stopping: try again when it is back.")
+        : _wasFull ? new Refusal(
+            RefusalCode.LogFull,
+            $"The log of {Self.Node} is near its limit: try again when other transactions have ended, or raise the "
+            + "limit.")
+        : _drain.IsOn ? LeasePool.Drained(Self.Node)
+        : null;
+
+    private HealthFindings NewFindings() => new(Self.Node.Value, _shared is { HasSocket: false } ? null : _layout.Root);
+
+    /// <summary>Before the first session.</summary>
+    private void StartHealth()
+    {
+        _disk = _shared is null && !_options.IsAdopted
+            ? new DiskWatch(_layout.LogDirectory, _layout.Root, FreeSpace.Of, _logger)
+            : null;
+        Health.Add(new TransactionHealth(_lanes, _failure, _links.Book, _time));
+        Health.Add(new LogHealth(_log, _feed!, _disk));
+        Health.Add(_drain);
+        Health.Add(_shared as IHealthSource);
+        if (!_options.IsAdopted)
+        {
+            _options.Network?.IsDrained = false;
+            Health.Add(new PeerHealth(_links, _dialer, _options));
+            Health.Add(new ServerHealth(_handlers.Registry));
+            Health.Add(_credentials is null
+                ? null
+                : new CertificateHealth(_credentials, _options.Network?.Certificate?.Directory, _time));
+        }
+
+        _handlers.Maintenance =
+            new MaintenanceHandler(Health, _drain, new PeerRetirement(_lanes, _links, _handlers.Location, _logger));
+    }
+
+    private void UpdateAdmission()
+    {
+        lock (_admission)
+        {
+            _sessionReceiver.Admit(WhyNotAdmitted);
+            if (!_options.IsAdopted)
+            {
+                _options.Network?.IsDrained = _drain.IsOn;
+            }
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Ccrctl.Store;
+
+/// <summary>ccrctl check of a log store: what its tables and the databases show, even if no replica runs.</summary>
+internal static class StoreCheck
+{
+    /// <summary>MariaDB and MySQL do not tell the age of a branch. There, one is old after so long.</summary>
+    private const int WatchMs = 5_000, LookMs = 250;
+
+    public static async Task<NodeHealth> RunAsync(StoreRequest request, CancellationToken cancel)
+    {
+        await using ReadOnlyDatabase store = await request.ConnectAsync(cancel);
+        await using StoreOrphans databases = new(request, store);
+        await databases.ConnectAsync(null, cancel);
+        HashSet<string> earlier = [.. (await databases.ScanAsync(null, cancel)).Select(one => one.Branch.NativeName)];
+        long sinceMs = Environment.TickCount64;
+        long AgeOf(PreparedBranch branch) => branch.Age is { } age ? Math.Max(0, (long)age.TotalMilliseconds)
+            : earlier.Contains(branch.NativeName) ? Math.Max(1, Environment.TickCount64 - sinceMs)
+            : 0;
+
+        (StoredSlot Slot, string Liveness)[] slots = await StoreStatus.WatchAsync(store, null, cancel);
+        Branch[] branches;
+        while (true)
+        {
+            branches = [.. (await databases.ScanAsync(null, cancel)).Where(one => !one.Branch.IsForeign)
+                .Select(one => new Branch(one.Database, one.Branch, AgeOf(one.Branch)))];
+            if (!branches.Any(one => one is { Found.Age: null, IsOld: false, AgeMs: > 0 }))
+            {
+                break;
+            }
+
+            await Task.Delay(LookMs, cancel);
+        }
+
+        HealthFindings findings = new(store.Name, null);
+        AddDatabases(findings, databases, branches, slots);
+        foreach ((StoredSlot slot, string liveness) in slots)
+        {
+            findings.Include(OfSlot(slot, liveness, branches));
+        }
+
+        NodeHealth report = findings.ToReport();
+        string option = request.IsFromVariable ? "" : $" {StoreOptions.Name} CONNECTION-STRING";
+        option += request.Kind is null ? "" : $" --kind {store.Kind.Name}";
+        return report with
+        {
+            Problems = [.. report.Problems.Select(one => one with { Command = one.Command + option })],
+        };
+    }
+
+    private static void AddDatabases(
+        HealthFindings findings, StoreOrphans databases, Branch[] branches, (StoredSlot Slot, string Liveness)[] slots)
+    {
+        foreach ((string name, string why, bool isDown) in databases.Failures)
+        {
+            if (isDown)
+            {
+                DatabaseHealth.AddUnreachable(findings, name, why);
+            }
+            else
+            {
+                findings.Failed(name, why);
+            }
+        }
+
+        foreach (string name in databases.Names.Except(databases.Failures.Select(one => one.Database)))
+        {
+            Branch[] here = [.. branches.Where(one => one.Database == name)];
+            ILookup<bool, (string, long, string)> old = here.Where(one => one.IsOld)
+                .Select(one => (Branch: one, Owner: Array.Find(slots, slot => one.IsOf(slot.Slot))))
+                .ToLookup(one => one.Owner.Liveness == StoreStatus.Alive, one => (
+                    one.Branch.Found.NativeName, one.Branch.AgeMs,
+                    one.Owner.Slot is null ? "Its log is not in this store."
+                        : $"It belongs to {one.Owner.Slot.Row.Node}, whose replica is {one.Owner.Liveness}."));
+            findings.Read(ReadingNames.DatabaseUp, name, 1);
+            findings.Read(ReadingNames.Prepared, name, here.Count(one => slots.Any(slot => one.IsOf(slot.Slot))));
+            findings.Read(ReadingNames.PreparedAgeMs, name, here.Select(one => one.AgeMs).DefaultIfEmpty().Max());
+            findings.Read(ReadingNames.Orphaned, name, old[false].Count());
+            findings.AddBranches(ProblemKinds.PreparedBranches, name, [.. old[true]]);
+            findings.AddBranches(ProblemKinds.OrphanedBranches, name, [.. old[false]]);
+        }
+    }
+
+    private static NodeHealth OfSlot(StoredSlot slot, string liveness, Branch[] branches)
+    {
+        string node = slot.Row.Node;
+        HealthFindings findings = new(node, null);
+        if (!slot.Row.IsUsable)
+        {
+            findings.Failed(node, $"The slot {node} was not checked: {slot.Unread}.");
+            return findings.ToReport();
+        }
+
+        if (slot.Note is { } note && (slot.Row.Status != SlotRow.Free || slot.Damage is not null))
+        {
+            findings.Add(new HealthProblem(
+                ProblemKinds.StoreDegraded, HealthLevel.Critical, node, $"The slot {node} needs an operator: {note}.",
+                findings.Ccrctl("status")));
+        }
+
+        bool isAbandoned = liveness != StoreStatus.Alive && slot.Row.Status != SlotRow.Free;
+        if (isAbandoned)
+        {
+            findings.Add(new HealthProblem(
+                ProblemKinds.TakeoverFailed, HealthLevel.Warning, node,
+                $"The replica of {node} is {liveness}, and no other replica has taken its slot over yet.",
+                findings.Ccrctl("status")));
+        }
+
+        // The end of a transaction is not flushed. With a living owner, only an old branch shows that it still waits.
+        long AgeOf(StoredAction action) => branches
+            .FirstOrDefault(one => one.IsOld && action.Action.Equals(one.Found.Managed?.Action))?.AgeMs ?? -1;
+        ActionStatus[] held =
+        [
+            .. slot.Unfinished.Where(one => one.Damages.Count > 0
+                    || (one is { Outcome: Outcome.InDoubt, Note: "" } && (isAbandoned || AgeOf(one) >= 0)))
+                .Select(one => new ActionStatus(
+                    one.Action, one.Branch, one.Superior, "", AgeOf(one), one.Outcome, [], one.Damages, "")),
+        ];
+        findings.AddTransactions(held, [.. held.Where(one => one.Damages.Count == 0)]);
+        NodeHealth report = findings.ToReport();
+        return report with
+        {
+            Readings = [.. report.Readings.Where(one => one.Name is ReadingNames.InDoubt or ReadingNames.Damaged)],
+        };
+    }
+
+    private sealed record Branch(string Database, PreparedBranch Found, long AgeMs)
+    {
+        public bool IsOld => AgeMs >= (Found.Age is null ? WatchMs : HealthLimits.PreparedMs);
+
+        public bool IsOf(StoredSlot slot) => StoreBranches.EpochOf(Found, slot.Row.Log) is not null;
+    }
+}

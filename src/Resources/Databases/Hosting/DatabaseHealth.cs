@@ -1,0 +1,76 @@
+using System.Runtime.CompilerServices;
+using Ccr.CcrManager.Health;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// Lists the prepared branches of each database over recovery's own connections. It finishes no branch, and leaves the
+/// schedule of scans as it is.
+/// </summary>
+internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, bool isAdopted)
+{
+    public const string NotServed = "The manager does not serve it.";
+
+    private readonly ConditionalWeakTable<DatabaseServer, Probe<IReadOnlyList<PreparedBranch>>> _probes = [];
+
+    /// <summary>Records a database that cannot be read.</summary>
+    public static void AddUnreachable(HealthFindings findings, string name, string cause)
+    {
+        findings.Read(ReadingNames.DatabaseUp, name, 0);
+        findings.Add(new HealthProblem(
+            ProblemKinds.DatabaseUnreachable, HealthLevel.Critical, name, cause, findings.Ccrctl("orphans")));
+    }
+
+    public static string NoAnswer(string name, string why) => $"The database {name} does not answer: {why}";
+
+    /// <summary>A dead process has left nothing in a database that it never used.</summary>
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancel) => Task.WhenAll(parts.Registry.All
+        .Where(one => !isAdopted || !parts.Registry.IsUnused(one.Name))
+        .Select(one => CheckAsync(findings, one.Name, cancel)));
+
+    private async Task CheckAsync(HealthFindings findings, string name, CancellationToken cancel)
+    {
+        DatabaseServer? server = databases.Find(name);
+        if (server is not { Worker.Refused: null })
+        {
+            AddUnreachable(findings, name, NoAnswer(name, server?.Worker.Refused ?? NotServed));
+            return;
+        }
+
+        IReadOnlyList<PreparedBranch> shown;
+        try
+        {
+            shown = await _probes.GetValue(server, _ => new(DatabaseLimits.Patience, parts.Time))
+                .AskAsync(server.Database.ScanAsync, cancel).ConfigureAwait(false);
+        }
+        catch (Exception e) when (!cancel.IsCancellationRequested)
+        {
+            AddUnreachable(
+                findings, name, NoAnswer(name, e is TimeoutException ? e.Message : server.Database.Explain(e)));
+            return;
+        }
+
+        var all = server.Worker.Ages.Look(shown, parts.NowMs);
+        ILookup<bool, (string, long, string)> old = all.Where(one => one.AgeMs >= HealthLimits.PreparedMs)
+            .ToLookup(one => one.IsOwn, one => (one.Branch.NativeName, one.AgeMs, Why(one.Branch, one.IsOwn)));
+        findings.Read(ReadingNames.DatabaseUp, name, 1);
+        findings.Read(ReadingNames.Prepared, name, all.Count(one => one.IsOwn));
+        findings.Read(ReadingNames.PreparedAgeMs, name, all.Select(one => one.AgeMs).DefaultIfEmpty().Max());
+        findings.AddBranches(ProblemKinds.PreparedBranches, name, [.. old[true]]);
+        if (!isAdopted) // the process's own manager reports the branches of others
+        {
+            findings.Read(ReadingNames.Orphaned, name, old[false].Count());
+            findings.AddBranches(ProblemKinds.OrphanedBranches, name, [.. old[false]]);
+        }
+    }
+
+    private static string Why(PreparedBranch branch, bool isOwn) =>
+        !isOwn ? $"Only the manager of its own log{(branch.Managed is { } name ? $", {name.Manager}," : "")} ends it."
+        : !branch.MayBeEnded ? $"The manager's role may not finish the branches of the role {branch.Owner}."
+        : branch.DecidedAt is not null
+            ? "Its application hangs, or its deciding database is unreachable or no longer registered."
+        : "Its application hangs, or its transaction is in doubt.";
+}

@@ -1,0 +1,173 @@
+using System.Data.Common;
+using Ccr.CcrManager.Health;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr;
+
+/// <summary>
+/// The report of the program's manager, and what only the program can know: that it has no manager, or that its own
+/// connections to a database fail.
+/// </summary>
+internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
+{
+    private const int HeldAskedFor = 100;
+
+    /// <summary>A manager limits its own checks to 9 s.</summary>
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
+
+    public string Subject => "the manager";
+
+    public static HealthMonitor MonitorOf(CcrRuntime runtime)
+    {
+        HealthMonitor monitor = new(() => new HealthFindings(runtime.Setup.Program, null), TimeProvider.System)
+        {
+            Timeout = NodeTimeout + TimeSpan.FromSeconds(2),
+        };
+        monitor.Add(new ApplicationHealth(runtime));
+        return monitor;
+    }
+
+    public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
+    {
+        RunningParts parts = await runtime.PartsAsync(cancellation).ConfigureAwait(false);
+        if (parts.Replica?.WhyDown is { } down)
+        {
+            findings.Add(SqlSlotStore.Unreachable(parts.Replica.Database ?? "", down));
+            return;
+        }
+
+        XaDatabase[] databases = [.. runtime.Setup.Databases.Values];
+        Task<string?[]> connecting = Task.WhenAll(databases.Select(one => WhyNotConnectedAsync(one, cancellation)));
+        Task oldLogs = parts.Replica?.OldLogs is { } old
+            ? new AdoptionHealth(old).CheckAsync(findings, cancellation)
+            : Task.CompletedTask;
+
+        // Without a store, the search for one has just used recovery's connections.
+        NodeHealth? report = parts.Replica is { HasStore: false } ? null
+            : await OfManagerAsync(parts, findings, cancellation).ConfigureAwait(false);
+        string?[] failures = await connecting.ConfigureAwait(false);
+        HealthFindings own = new("", parts.Replica is { NodeFolder: "" } ? null : parts.Layout.Root);
+        for (int i = 0; i < databases.Length; i++)
+        {
+            if ((failures[i] ?? WhyNotRecovered(parts, report, databases[i].Name)) is { } cause)
+            {
+                DatabaseHealth.AddUnreachable(own, databases[i].Name, cause);
+            }
+        }
+
+        findings.Include(own.ToReport());
+        if (report is not null)
+        {
+            findings.Include(report);
+        }
+
+        await oldLogs.ConfigureAwait(false);
+    }
+
+    private static string? WhyNotRecovered(RunningParts parts, NodeHealth? report, string name)
+    {
+        if (report is null)
+        {
+            return null;
+        }
+
+        string? why = report.Problems.FirstOrDefault(
+                one => one.Kind == ProblemKinds.DatabaseUnreachable && one.Subject == name && one.Node == report.Node)
+            ?.Cause.Replace(DatabaseHealth.NoAnswer(name, ""), "", StringComparison.Ordinal);
+        bool isKnown = report.Readings.Any(one => one.Name == ReadingNames.DatabaseUp && one.Subject == name);
+        return why is null && isKnown ? null : RecoveryProbe.Explain(parts, name, why ?? DatabaseHealth.NotServed);
+    }
+
+    /// <summary>Returns null, and adds the reason, if the manager cannot be asked.</summary>
+    private async Task<NodeHealth?> OfManagerAsync(
+        RunningParts parts, HealthFindings findings, CancellationToken cancellation)
+    {
+        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        enough.CancelAfter(NodeTimeout);
+        string why;
+        try
+        {
+            return await (parts.IsEmbedded
+                ? ((parts.Manager ?? parts.Replica?.Current)?.Health ?? throw new IOException("It is not running."))
+                    .RefreshAsync(enough.Token)
+                : OfNodeAsync(parts, enough.Token)).ConfigureAwait(false);
+        }
+        catch (CcrRefusedException e) when (e.Refusal.Code == RefusalCode.NotPermitted)
+        {
+            findings.Failed(
+                "", "This user may not inspect the node, so its transactions and its recovery cannot be checked: add "
+                + "the user to Access:Look there.");
+            return null;
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            why = "The manager does not answer in time.";
+        }
+        catch (Exception e) when (e is IOException or CcrException)
+        {
+            why = $"The manager does not answer: {e.Message.TrimEnd('.')}.";
+        }
+
+        findings.Add(new HealthProblem(
+            ProblemKinds.ManagerFailed, HealthLevel.Critical, "", why,
+            parts.IsEmbedded ? "" : "ccrctl service status"));
+        return null;
+    }
+
+    private async Task<NodeHealth> OfNodeAsync(RunningParts parts, CancellationToken cancellation)
+    {
+        ManagerSession session = await parts.Questions.SessionAsync(cancellation).ConfigureAwait(false);
+        if (session.ManagerReportsHealth)
+        {
+            return await parts.Questions.AskAsync<NodeHealth, AskHealth>(
+                static reference => new AskHealth(reference), cancellation).ConfigureAwait(false);
+        }
+
+        // Up to release 0.2.0 a node only lists its transactions, and says whether it can scan a database.
+        HealthFindings findings = new(session.Identity.Node.Value, parts.Layout.Root);
+        Actions held = await parts.Questions.AskAsync<Actions, AskActions>(
+            static reference => new AskActions(reference, null, Held: true, HeldAskedFor), cancellation)
+            .ConfigureAwait(false);
+        findings.AddTransactions(
+            held.Items,
+            [.. held.Items.Where(one => one is { Outcome: Outcome.InDoubt, AgeMs: >= HealthLimits.WaitingMs })]);
+        await Task.WhenAll(runtime.Setup.Databases.Values.Select(async one =>
+        {
+            findings.Read(ReadingNames.DatabaseUp, one.Name, 1);
+            if (await RecoveryProbe.WhyNotAsync(parts, one.Name, cancellation).ConfigureAwait(false) is { } why)
+            {
+                DatabaseHealth.AddUnreachable(findings, one.Name, DatabaseHealth.NoAnswer(one.Name, why));
+            }
+        })).ConfigureAwait(false);
+        return findings.ToReport();
+    }
+
+    private static async Task<string?> WhyNotConnectedAsync(XaDatabase database, CancellationToken cancellation)
+    {
+        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        enough.CancelAfter(DatabaseLimits.Patience);
+        try
+        {
+            await ConnectAsync(database, enough.Token).WaitAsync(enough.Token).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested)
+        {
+            return enough.IsCancellationRequested
+                ? $"The database {database.Name} does not answer in time."
+                : DatabaseHealth.NoAnswer(database.Name, $"{e.Message.TrimEnd('.')}.");
+        }
+    }
+
+    private static async Task ConnectAsync(XaDatabase database, CancellationToken cancellation)
+    {
+        DbConnection connection = await database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
+        await using (connection.ConfigureAwait(false))
+        {
+            await database.Dialect.RequirePrimaryAsync(connection, cancellation).ConfigureAwait(false);
+        }
+    }
+}
