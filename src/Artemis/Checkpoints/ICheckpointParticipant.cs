@@ -70,6 +70,9 @@ internal interface ICheckpointParticipant
     /// <summary>Their pipes and sockets are saved, and they are still paused.</summary>
     Task ChannelsSavedAsync(CancellationToken cancellation) => Task.CompletedTask;
 
+    /// <summary>All processes are saved. If it returns true, they stay paused until it resumes them.</summary>
+    bool KeepsPaused(Func<Task> resume) => false;
+
     /// <summary>The program has resumed, and the attempt's checkpoint is stored.</summary>
     Task StoredAsync(long number, CancellationToken cancellation) => Task.CompletedTask;
 
@@ -117,6 +120,12 @@ internal interface ITransactionWatch : IDisposable
 internal sealed class ProgramExit(int code)
 {
     internal int Code => code;
+
+    /// <summary>Null unless it was ended on purpose.</summary>
+    internal ProgramEnd? Planned { get; init; }
+
+    /// <summary>Set by the backup's participant if the backup has taken over in a switchover.</summary>
+    internal bool IsTakenOver { get; set; }
 
     /// <summary>Set by the backup's participant if the backup has not confirmed the exit, and may fail over.</summary>
     internal bool MayResumeElsewhere { get; set; }

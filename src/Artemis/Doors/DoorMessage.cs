@@ -32,6 +32,9 @@ internal enum DoorMessageKind
     /// <summary>Is any output still held? Answered with 1 or 0.</summary>
     Holds,
 
+    /// <summary>The backup is about to take the address: stop announcing it.</summary>
+    Switchover,
+
     /// <summary>It has ended by itself: everything leaves, and the door ends.</summary>
     End,
 

@@ -19,6 +19,7 @@ public sealed class DoorService : IDisposable
     private readonly InboundListeners _listeners;
     private readonly DoorControlListener _control;
     private bool _isOver; // the program does not come back
+    private bool _hasBackup;
     private long _servedAt;
     private long _lookedAt;
 
@@ -96,6 +97,15 @@ public sealed class DoorService : IDisposable
             if (_time.GetElapsedTime(_lookedAt) >= DoorLimits.PollInterval)
             {
                 _lookedAt = _time.GetTimestamp();
+                if (_control.HasServer || !_hasBackup)
+                {
+                    _listeners.RenewAddress();
+                }
+                else
+                {
+                    _listeners.StopAnnouncing();
+                }
+
                 _listeners.Poll();
                 _connections.Poll();
                 _connections.Holds.Report(_connections.All.Count)?.Write(_folder);
@@ -148,6 +158,9 @@ public sealed class DoorService : IDisposable
             case DoorMessageKind.End or DoorMessageKind.Close:
                 End(letsGo: message.Kind == DoorMessageKind.End);
                 break;
+            case DoorMessageKind.Switchover:
+                _listeners.StopAnnouncing();
+                break;
             case not DoorMessageKind.Holds:
                 throw new IOException(
                     $"The door, process {Environment.ProcessId}, belongs to another version of Ccr. Stop it.");
@@ -163,7 +176,7 @@ public sealed class DoorService : IDisposable
 
         _listeners.Open(settings, ClientEndpoints.TakeLost(_folder));
         _network.Doors = settings.Doors;
-        _isOver = false;
+        (_isOver, _hasBackup) = (false, settings.Backup is not null);
         _connections.TellAll();
         if (_folder.Init is not null)
         {

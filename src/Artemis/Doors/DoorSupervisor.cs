@@ -24,6 +24,20 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     /// <summary>Whether a program that has ended so was not killed, and has not crashed.</summary>
     internal static bool IsNormalExit(int exitCode) => exitCode is >= 0 and <= BySignal or > BySignal + 64;
 
+    /// <summary>Ends the door and removes the address that a former primary has left on this machine.</summary>
+    internal static async Task RemoveLeftoversAsync(CheckpointServerOptions options, CancellationToken cancellation)
+    {
+        while (options.Folder.Door is { } door && Libc.kill(door, Libc.SigKill) == 0)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(10), options.Time, cancellation).ConfigureAwait(false);
+        }
+
+        if (GroupSettings.Read(options.Folder)?.Address is { } address)
+        {
+            ServiceAddress.Parse(address).GiveUp();
+        }
+    }
+
     /// <inheritdoc/>
     public Task StartingAsync(RestartRequest? restart, Action<string> tell, CancellationToken cancellation)
     {
@@ -73,7 +87,8 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
             options.Folder.NoteEnded(holds && _link is { Ended.IsCompleted: false });
             await TryAskAsync(DoorMessageKind.End).ConfigureAwait(false);
         }
-        else if (IsNormalExit(exit.Code) || exit.Code - BySignal is 1 or 2 or 13 or 15) // HUP, INT, PIPE, TERM
+        else if (exit.Planned is not null || IsNormalExit(exit.Code)
+            || exit.Code - BySignal is 1 or 2 or 13 or 15) // HUP, INT, PIPE, TERM
         {
             await CloseAsync().ConfigureAwait(false);
         }
@@ -81,6 +96,10 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
 
     /// <summary>The program does not come back here: connections are reset.</summary>
     internal Task CloseAsync() => TryAskAsync(DoorMessageKind.Close);
+
+    /// <summary>With a service address, the door stays open until the backup's is: no client is refused.</summary>
+    internal Task PrepareSwitchoverAsync() =>
+        options.Settings.Address is null ? CloseAsync() : TryAskAsync(DoorMessageKind.Switchover);
 
     /// <summary>The doors stay, and wait for the next server.</summary>
     public void Dispose()

@@ -13,12 +13,16 @@ internal sealed class InboundListeners(
     Poller poller, Action<Door, NonBlockingSocket, IPEndPoint> take, TimeProvider time)
     : IDisposable
 {
-    private static readonly TimeSpan AnnouncePeriod = TimeSpan.FromSeconds(3.5); // a SYN is sent three times in it
+    // Until the lease of a killed door has expired, its machine may still answer for the address.
+    private static readonly TimeSpan AnnouncePeriod = TimeSpan.FromSeconds(ServiceAddress.LeaseSeconds + 1);
+    private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<Door, NonBlockingSocket> _listeners = [];
     private readonly List<NonBlockingSocket> _resetProbes = [];
     private ServiceAddress? _address;
     private long? _openedAt;
+    private long _renewedAt;
+    private Task _renewing = Task.CompletedTask;
 
     /// <summary>Listens where the settings say, and nowhere else.</summary>
     /// <param name="settings">The group's.</param>
@@ -32,6 +36,12 @@ internal sealed class InboundListeners(
             _address?.GiveUp();
             _address = null;
             _address = settings.Address is null ? null : ServiceAddress.Parse(settings.Address).Take();
+            _renewedAt = time.GetTimestamp();
+        }
+
+        if (time.GetElapsedTime(_renewedAt) >= 2 * RenewInterval)
+        {
+            _address?.Renew();
         }
 
         // In this order: a port that is listened at cannot be bound, and who hears of the address is not refused.
@@ -72,6 +82,18 @@ internal sealed class InboundListeners(
             EndResetProbes();
         }
     }
+
+    /// <summary>Extends the address's lease when that is due, without delaying any connection.</summary>
+    internal void RenewAddress()
+    {
+        if (_address is { } address && _renewing.IsCompleted && time.GetElapsedTime(_renewedAt) >= RenewInterval)
+        {
+            (_renewing, _renewedAt) = (Task.Run(address.Renew), time.GetTimestamp());
+        }
+    }
+
+    /// <summary>The backup may have the address by now, or take it soon.</summary>
+    internal void StopAnnouncing() => _openedAt = null;
 
     /// <summary>Stops accepting clients.</summary>
     internal void Close() => CloseAllBut([]);

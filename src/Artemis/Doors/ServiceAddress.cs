@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Globalization;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
@@ -14,11 +15,26 @@ namespace Ccr.Artemis;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ServiceAddress
 {
+    /// <summary>The kernel removes the address after this time, unless the door has renewed it.</summary>
+    internal const int LeaseSeconds = 5;
+
+    private const ulong Capabilities = (1 << 12) | (1 << 13); // CAP_NET_ADMIN, CAP_NET_RAW
+    private const string Needs = "iproute2, and either root or the capabilities CAP_NET_ADMIN and CAP_NET_RAW";
+
+    private readonly Lock _lock = new();
     private readonly IPAddress _address;
     private NetworkInterface? _interface;
     private bool _isAdded;
 
     private ServiceAddress(IPAddress address) => _address = address;
+
+    private static string? IpProgram =>
+        $"/usr/sbin:/sbin:{Environment.GetEnvironmentVariable("PATH")}".Split(':')
+            .Select(directory => Path.Combine(directory, "ip")).FirstOrDefault(File.Exists);
+
+    private string NoSubnet =>
+        $"The address {this} is not in the subnet of any interface of this machine. Choose a free address in one of "
+        + "those subnets.";
 
     private bool IsSix => _address.AddressFamily == AddressFamily.InterNetworkV6;
 
@@ -36,28 +52,47 @@ public sealed class ServiceAddress
     /// <inheritdoc/>
     public override string ToString() => _address.ToString();
 
+    /// <summary>Why this process could not add the address, or null.</summary>
+    internal string? Objection()
+    {
+        string effective = File.ReadLines("/proc/self/status")
+            .First(line => line.StartsWith("CapEff:", StringComparison.Ordinal)).Split(':')[1];
+        ulong held = ulong.Parse(effective, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+        return FindInterface() is null ? NoSubnet
+            : IpProgram is null || (held & Capabilities) != Capabilities ? $"Adding the address {this} needs {Needs}."
+            : null;
+    }
+
     /// <exception cref="IOException">This machine cannot have it.</exception>
     internal ServiceAddress Take()
     {
-        _interface = NetworkInterface.GetAllNetworkInterfaces().FirstOrDefault(HoldsIt) ?? throw new IOException(
-            $"The address {this} is not in the subnet of any interface of this machine. Choose a free address in one "
-            + "of those subnets.");
-        if (Ip("replace", IsSix ? ["nodad", "preferred_lft", "0"] : []) is { } complaint)
+        _interface = FindInterface() ?? throw new IOException(NoSubnet);
+        if (Lease() is { } complaint)
         {
             throw new IOException(
-                $"The address {this} cannot be added to {_interface.Name} ({complaint}). That needs iproute2, and "
-                + "either root or the capabilities CAP_NET_ADMIN and CAP_NET_RAW.");
+                $"The address {this} cannot be added to {_interface.Name} ({complaint}). That needs {Needs}.");
         }
 
         _isAdded = true;
         return this;
     }
 
+    /// <summary>Extends the lease, or adds the address again. Any thread may call it.</summary>
+    internal void Renew()
+    {
+        lock (_lock)
+        {
+            _ = _isAdded ? Lease() : null;
+        }
+    }
+
+    /// <summary>Removes the address, also if a killed door has added it.</summary>
     internal void GiveUp()
     {
-        if (_isAdded)
+        lock (_lock)
         {
-            _isAdded = Ip("del", []) is not null;
+            _isAdded = false;
+            _ = (_interface ??= FindInterface()) is null ? null : Ip("del", []);
         }
     }
 
@@ -92,6 +127,12 @@ public sealed class ServiceAddress
         }
     }
 
+    private string? Lease() => Ip("replace", IsSix
+        ? ["valid_lft", $"{LeaseSeconds}", "preferred_lft", "0", "nodad"]
+        : ["valid_lft", $"{LeaseSeconds}", "preferred_lft", $"{LeaseSeconds}"]);
+
+    private NetworkInterface? FindInterface() => NetworkInterface.GetAllNetworkInterfaces().FirstOrDefault(HoldsIt);
+
     private bool HoldsIt(NetworkInterface one) => one.GetIPProperties().UnicastAddresses.Any(
         its => its.Address.AddressFamily == _address.AddressFamily && !its.Address.Equals(_address)
             && new IPNetwork(its.Address, its.PrefixLength).Contains(_address));
@@ -124,7 +165,7 @@ public sealed class ServiceAddress
     /// </summary>
     private string? Ip(string verb, string[] more)
     {
-        string program = Array.Find(["/usr/sbin/ip", "/sbin/ip"], File.Exists) ?? "ip";
+        string program = IpProgram ?? "ip";
         string[] words = ["address", verb, $"{this}/{(IsSix ? 128 : 32)}", "dev", _interface!.Name, .. more];
         try
         {

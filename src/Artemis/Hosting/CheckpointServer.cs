@@ -24,6 +24,8 @@ public sealed class CheckpointServer : IAsyncDisposable
     private readonly BackupBranch? _backup;
     private readonly DoorSupervisor? _doors;
     private readonly CcrServer _server;
+    private readonly StatusPublisher _status;
+    private readonly GroupControl? _control;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _scheduling;
     private Task _closingDoors = Task.CompletedTask;
@@ -39,7 +41,8 @@ public sealed class CheckpointServer : IAsyncDisposable
             : null;
 
         // The order matters: see ICheckpointParticipant.
-        ICheckpointParticipant?[] participants = [_home ?? options.Part, _backup, _doors];
+        FinalCheckpoint final = new(wanted, options.Time, _stopping.Cancel);
+        ICheckpointParticipant?[] participants = [final, _home ?? options.Part, _backup, _doors];
         _options = options = options with { Participants = [.. participants.OfType<ICheckpointParticipant>()] };
         _claim = claim;
         _store = store;
@@ -49,10 +52,18 @@ public sealed class CheckpointServer : IAsyncDisposable
         CheckpointScheduler scheduler = new(options, _jackets, _taker, CheckpointLock, wanted);
         _pipeline = new CheckpointPipeline(options, store, _jackets, _taker, scheduler);
         GroupBranches branches = new(store, CheckpointLock, _pipeline, options.Participants);
-        _server = GroupServer.Start(options, store, "artemis", _home?.Addresses ?? [], branches);
+        bool isPart = options.Part is not null;
+        Lifecycle = new GroupLifecycle(options, final, scheduler, _backup, _doors);
+        _control = isPart ? null : new GroupControl(options.Folder, Lifecycle);
+        _status = new StatusPublisher(options, isPart ? "part" : _backup is null ? "single" : "primary");
+        _server = GroupServer.Start(
+            options, store, "artemis", _home?.Addresses ?? [], branches, isPart ? null : _status);
+        PrimaryChecks checks = new(this, scheduler, _pipeline, _backup, wanted);
+        _status.Start(empty => checks.Run(empty, null), own => _backup?.WithBackup(own) ?? own);
         _jackets.ReconnectSurvivor();
         _scheduling = Task.Run(() => scheduler.RunAsync(_stopping.Token));
-        _backup?.StartHeartbeats(() => _jackets.Runs, options.Settings.Address is null ? null : _doors?.Clients);
+        _backup?.StartHeartbeats(
+            () => _jackets.Runs, () => _status.Own, options.Settings.Address is null ? null : _doors?.Clients);
     }
 
     /// <summary>The Server's name, with which a transaction enlists it.</summary>
@@ -73,6 +84,8 @@ public sealed class CheckpointServer : IAsyncDisposable
     internal CheckpointLock CheckpointLock { get; }
 
     internal CheckpointServerOptions Options => _options;
+
+    internal GroupLifecycle Lifecycle { get; }
 
     internal bool HasManager => _server.Manager is not null;
 
@@ -137,11 +150,23 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// </summary>
     public async Task TellEndedAsync(int exitCode)
     {
-        ProgramExit exit = new(exitCode);
+        ProgramExit exit = new(exitCode) { Planned = Lifecycle.Planned };
+        try
+        {
+            _options.Folder.LastEnd =
+                exit.Planned ?? (DoorSupervisor.IsNormalExit(exitCode) ? ProgramEnd.Exited : null);
+        }
+        catch (IOException)
+        {
+            // The disk is full. The next start treats this end as a crash, and the others must still learn of it.
+        }
+
         foreach (ICheckpointParticipant participant in _options.Participants)
         {
             await participant.ProgramEndedAsync(exit).ConfigureAwait(false);
         }
+
+        Lifecycle.Ended(exit);
     }
 
     /// <summary>Takes one checkpoint in a transaction of its own.</summary>
@@ -172,6 +197,8 @@ public sealed class CheckpointServer : IAsyncDisposable
             return;
         }
 
+        await (_control?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
+        await _status.DisposeAsync().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _scheduling.ConfigureAwait(false);
         await _closingDoors.ConfigureAwait(false);
@@ -209,5 +236,15 @@ public sealed class CheckpointServer : IAsyncDisposable
         {
             await participant.StartingAsync(restart, tell, cancellation).ConfigureAwait(false);
         }
+
+        if (restart is not null && _doors is not null
+            && _options.Folder is { LastEnd: ProgramEnd.Exited, HasEnded: false })
+        {
+            tell(
+                "The program has exited by itself, and may exit again if its checkpoint was taken during its shutdown. "
+                + "Use 'artemis stop' to end a program that is to be resumed.");
+        }
+
+        _options.Folder.LastEnd = null;
     }
 }

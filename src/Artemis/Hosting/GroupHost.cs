@@ -71,7 +71,8 @@ public sealed class GroupHost : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(folder);
         ArgumentNullException.ThrowIfNull(settings);
-        if (settings.Contradiction is { } contradiction)
+        if ((settings.Contradiction ?? ReservedDirectories.Objection(settings.Files, folder.GroupRoot))
+            is { } contradiction)
         {
             throw new IOException(contradiction);
         }

@@ -15,6 +15,15 @@ internal static class ArtemisBackupCommand
     private static readonly TimeSpan FenceAgain = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ClaimAgain = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Under 'up': how long a primary may take to boot, or to restart a crashed program.</summary>
+    private static readonly TimeSpan RestartGrace = TimeSpan.FromSeconds(30);
+
+    public static Option<string?> OnTakeOverOption() => new("--on-take-over")
+    {
+        Description = "a command to run before the program resumes here, in a failover and in a switchover",
+        HelpName = "COMMAND",
+    };
+
     public static Command Create(ArtemisOptions options)
     {
         Argument<string> name = ArtemisOptions.GroupArgument();
@@ -38,9 +47,10 @@ internal static class ArtemisBackupCommand
             Description = "a command that makes sure that the other machine is off, and exits with 0 when it is",
             HelpName = "COMMAND",
         };
+        Option<string?> onTakeOver = OnTakeOverOption();
         Command command = new("backup", "Stores the checkpoints of a program that runs on another node (--data)")
         {
-            name, listen, host, keep, takeOver, fence,
+            name, listen, host, keep, takeOver, fence, onTakeOver,
         };
         command.Validators.Add(result =>
         {
@@ -61,18 +71,29 @@ internal static class ArtemisBackupCommand
                 parse.GetValue(takeOver) is { } time
                     ? TimeSpan.FromMilliseconds(ArtemisOptions.MillisecondsOf(time, parse))
                     : Timeout.InfiniteTimeSpan,
-                parse.GetValue(fence));
+                parse.GetValue(fence), parse.GetValue(onTakeOver));
             return RunAsync(options, parse, backup, cancellation);
         });
         return command;
     }
 
-    private static async Task<int> RunAsync(
+    /// <summary>Keeps the backup. After a failover or a switchover, it serves the program until that ends.</summary>
+    public static async Task<int> RunAsync(
         ArtemisOptions options, ParseResult parse, Backup backup, CancellationToken cancellation)
     {
         ArtemisRunCommands.AllowThreadsThatWait();
-        int? end = await KeepAsync(options, parse, backup, cancellation);
-        return end ?? await ArtemisRunCommands.GoOnAsync(
+        using ProgramSignals ignored = ProgramSignals.IgnoreReloads(hangUpToo: false);
+        if (await KeepAsync(options, parse, backup, cancellation) is { } end)
+        {
+            return end;
+        }
+
+        if (backup.OnTakeOver is { } command && !await ShellAsync(command, cancellation))
+        {
+            options.Terminal.Error.WriteLine("ccrctl: the --on-take-over command failed. The program resumes anyway.");
+        }
+
+        return await ArtemisRunCommands.GoOnAsync(
             options, parse, backup.Folder, ArtemisRunCommands.SettingsOf(backup.Folder), (null, true), cancellation);
     }
 
@@ -85,6 +106,7 @@ internal static class ArtemisBackupCommand
             await using BackupServer server = await GroupHost.KeepBackupAsync(
                 backup.Folder, backup.Settings, backup.Listen, backup.Host, options.Terminal.Error.WriteLine,
                 cancellation);
+            server.HasFence = backup.Fence is not null;
             if (backup.Silence != Timeout.InfiniteTimeSpan)
             {
                 server.StandBy(ArtemisDoorCommand.WordsFor(backup.Folder), told => Warn(options, backup, told));
@@ -117,28 +139,34 @@ internal static class ArtemisBackupCommand
     private static async Task<int?> WatchAsync(
         ArtemisOptions options, BackupServer server, Backup backup, CancellationToken cancellation)
     {
-        if (backup.Silence == Timeout.InfiniteTimeSpan)
-        {
-            await Task.Delay(Timeout.InfiniteTimeSpan, cancellation);
-        }
-
+        TimeSpan silence = backup.Silence == Timeout.InfiniteTimeSpan ? TimeSpan.FromDays(1e5) : backup.Silence;
         for (string? told = null; ;)
         {
-            if (await server.LostAsync(backup.Silence, cancellation) is { } exitCode)
+            if (options.Service is not null && server.HasWitness && backup.Folder.LastEnd is null)
             {
-                options.Terminal.Error.WriteLine(
-                    $"ccrctl: the program of '{backup.Folder.Name}' has exited with {exitCode} on the primary.");
+                server.Monitor.Expect(RestartGrace);
+            }
+
+            if (await server.LostAsync(silence, cancellation) is { } exitCode)
+            {
+                options.Terminal.Error.WriteLine(backup.Folder.LastEnd == ProgramEnd.Stopped
+                    ? $"ccrctl: the program of '{backup.Folder.Name}' was stopped on the primary."
+                    : $"ccrctl: the program of '{backup.Folder.Name}' has exited with {exitCode} on the primary.");
                 continue; // it may be started again there
             }
 
-            string lost = $"ccrctl: '{backup.Folder.Name}' has been silent for {backup.Silence.TotalSeconds:0.#} s";
-            string? whyNot = server.HasWitness || backup.Fence is null
-                ? await server.ClaimAsync(backup.Silence, cancellation)
+            // In a switchover, the primary has ended the program itself, so there is nothing to fence.
+            bool isSwitchover = server.Monitor.IsSwitchover;
+            string? fence = isSwitchover ? null : backup.Fence;
+            string lost = $"ccrctl: '{backup.Folder.Name}' "
+                + (isSwitchover ? "is being switched over" : $"has been silent for {silence.TotalSeconds:0.#} s");
+            string? whyNot = server.HasWitness || (fence is null && !isSwitchover)
+                ? await server.ClaimAsync(silence, cancellation)
                 : null;
             if (whyNot is null)
             {
-                options.Terminal.Error.WriteLine(lost + (backup.Fence is null ? ": taking over." : ": fencing."));
-                if (backup.Fence is null || await FenceAsync(backup.Fence, cancellation) || server.HasWitness)
+                options.Terminal.Error.WriteLine(lost + (fence is null ? ": taking over." : ": fencing."));
+                if (fence is null || await ShellAsync(fence, cancellation) || server.HasWitness)
                 {
                     return null;
                 }
@@ -166,7 +194,7 @@ internal static class ArtemisBackupCommand
         }
     }
 
-    private static async Task<bool> FenceAsync(string command, CancellationToken cancellation)
+    private static async Task<bool> ShellAsync(string command, CancellationToken cancellation)
     {
         using Process process = Process.Start(new ProcessStartInfo("/bin/sh", ["-c", command]))
             ?? throw new IOException("/bin/sh could not be started.");
@@ -174,6 +202,7 @@ internal static class ArtemisBackupCommand
         return process.ExitCode == 0;
     }
 
-    private sealed record Backup(
-        GroupFolder Folder, GroupSettings Settings, string Listen, string? Host, TimeSpan Silence, string? Fence);
+    internal sealed record Backup(
+        GroupFolder Folder, GroupSettings Settings, string Listen, string? Host, TimeSpan Silence, string? Fence,
+        string? OnTakeOver);
 }

@@ -17,7 +17,8 @@ internal static class ArtemisCommands
         {
             ArtemisRunCommands.Run(options), new ArtemisJoinCommand(options).Create(), Checkpoint(options),
             ArtemisRunCommands.Restart(options), ArtemisBackupCommand.Create(options), List(options), Verify(options),
-            Remove(options),
+            Remove(options), new ArtemisUpCommand(options).Create(), ArtemisStatusCommand.Create(options),
+            ArtemisStopCommands.Stop(options), ArtemisStopCommands.Switchover(options),
             ArtemisDoorCommand.Create(options),
         };
         foreach (Command one in command.Subcommands)
@@ -108,9 +109,11 @@ internal static class ArtemisCommands
         {
             IReadOnlyList<GroupFolder> folders = FoldersOf(options, parse);
             GroupReport[] groups = [.. folders.Where(folder => folder.Forbidden is null).Select(ReadGroup)];
+            Dictionary<string, GroupStatus> all = folders.ToDictionary(one => one.Name, ArtemisStatusCommand.StatusOf);
             if (options.Context.WantsJson(parse))
             {
-                options.Terminal.Json(new JsonObject { ["groups"] = JsonForms.Array(groups, Json) });
+                options.Terminal.Json(
+                    new JsonObject { ["groups"] = JsonForms.Array(groups, one => Json(one, all[one.Name])) });
             }
             else if (groups.Length > 0 || folders.Count == 0)
             {
@@ -120,7 +123,7 @@ internal static class ArtemisCommands
                         "restart",
                     ],
                     groups.SelectMany(Rows), $"There are no groups in {options.DirectoryOf(parse)}.");
-                foreach (string line in groups.SelectMany(ArtemisDoorCommand.Lines))
+                foreach (string line in groups.SelectMany(one => Lines(one, all[one.Name])))
                 {
                     options.Terminal.Output.WriteLine(line);
                 }
@@ -136,6 +139,12 @@ internal static class ArtemisCommands
         });
         return command;
     }
+
+    /// <summary>Below the table, which already shows a group that is not running.</summary>
+    private static IEnumerable<string> Lines(GroupReport group, GroupStatus status) =>
+        ArtemisDoorCommand.Lines(group).Concat(status.IsProtected || group.Server is null
+            ? []
+            : [$"{ArtemisStatusCommand.Line(group.Name, status)} {status.Why}"]);
 
     private static IReadOnlyList<GroupFolder> FoldersOf(ArtemisOptions options, ParseResult parse)
     {
@@ -296,7 +305,7 @@ internal static class ArtemisCommands
         ["next"] = one.IsNext,
     };
 
-    private static JsonObject Json(GroupReport group) => new()
+    private static JsonObject Json(GroupReport group, GroupStatus status) => new()
     {
         ["group"] = group.Name,
         ["program"] = group.Program,
@@ -306,6 +315,7 @@ internal static class ArtemisCommands
         ["role"] = group.Role?.ToString().ToLowerInvariant(),
         ["parts"] = JsonForms.Array(group.Parts, address => JsonValue.Create(address)),
         ["door"] = ArtemisDoorCommand.Json(group),
+        ["status"] = ArtemisStatusCommand.Json(group.Name, status),
     };
 
     private static JsonObject Json(VerifyReport report) => new()

@@ -14,6 +14,7 @@ internal static class ArtemisDoorCommand
         command.SetAction(async (parse, cancellation) =>
         {
             GroupFolder folder = options.ExistingOf(parse, parse.GetRequiredValue(name));
+            using ProgramSignals ignored = ProgramSignals.IgnoreReloads(hangUpToo: true);
             try
             {
                 await Task.Factory.StartNew(

@@ -13,6 +13,9 @@ internal sealed class ArtemisOptions(CommandContext context)
 
     public Terminal Terminal => Context.Terminal;
 
+    /// <summary>Set while 'up' runs the steps that it shares with run, restart and backup.</summary>
+    public ArtemisService? Service { get; set; }
+
     public Option<string?> Directory { get; } = new("--dir")
     {
         Description = "the directory of all groups; by default ~/.local/state/ccr/artemis",

@@ -53,6 +53,13 @@ internal sealed class ArtemisOutsideOptions
         HelpName = "HOST",
     };
 
+    /// <summary>Each node of 'up' may have either role.</summary>
+    public void DescribeForUp()
+    {
+        _backup.Description = "the node that is the backup at first; give the same one on both nodes";
+        _listen.Description = "the address that receives checkpoints while this node is the backup";
+    }
+
     public void AddTo(Command command)
     {
         foreach (Option option in new Option[] { _backup, _witness, _aloneAfter, _doors, _address, _listen, _host })

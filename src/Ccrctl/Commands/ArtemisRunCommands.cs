@@ -13,7 +13,6 @@ namespace Ccr.Ccrctl.Commands;
 /// <summary>ccrctl artemis run and restart: they serve a group for as long as its program runs.</summary>
 internal static class ArtemisRunCommands
 {
-    private const int KeepDefault = 3;
     private const int ThreadsThatWait = 16;
     private static readonly TimeSpan ManagerAgain = TimeSpan.FromMilliseconds(250);
 
@@ -22,70 +21,28 @@ internal static class ArtemisRunCommands
 
     public static Command Run(ArtemisOptions options)
     {
-        Option<string> group = new("--group")
-        {
-            Description = "the group's name: 1 to 24 characters of a-z, 0-9 and '-'",
-            HelpName = "NAME",
-            Required = true,
-        };
-        Option<string?> every = new("--every")
-        {
-            Description = "time between two checkpoints, such as 500ms or 2s; without it, only on request",
-            HelpName = "TIME",
-        };
-        Option<int> keep = new("--keep")
-        {
-            Description = "how many committed checkpoints to keep for a restart, at least 1",
-            HelpName = "N",
-            DefaultValueFactory = _ => KeepDefault,
-        };
-        Option<string?> space = new("--space-limit")
-        {
-            Description = "how much disk space the group's checkpoints may use, such as 4GiB",
-            HelpName = "SIZE",
-        };
-        ArtemisOutsideOptions outside = new();
-        Option<string[]> files = new("--files")
-        {
-            Description =
-                "include the files in this directory in each checkpoint, whichever process changes them; may be "
-                + "repeated",
-            HelpName = "DIR",
-        };
-        Option<bool> anew = new("--anew") { Description = "delete the group's existing checkpoints" };
-        Argument<string[]> program = new("COMMAND")
-        {
-            Description = "the program and its arguments, after --",
-            Arity = ArgumentArity.OneOrMore,
-        };
-        Command command = new("run", "Runs a program under the jacket, and exits with the program's exit code")
-        {
-            group, every, keep, space, files, anew, program,
-        };
-        outside.AddTo(command);
+        ArtemisProgramOptions program = new(options);
+        Command command =
+            program.Create("run", "Runs a program under the jacket, and exits with the program's exit code");
         command.SetAction((parse, cancellation) =>
         {
-            GroupFolder folder = options.FolderOf(parse, parse.GetRequiredValue(group));
-            GroupSettings settings = new()
-            {
-                EveryMs = ArtemisOptions.MillisecondsOf(parse.GetValue(every), parse),
-                Keep = ArtemisOptions.KeepOf(parse, keep),
-                SpaceLimitOctets = ArtemisOptions.OctetsOf(parse.GetValue(space), parse),
-                Node = options.NodeOf(parse),
-                Files = ArtemisOptions.FoldersOf(parse, files),
-            };
-            settings = outside.Over(settings, parse, folder);
-            RefuseOccupied(folder, parse.GetValue(anew));
-            string[] words = parse.GetRequiredValue(program);
-            return ServeAsync(options, folder, settings, isTakeOver: false, async (host, launcher) =>
-            {
-                await host.Server.Registered.WaitAsync(cancellation);
-                await host.Server.PrepareRunAsync(options.Terminal.Error.WriteLine, cancellation);
-                return await EndOfAsync(launcher(() => JacketFiles.Run(folder, words)));
-            }, cancellation);
+            (GroupFolder folder, GroupSettings settings) = program.Read(parse);
+            RefuseOccupied(folder, parse.GetValue(program.Anew));
+            return RunAsync(options, folder, settings, parse.GetRequiredValue(program.Program), cancellation);
         });
         return command;
     }
+
+    /// <summary>Starts the program from its beginning, and serves it until it ends.</summary>
+    public static Task<int> RunAsync(
+        ArtemisOptions options, GroupFolder folder, GroupSettings settings, string[] words,
+        CancellationToken cancellation) =>
+        ServeAsync(options, folder, settings, isTakeOver: false, async (host, launcher) =>
+        {
+            await host.Server.Registered.WaitAsync(cancellation);
+            await host.Server.PrepareRunAsync(options.Terminal.Error.WriteLine, cancellation);
+            return await EndOfAsync(launcher(() => JacketFiles.Run(folder, words)));
+        }, cancellation);
 
     public static Command Restart(ArtemisOptions options)
     {
@@ -209,7 +166,7 @@ internal static class ArtemisRunCommands
                 ["files"] = report.Files,
             }.ToJsonString());
         }
-        else if (options.Terminal.IsInteractive)
+        else if (options.Terminal.IsInteractive || options.Service is not null)
         {
             options.Terminal.Error.WriteLine($"ccrctl: resumed from checkpoint {report.Number}.");
         }
@@ -227,13 +184,17 @@ internal static class ArtemisRunCommands
 
         AllowThreadsThatWait();
         Process? program = null;
-        using ProgramSignals signals = new();
+        using ProgramSignals signals = new() { ForwardsTerminate = options.Service is null };
         try
         {
             await using GroupHost host = await HostAsync(options, folder, settings, isTakeOver, cancellation);
-            int exitCode = await run(host, start => program = signals.Launch(start));
+            int exitCode = await run(host, start =>
+            {
+                options.Service?.Launching(host.Server.Lifecycle);
+                return program = signals.Launch(start);
+            });
             await host.Server.TellEndedAsync(exitCode);
-            return exitCode;
+            return host.Server.Lifecycle.Planned is null ? exitCode : ExitCodes.Done;
         }
         catch (Exception failed) when (failed is IOException or InvalidDataException or CheckpointFailedException
             or CcrManagerLostException or CcrRefusedException or UnauthorizedAccessException)
@@ -252,7 +213,7 @@ internal static class ArtemisRunCommands
         ArtemisOptions options, GroupFolder folder, GroupSettings settings, bool isTakeOver,
         CancellationToken cancellation)
     {
-        ArtemisServerLog log = new(folder, options.Terminal);
+        ArtemisServerLog log = new(folder, options.Terminal) { IsService = options.Service is not null };
         for (bool hasTold = false; ; hasTold = true)
         {
             try

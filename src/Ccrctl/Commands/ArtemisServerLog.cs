@@ -5,7 +5,8 @@ namespace Ccr.Ccrctl.Commands;
 
 /// <summary>
 /// The logger of run, restart and join. The terminal belongs to the program, so events go to the group's server.log.
-/// Errors mean that the program is not protected: the first few are also printed, each one once.
+/// Errors mean that the program is not protected: the first few are also printed, each one once, until the group
+/// is protected again.
 /// </summary>
 internal sealed class ArtemisServerLog(GroupFolder folder, Terminal terminal) : ILogger
 {
@@ -13,6 +14,9 @@ internal sealed class ArtemisServerLog(GroupFolder folder, Terminal terminal) : 
 
     private readonly Lock _lock = new();
     private readonly HashSet<string> _printed = [];
+
+    /// <summary>For 'up', whose output is a journal: each change of the status is printed too.</summary>
+    public bool IsService { get; init; }
 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
@@ -27,12 +31,32 @@ internal sealed class ArtemisServerLog(GroupFolder folder, Terminal terminal) : 
         string line = formatter(state, exception);
         lock (_lock)
         {
-            File.AppendAllText(
-                Path.Combine(folder.Root, "server.log"), $"{DateTimeOffset.UtcNow:yyyy-MM-dd HH:mm:ss.fff} {line}\n");
-            if (logLevel >= LogLevel.Error && _printed.Count < PrintedMax && _printed.Add(line))
+            Append(line);
+            bool isRecovered = eventId.Id == StatusPublisher.ProtectedEvent && _printed.Count > 0;
+            if (isRecovered)
+            {
+                _printed.Clear();
+            }
+
+            if (isRecovered
+                || (IsService && eventId.Id is StatusPublisher.ProtectedEvent or StatusPublisher.UnprotectedEvent)
+                || (logLevel >= LogLevel.Error && _printed.Count < PrintedMax && _printed.Add(line)))
             {
                 terminal.Error.WriteLine($"ccrctl: {line}");
             }
+        }
+    }
+
+    private void Append(string line)
+    {
+        try
+        {
+            File.AppendAllText(
+                Path.Combine(folder.Root, "server.log"), $"{DateTimeOffset.UtcNow:yyyy-MM-dd HH:mm:ss.fff} {line}\n");
+        }
+        catch (IOException)
+        {
+            // A full disk must not end the task that reports it.
         }
     }
 }

@@ -79,6 +79,8 @@ internal sealed class Cluster : IDisposable
         await Task.WhenAll(All.Select(StartNodeAsync)).ConfigureAwait(false);
         _ = Witness.CcrctlAsync("artemis", "witness", "--listen", $"{Witness.Address}:7403");
         await KeepBackupAsync().ConfigureAwait(false);
+        await UntilAsync(() => Witness.Said.Contains("witness listens", StringComparison.Ordinal), "the witness is up")
+            .ConfigureAwait(false);
         _serving[Primary] = Primary.ArtemisAsync("run",
         [
             "--backup", Backup.Name, "--witness", Witness.Name, "--alone-after", SilenceWord, "--address", Address,

@@ -44,6 +44,7 @@ internal sealed class MultiProcessFreeze(
     private async Task FreezeAsync(JacketConnection init, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
+        bool staysPaused = false;
         try
         {
             List<(JacketConnection Member, Frame Said)> all =
@@ -62,6 +63,7 @@ internal sealed class MultiProcessFreeze(
             await Task.WhenAll(options.Participants.Select(one => one.ChannelsSavedAsync(cancellation)))
                 .ConfigureAwait(false);
             await SaveProcessesAsync(init, common, cancellation).ConfigureAwait(false);
+            staysPaused = options.Participants.Any(one => one.KeepsPaused(freezer.ResumeAsync));
         }
         catch (IOException e) when (_members.Append(init).Any(member => member.IsLost))
         {
@@ -70,7 +72,7 @@ internal sealed class MultiProcessFreeze(
         finally
         {
             await init.ResumeAsync(frozen.Number).ConfigureAwait(false);
-            await freezer.ResumeAsync().ConfigureAwait(false);
+            await (staysPaused ? Task.CompletedTask : freezer.ResumeAsync()).ConfigureAwait(false);
             frozen.WastedPause = Stopwatch.GetElapsedTime(began);
             frozen.PauseNs = (long)frozen.WastedPause.TotalNanoseconds;
         }

@@ -11,6 +11,8 @@ namespace Ccr.Artemis;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ProgramSignals : IDisposable
 {
+    private const int Hup = 1, Usr1 = 10, Usr2 = 12, Alrm = 14, Term = 15, Winch = 28;
+
     private readonly List<PosixSignalRegistration> _registrations = [];
     private readonly Lock _launching = new();
     private Process? _launched;
@@ -26,6 +28,24 @@ public sealed class ProgramSignals : IDisposable
     {
         ArgumentNullException.ThrowIfNull(program);
         PassOn(program);
+    }
+
+    /// <summary>False if the caller handles SIGTERM itself.</summary>
+    internal bool ForwardsTerminate { get; init; } = true;
+
+    /// <summary>
+    /// Ignores the signals for reloading and log rotation, in a process that has no program to forward them to.
+    /// </summary>
+    /// <param name="hangUpToo">Whether SIGHUP means a reload, as it does under a service manager.</param>
+    internal static ProgramSignals IgnoreReloads(bool hangUpToo)
+    {
+        ProgramSignals signals = new();
+        foreach (int number in hangUpToo ? new[] { Usr1, Usr2, Hup } : [Usr1, Usr2])
+        {
+            signals.Register((PosixSignal)number, number, static () => null, static () => false);
+        }
+
+        return signals;
     }
 
     /// <summary>Starts the program. A signal that arrives meanwhile is forwarded once it has started.</summary>
@@ -53,9 +73,11 @@ public sealed class ProgramSignals : IDisposable
             Register(keyed, number, program, static () => !IsInForeground());
         }
 
-        foreach ((PosixSignal sent, int number) in new[] { (PosixSignal.SIGTERM, 15), (PosixSignal.SIGHUP, 1) })
+        Register(PosixSignal.SIGWINCH, Winch, program, static () => !IsInForeground());
+        Register(PosixSignal.SIGTERM, Term, program, () => ForwardsTerminate);
+        foreach (int number in new[] { Hup, Usr1, Usr2, Alrm })
         {
-            Register(sent, number, program, static () => true);
+            Register((PosixSignal)number, number, program, static () => true);
         }
     }
 

@@ -19,6 +19,9 @@ internal sealed class CheckpointPipeline(
     /// <summary>Completes when no compaction is running.</summary>
     internal Task Compacting { get; private set; } = Task.CompletedTask;
 
+    /// <summary>Why the last checkpoint could not be taken, whoever requested it. Null if it could.</summary>
+    internal string? Failure { get; private set; }
+
     public bool IsScheduled(AtomicActionId action) => scheduler.HasOpened(action);
 
     public async Task<StoredCheckpoint> TakeAsync(BranchContext branch, CancellationToken cancellation)
@@ -42,7 +45,13 @@ internal sealed class CheckpointPipeline(
                     .ConfigureAwait(false);
             }
 
+            Failure = null;
             return taken;
+        }
+        catch (CheckpointFailedException failed)
+        {
+            Failure = failed.Message;
+            throw;
         }
         finally
         {

@@ -28,6 +28,14 @@ internal sealed class CheckpointScheduler(
     private CcrClient? _client;
     private (AtomicActionId Action, StoredCheckpoint Taken, long AtStamp)? _last;
     private string? _told;
+    private long _tryingSince; // 0 after a commit
+
+    /// <summary>Why the last scheduled checkpoint did not commit, or null.</summary>
+    internal string? Failure => _told is { } why && !CheckpointLock.IsBusy(why) ? why : null;
+
+    /// <summary>How long it has been trying to commit a checkpoint.</summary>
+    internal TimeSpan Trying =>
+        Volatile.Read(ref _tryingSince) is not 0 and var since ? options.Time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <summary>Whether a transaction is one of the scheduler's, and still open.</summary>
     internal bool HasOpened(AtomicActionId action) => _open.ContainsKey(action);
@@ -103,6 +111,7 @@ internal sealed class CheckpointScheduler(
     /// <summary>True: it is committed, here and on the backup.</summary>
     private async Task<bool> TakeOneAsync(CancellationToken cancellation)
     {
+        Interlocked.CompareExchange(ref _tryingSince, options.Time.GetTimestamp(), 0);
         try
         {
             foreach (ICheckpointParticipant participant in options.Participants)
@@ -162,7 +171,7 @@ internal sealed class CheckpointScheduler(
                 options.Participants[i].Committed(taken.Number);
             }
 
-            _told = null;
+            (_told, _tryingSince) = (null, 0);
             return true;
         }
 

@@ -16,9 +16,10 @@ internal static class GroupServer
     /// <param name="kind">What sort of Server it is.</param>
     /// <param name="addresses">Where others reach it.</param>
     /// <param name="branches">Its resource.</param>
+    /// <param name="status">Answers health queries. Null for a part.</param>
     internal static CcrServer Start(
         CheckpointServerOptions options, GroupStore store, string kind, IReadOnlyList<string> addresses,
-        GroupBranches branches)
+        GroupBranches branches, StatusPublisher? status)
     {
         long incarnation = Math.Max(
             store.Read(state => state.Incarnation) + 1, options.Time.GetUtcNow().ToUnixTimeMilliseconds());
@@ -38,6 +39,7 @@ internal static class GroupServer
                 Program = "ccr-artemis",
                 Log = options.Events.SessionMessage,
                 Time = options.Time,
+                Health = status is null ? null : status.Report,
             },
             branches);
     }

@@ -7,7 +7,7 @@ namespace Ccr.Artemis;
 /// The backup's participant in the primary's checkpoint server. It enlists the backup in each transaction, and sends it
 /// the checkpoint. With a witness, it does so only while the two are paired.
 /// </summary>
-internal sealed class BackupBranch : ICheckpointParticipant, IAsyncDisposable
+internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDisposable
 {
     private static readonly TimeSpan AloneAfterDefault = TimeSpan.FromSeconds(2);
 
@@ -21,6 +21,7 @@ internal sealed class BackupBranch : ICheckpointParticipant, IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private Task _heartbeats = Task.CompletedTask;
     private Task? _pairing;
+    private Task _probing = Task.CompletedTask;
     private long _heardAt; // or when the server's own work has last ended
     private volatile bool _isTaking;
 
@@ -53,8 +54,11 @@ internal sealed class BackupBranch : ICheckpointParticipant, IAsyncDisposable
         : AloneAfterDefault;
 
     /// <inheritdoc cref="BackupSender.SendHeartbeatsAsync"/>
-    internal void StartHeartbeats(Func<bool> runs, ClientEndpoints? clients) =>
+    internal void StartHeartbeats(Func<bool> runs, Func<byte[]?> status, ClientEndpoints? clients)
+    {
+        _sender.OwnStatus = status;
         _heartbeats = _sender.SendHeartbeatsAsync(runs, () => _parts?.AreAllAlive ?? true, clients, _stopping.Token);
+    }
 
     /// <inheritdoc cref="PrimaryPairing.SettleAsync"/>
     public async Task StartingAsync(RestartRequest? restart, Action<string> tell, CancellationToken cancellation)
@@ -63,6 +67,7 @@ internal sealed class BackupBranch : ICheckpointParticipant, IAsyncDisposable
         {
             await _primary.SettleAsync(tell, cancellation).ConfigureAwait(false);
             _pairing = Task.Run(() => KeepPairedAsync(_primary), CancellationToken.None);
+            _probing = Task.Run(() => _primary.ProbeAsync(_wanted, _stopping.Token), CancellationToken.None);
         }
     }
 
@@ -143,19 +148,35 @@ internal sealed class BackupBranch : ICheckpointParticipant, IAsyncDisposable
     /// <summary>Tells the backup, so that it does not resume a program that has exited by itself.</summary>
     public async Task ProgramEndedAsync(ProgramExit exit)
     {
-        bool isPaired = Now is not null;
+        BackupEnded ended = new(exit.Code & 0xFF)
+        {
+            Switchover = exit.Planned is { } planned ? planned == ProgramEnd.SwitchedOver : null,
+        };
+        if (ended.Switchover == true)
+        {
+            exit.IsTakenOver = await SwitchOverAsync(ended).ConfigureAwait(false);
+            return;
+        }
+
+        bool isPaired = IsPaired;
         bool awaits = isPaired && _options.Settings.Doors.Count > 0 && DoorSupervisor.IsNormalExit(exit.Code);
-        exit.MayResumeElsewhere = !await _sender.TellEndedAsync(exit.Code, awaits).ConfigureAwait(false) && isPaired;
+        exit.MayResumeElsewhere = !await _sender.TellEndedAsync(ended, awaits).ConfigureAwait(false) && isPaired;
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _heartbeats.ConfigureAwait(false);
-        await (_pairing ?? Task.CompletedTask).ConfigureAwait(false);
+        await StopTasksAsync().ConfigureAwait(false);
         await _sender.DisposeAsync().ConfigureAwait(false);
         await (_primary?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         _stopping.Dispose();
+    }
+
+    private async Task StopTasksAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _heartbeats.ConfigureAwait(false);
+        await (_pairing ?? Task.CompletedTask).ConfigureAwait(false);
+        await _probing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Until the result is disposed of, a backup that makes no progress is given up.</summary>

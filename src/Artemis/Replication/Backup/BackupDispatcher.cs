@@ -22,17 +22,23 @@ internal sealed class BackupDispatcher(CheckpointServerOptions options, BackupRe
 
     /// <summary>Serves the home's checkpoints, and those of all parts that there are: some may be in doubt.</summary>
     /// <param name="address">Where calls are taken.</param>
-    internal void Serve(string address)
+    /// <param name="status">Of the whole group.</param>
+    internal void Serve(string address, StatusPublisher status)
     {
         _address = address;
         home.Compacted = Prune;
-        home.Serve(address);
+        home.Serve(address, status);
         Change(() =>
         {
             Array.ForEach(options.Folder.PartFolders, partFolder => Keep(partFolder.Part!));
             return Task.CompletedTask;
         });
     }
+
+    /// <summary>The problems of the home's replica, and of those of the current parts.</summary>
+    internal IEnumerable<StatusProblem> Problems() => _asked.Select(part => _replicas.GetValueOrDefault(part))
+        .SelectMany(replica => replica?.Problems() ?? []).Where(one => one.Kind != StatusProblem.NoCheckpoint)
+        .Union(home.Problems());
 
     /// <inheritdoc/>
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)

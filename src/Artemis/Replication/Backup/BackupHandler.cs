@@ -19,6 +19,7 @@ internal sealed class BackupHandler(
     private BackupOffer? _offer; // null: the segments come ahead of any
     private BackupAhead? _wanted;
     private FramedConnection? _from;
+    private FramedConnection? _stoppedOn; // a heartbeat that was under way at a stop means nothing
     private SegmentCopy? _copy;
     private long _asked; // bytes of it
     private readonly PrimaryMonitor _monitor = new(options.Time);
@@ -28,6 +29,12 @@ internal sealed class BackupHandler(
     internal ClientEndpoints Clients { get; } = new();
 
     internal PrimaryMonitor Monitor => _monitor;
+
+    /// <summary>The primary's findings.</summary>
+    internal PartnerStatus Partner { get; } = new(options.Time);
+
+    /// <summary>This node's findings, with which it responds.</summary>
+    internal Func<byte[]?>? OwnStatus { get; set; }
 
     /// <summary>Called when the first checkpoint has arrived, and when the group's settings change.</summary>
     internal Action<GroupSettings>? Learnt { get; set; }
@@ -98,6 +105,16 @@ internal sealed class BackupHandler(
     /// <summary>Under the lock, as all that follows.</summary>
     private void Follow(FramedConnection connection, BackupMessage? message, BerStatus status)
     {
+        if (message is BackupRunning { Status: not null })
+        {
+            Say(connection, new BackupRunning { Status = OwnStatus?.Invoke() ?? [] });
+        }
+
+        if (message is BackupRunning { Status.IsEmpty: true } || connection == _stoppedOn)
+        {
+            return;
+        }
+
         if (message is not null)
         {
             _monitor.Heard();
@@ -107,9 +124,18 @@ internal sealed class BackupHandler(
         {
             case BackupRunning running:
                 Clients.Take(running.Callers);
+                if (running.Status is { } findings)
+                {
+                    Partner.Take(connection, findings.Span);
+                    options.Folder.LastEnd = null;
+                }
+
+                break;
+            case BackupEnded { Switchover: true }:
+                _stoppedOn = connection;
+                _monitor.SwitchOver();
                 break;
             case BackupEnded ended:
-                _monitor.Ended(ended.ExitCode);
                 KeepEnd(connection, ended);
                 break;
             case BackupOffer offer:
@@ -246,6 +272,18 @@ internal sealed class BackupHandler(
     /// </summary>
     private void KeepEnd(FramedConnection connection, BackupEnded ended)
     {
+        _stoppedOn = ended.Switchover is null ? null : connection;
+        try
+        {
+            options.Folder.LastEnd = DoorSupervisor.IsNormalExit(ended.ExitCode) ? ProgramEnd.Exited
+                : ended.Switchover is null ? null
+                : ProgramEnd.Stopped;
+        }
+        finally
+        {
+            _monitor.Ended(ended.ExitCode);
+        }
+
         if (restartFiles.Settings is { Doors.Count: > 0 } && DoorSupervisor.IsNormalExit(ended.ExitCode))
         {
             options.Folder.NoteEnded(true);

@@ -26,8 +26,8 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
 
         // Nothing is compacted here: that would give segments numbers that the other node gives too.
         _group = OpenedGroup.Open(options.Folder, options.Settings with { ChainMax = int.MaxValue });
-        Handler = new BackupHandler(
-            options, Store, _checkpointLock, new RestartFilesWriter(options, Store, PartHistory));
+        RestartFilesWriter restartFiles = new(options, Store, PartHistory);
+        Handler = new BackupHandler(options, Store, _checkpointLock, restartFiles);
     }
 
     internal BackupHandler Handler { get; }
@@ -47,9 +47,17 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     /// <summary>Called after unused checkpoints were removed.</summary>
     internal Action? Compacted { get; set; }
 
+    /// <summary>What keeps this replica from committing checkpoints, or from restoring them.</summary>
+    internal IEnumerable<StatusProblem> Problems() =>
+        StatusProblem.OfNode(Store, _server!.Manager is not null, null);
+
     /// <param name="address">Where checkpoints are brought to.</param>
-    internal void Serve(string address) => _server = GroupServer.Start(
-        _options, Store, BackupServer.Kind, [address], new GroupBranches(Store, _checkpointLock, this, []));
+    /// <param name="status">Null for the replica of a part.</param>
+    internal void Serve(string address, StatusPublisher? status = null)
+    {
+        _server = GroupServer.Start(
+            _options, Store, BackupServer.Kind, [address], new GroupBranches(Store, _checkpointLock, this, []), status);
+    }
 
     /// <summary>It takes part in nothing any more; what is on its way may still arrive.</summary>
     internal ValueTask StopAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;

@@ -32,6 +32,14 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
     /// <summary>Whether that node is known to keep the backup: only then it counts what it serves instead.</summary>
     internal bool HasSent { get; set; }
 
+    /// <summary>This node's findings, which heartbeats carry to the backup.</summary>
+    internal Func<byte[]?>? OwnStatus { get; set; }
+
+    /// <summary>The backup's findings, with which it responds.</summary>
+    internal PartnerStatus Partner { get; } = new(options.Time);
+
+    internal bool IsConnected => Open is not null;
+
     private string Server => options.BackupName!;
 
     /// <summary>Completes when all that the checkpoint needs is durable at the backup.</summary>
@@ -67,11 +75,9 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
     }
 
     /// <summary>Reports the program's exit. True if the backup has confirmed it.</summary>
-    internal async Task<bool> TellEndedAsync(int exitCode, bool awaitsAnswer)
+    internal async Task<bool> TellEndedAsync(BackupEnded ended, bool awaitsAnswer)
     {
-        await TryTellAsync(
-            _ => [new BackupEnded(exitCode & 0xFF)], BackupLimits.HeartbeatInterval, CancellationToken.None)
-            .ConfigureAwait(false);
+        await TryTellAsync(_ => [ended], BackupLimits.HeartbeatInterval, CancellationToken.None).ConfigureAwait(false);
         if (awaitsAnswer && Open is not null)
         {
             await _hasNotedEnd.Task.WaitAsync(BackupLimits.TransferTimeout, options.Time)
@@ -146,6 +152,7 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
             ? BackupLimits.HeartbeatInterval
             : BackupLimits.FastHeartbeatInterval;
         FramedConnection? knows = null;
+        byte[]? sent = null;
         try
         {
             while (true)
@@ -174,7 +181,13 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
         {
             IReadOnlyList<BackupCallers> changes = clients?.Changes(anew: knows != connection) ?? [];
             knows = connection;
-            return changes.Select(some => new BackupRunning { Callers = some }).DefaultIfEmpty(new BackupRunning());
+            List<BackupRunning> messages = [.. changes.Select(some => new BackupRunning { Callers = some })];
+            if (OwnStatus?.Invoke() is { } status && status != sent) // each evaluation makes a new array
+            {
+                messages.Add(new BackupRunning { Status = sent = status });
+            }
+
+            return messages.DefaultIfEmpty(new BackupRunning());
         }
     }
 
@@ -208,8 +221,15 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
     /// <inheritdoc/>
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
     {
+        BackupMessage? message = BackupMessage.Decode(frame, out BerStatus status);
+        if (message is BackupRunning { Status: { } findings })
+        {
+            Partner.Take(connection, findings.Span); // this is not progress of a checkpoint
+            return;
+        }
+
         Heard?.Invoke();
-        switch (BackupMessage.Decode(frame, out BerStatus status))
+        switch (message)
         {
             case BackupEnded:
                 _hasNotedEnd.TrySetResult();

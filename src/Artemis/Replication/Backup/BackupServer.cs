@@ -12,15 +12,20 @@ public sealed class BackupServer : IAsyncDisposable
 {
     internal const string Kind = "artemis-backup";
 
+    private static readonly TimeSpan SettingsCheckInterval = TimeSpan.FromSeconds(2);
+
     private readonly CheckpointServerOptions _options;
     private readonly BackupReplica _replica;
     private readonly BackupHandler _handler;
     private readonly BackupDispatcher _dispatcher;
     private readonly FrameListener _listener;
     private readonly Failover _failover;
+    private readonly StatusPublisher _status;
+    private readonly Task _probing;
     private readonly CancellationTokenSource _stopping = new();
     private Task _preparing = Task.CompletedTask;
     private Task? _keepingDoor;
+    private (long At, StatusProblem[] Problems)? _settingsCheck;
     private int _disposed;
 
     private BackupServer(
@@ -30,7 +35,11 @@ public sealed class BackupServer : IAsyncDisposable
         _failover = new Failover(options, replica.Store);
         _dispatcher = new BackupDispatcher(options, replica);
         _listener = FrameListener.Start("tcp:" + listen, _dispatcher, listening);
-        _dispatcher.Serve(_listener.Address);
+        _status = new StatusPublisher(options, "backup");
+        _handler.OwnStatus = () => _status.Own;
+        _dispatcher.Serve(_listener.Address, _status);
+        _status.Start(Check, WithPrimary);
+        _probing = Task.Run(() => _failover.ProbeWitnessAsync(_stopping.Token));
     }
 
     /// <summary>The Server's name, with which a transaction enlists it.</summary>
@@ -45,6 +54,11 @@ public sealed class BackupServer : IAsyncDisposable
     public Task Registered => _replica.Registered;
 
     internal GroupStore Store => _replica.Store;
+
+    internal PrimaryMonitor Monitor => _handler.Monitor;
+
+    /// <summary>Whether a fence command takes the place of a witness.</summary>
+    internal bool HasFence { get; set; }
 
     /// <summary>
     /// Waits until the primary has been silent for a time, or has reported its program's exit. A primary that has never
@@ -116,10 +130,11 @@ public sealed class BackupServer : IAsyncDisposable
             return;
         }
 
+        await _status.DisposeAsync().ConfigureAwait(false);
         await _dispatcher.StopAsync().ConfigureAwait(false);
         await _listener.DisposeAsync().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _preparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_preparing, _probing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _failover.DisposeAsync().ConfigureAwait(false);
         await (_keepingDoor ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopping.Dispose();
@@ -127,10 +142,52 @@ public sealed class BackupServer : IAsyncDisposable
         await _dispatcher.DisposeAsync().ConfigureAwait(false);
     }
 
+    private GroupStatus Check(GroupStatus empty)
+    {
+        Pairing? pairing = Pairing.Read(_options.Folder);
+        StatusProblem?[] ofPairing = pairing is null ? [] :
+        [
+            pairing.Lacks(Store) is { } lack ? new(StatusProblem.Starting, lack) : null,
+            _failover.WitnessProblem(pairing),
+        ];
+        bool isAutomatic = _handler.Learnt is not null && (pairing is not null || HasFence);
+        return empty with
+        {
+            Problems = [.. _dispatcher.Problems(), .. ofPairing.OfType<StatusProblem>(), .. CheckSettings()],
+            Notes = isAutomatic ? [] : ["Failover is manual: it needs --take-over, and a witness or a fence."],
+        };
+    }
+
+    /// <summary>What a trial restore cannot see, because it has neither the network nor the real directories.</summary>
+    private StatusProblem[] CheckSettings()
+    {
+        if (!Store.Read(state => state.Candidates.Any()))
+        {
+            return []; // the settings arrive with the first checkpoint
+        }
+
+        if (_settingsCheck is not { } last || _options.Time.GetElapsedTime(last.At) >= SettingsCheckInterval)
+        {
+            GroupSettings settings = GroupSettings.Read(_options.Folder) ?? _options.Settings;
+            IEnumerable<string> objections = DoorCheck.Objections(settings)
+                .Append(ReservedDirectories.Objection(settings.Files, _options.Folder.GroupRoot)).OfType<string>();
+            _settingsCheck = (
+                _options.Time.GetTimestamp(),
+                [.. objections.Select(why => new StatusProblem(StatusProblem.Settings, why))]);
+        }
+
+        return _settingsCheck.Value.Problems;
+    }
+
+    private GroupStatus WithPrimary(GroupStatus own) => _handler.Partner.AddTo(
+        own, "the primary",
+        _options.Folder.LastEnd is null
+            ? new(StatusProblem.Primary, "The primary is silent, or is of an earlier release.")
+            : GroupStatus.NotRunning(_options.Folder));
+
     private async Task PrepareAsync(Task before, CheckpointServerOptions options)
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
-        await _failover.ProbeWitnessAsync(_stopping.Token).ConfigureAwait(false);
         if (options.Settings.Doors.Count > 0)
         {
             _keepingDoor ??= KeepDoorAsync(options);

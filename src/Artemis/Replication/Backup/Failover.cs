@@ -27,7 +27,7 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
             await using (witness.ConfigureAwait(false))
             {
                 string? winner = await witness.AskUntilAnsweredAsync(
-                    pairing, null, options.Events.WaitingForWitness, cancellation)
+                    () => pairing, null, options.Events.WaitingForWitness, cancellation)
                     .ConfigureAwait(false);
                 pairing = winner is null ? pairing : pairing.WonBy(winner);
             }
@@ -42,25 +42,29 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
         }
 
         folder.Claim().Dispose();
+        await DoorSupervisor.RemoveLeftoversAsync(options, cancellation).ConfigureAwait(false);
         folder.Remove();
         options.Events.OutdatedCheckpointsRemoved(pairing.Partner);
     }
 
-    /// <summary>Finds out early whether the witness can be reached, and leaves the way to it open.</summary>
-    internal async Task ProbeWitnessAsync(CancellationToken cancellation)
+    /// <summary>Finds out early whether the witness can be reached, and keeps the connection to it open.</summary>
+    internal Task ProbeWitnessAsync(CancellationToken cancellation)
     {
-        try
+        bool hasTold = false;
+        return _witness.ProbeAsync(() => Pairing.Read(options.Folder), (pairing, _) =>
         {
-            if (Pairing.Read(options.Folder) is { } pairing)
+            StatusProblem? problem = _witness.ProblemWith(pairing);
+            if (problem is not null && !hasTold)
             {
-                await _witness.AskAsync(pairing, cancellation).ConfigureAwait(false);
+                options.Events.BackupWithoutWitness(problem.Text);
             }
-        }
-        catch (IOException failed)
-        {
-            options.Events.BackupWithoutWitness(failed.Message);
-        }
+
+            hasTold = problem is not null;
+        }, cancellation);
     }
+
+    /// <inheritdoc cref="WitnessClient.ProblemWith"/>
+    internal StatusProblem? WitnessProblem(Pairing pairing) => _witness.ProblemWith(pairing);
 
     /// <summary>Null if this node has won, otherwise the reason why it may not take over.</summary>
     /// <param name="isLost">Asked again when the witness answers: this node may have been the one cut off.</param>
@@ -75,6 +79,11 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
         if (pairing.Lacks(store) is { } lack)
         {
             return lack;
+        }
+
+        if (options.Folder.HasEnded)
+        {
+            return "The checkpoints here are those of a program that has exited by itself.";
         }
 
         string? winner;
@@ -92,8 +101,17 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
             return $"{pairing.Partner} is responding again.";
         }
 
-        winner ??= await _witness.ClaimAsync(pairing, options.Events.WaitingForWitness, cancellation)
-            .ConfigureAwait(false);
+        try
+        {
+            winner ??= await _witness.ClaimAsync(Unchanged, options.Events.WaitingForWitness, cancellation)
+                .ConfigureAwait(false);
+            _ = Unchanged();
+        }
+        catch (CheckpointFailedException changed)
+        {
+            return changed.Message;
+        }
+
         if (pairing.WonBy(winner) is { Role: PairingRole.Alone } won)
         {
             won.Write(options.Folder);
@@ -101,6 +119,10 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
         }
 
         return $"{pairing.Partner} has continued alone, and the checkpoints here are out of date.";
+
+        Pairing Unchanged() => Pairing.Read(options.Folder) == pairing
+            ? pairing
+            : throw new CheckpointFailedException($"{pairing.Partner} is responding again.");
     }
 
     public ValueTask DisposeAsync() => _witness.DisposeAsync();

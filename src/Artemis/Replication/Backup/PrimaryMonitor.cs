@@ -9,8 +9,23 @@ internal sealed class PrimaryMonitor(TimeProvider time)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
+    private readonly AsyncSignal _switchover = new();
     private long? _heardAt;
     private int? _exitCode;
+
+    /// <summary>The primary has ended the program, so that this node resumes it.</summary>
+    internal bool IsSwitchover => _switchover.Signaled.IsCompleted;
+
+    internal void SwitchOver() => _switchover.Set();
+
+    /// <summary>Lets a primary that has not been heard count as silent after a grace period.</summary>
+    internal void Expect(TimeSpan grace)
+    {
+        lock (_lock)
+        {
+            _heardAt ??= time.GetTimestamp() + (long)(grace.TotalSeconds * time.TimestampFrequency);
+        }
+    }
 
     /// <summary>A message from the primary has arrived.</summary>
     internal void Heard()
@@ -19,6 +34,7 @@ internal sealed class PrimaryMonitor(TimeProvider time)
         {
             _heardAt = time.GetTimestamp();
             _exitCode = null;
+            _switchover.Reset();
         }
     }
 
@@ -41,7 +57,9 @@ internal sealed class PrimaryMonitor(TimeProvider time)
         int? exitCode;
         while (!IsOver(silence, out exitCode))
         {
-            await Task.Delay(Left(silence), time, cancellation).ConfigureAwait(false);
+            await Task.WhenAny(Task.Delay(Left(silence), time, cancellation), _switchover.Signaled)
+                .ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
         }
 
         if (exitCode is not null)
@@ -61,7 +79,7 @@ internal sealed class PrimaryMonitor(TimeProvider time)
         lock (_lock)
         {
             exitCode = _exitCode;
-            return exitCode is not null || (_heardAt is { } at && time.GetElapsedTime(at) >= silence);
+            return exitCode is not null || IsSwitchover || (_heardAt is { } at && time.GetElapsedTime(at) >= silence);
         }
     }
 

@@ -13,6 +13,9 @@ internal sealed class RestartFilesWriter(CheckpointServerOptions options, GroupS
     /// <summary>How the group is kept; null: no checkpoint has come yet.</summary>
     internal GroupSettings? Settings { get; private set; }
 
+    /// <summary>Called for the first checkpoint of each pairing.</summary>
+    internal Action? Paired { get; init; }
+
     /// <summary>Before the checkpoint is prepared.</summary>
     internal void Keep(BackupOffer offer, Action<GroupSettings>? learnt)
     {
@@ -22,21 +25,43 @@ internal sealed class RestartFilesWriter(CheckpointServerOptions options, GroupS
             offer.Checkpoint,
             (offer.Parts ?? []).ToDictionary(one => PartHistory.KeyOf(options.Node, one), one => one.Host),
             store);
-        if (offer.Pairing is { } pairing && Pairing.Read(options.Folder)?.Id != pairing.Id)
+        if (offer.Pairing is { } pairing)
         {
-            new Pairing(pairing.Id, PairingRole.Backup, pairing.Primary.Value, Settings!.Witness!, offer.Checkpoint)
-                .Write(options.Folder);
+            KeepPairing(pairing, offer.Checkpoint);
         }
-        else if (offer.Pairing is null && isNew)
+        else if (isNew)
         {
             Pairing.Forget(options.Folder);
         }
 
         options.Folder.NoteAlone(offer.Alone ? offer.Checkpoint : 0);
         options.Folder.NoteEnded(false);
+        options.Folder.LastEnd = null;
         if (isNew)
         {
             learnt?.Invoke(Settings!);
+        }
+    }
+
+    private void KeepPairing(BackupPairing offered, long checkpoint)
+    {
+        Pairing? known = Pairing.Read(options.Folder);
+        if (known is { Role: PairingRole.Alone })
+        {
+            throw new InvalidDataException($"{options.Node} has won at the witness, and is taking over.");
+        }
+
+        // After an exit, the earlier checkpoints belong to another run of the program.
+        if (known?.Id != offered.Id || options.Folder.HasEnded)
+        {
+            Pairing pairing =
+                new(offered.Id, PairingRole.Backup, offered.Primary.Value, Settings!.Witness!, checkpoint);
+            (pairing with { Register = offered.Register }).Write(options.Folder);
+            Paired?.Invoke();
+        }
+        else if (known.Register != offered.Register)
+        {
+            (known with { Register = offered.Register }).Write(options.Folder);
         }
     }
 

@@ -32,9 +32,22 @@ public enum PairingRole
 /// <param name="First">On the backup: this pairing's first checkpoint. Older ones lack what was done alone.</param>
 internal sealed record Pairing(UInt128 Id, PairingRole Role, string Partner, string Witness, long First = 0)
 {
-    internal static Pairing Begin(GroupSettings settings) => new(
-        BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(16)), PairingRole.Primary, settings.Backup!,
-        settings.Witness!);
+    /// <summary>The register before the primary has reached the witness. The backup may not claim meanwhile.</summary>
+    internal static readonly UInt128 UnknownRegister = UInt128.Zero;
+
+    /// <summary>The register while the pairing moves to a reinstalled witness. No witness has it.</summary>
+    internal static readonly UInt128 NoRegister = UInt128.MaxValue;
+
+    /// <summary>The witness's register that decides. Null if the witness or the primary is of release 0.2.0.</summary>
+    internal UInt128? Register { get; init; }
+
+    /// <summary>Whether it names one register.</summary>
+    internal bool IsBound => Register is not null && Register != UnknownRegister;
+
+    internal static UInt128 NewId() => BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(16));
+
+    internal static Pairing Begin(GroupSettings settings) =>
+        new(NewId(), PairingRole.Primary, settings.Backup!, settings.Witness!) { Register = UnknownRegister };
 
     /// <summary>Null: the group has none.</summary>
     /// <exception cref="InvalidDataException">The file holds something else.</exception>
@@ -46,11 +59,14 @@ internal sealed record Pairing(UInt128 Id, PairingRole Role, string Partner, str
         }
 
         string[] words = File.ReadAllText(folder.PairingFile).Trim().Split(' ');
-        return words is [var id, var role, var partner, var witness, var first]
+        UInt128 register = 0;
+        return words is [var id, var role, var partner, var witness, var first, .. var rest]
+            && (rest is [] || (rest is ["v2", var text]
+                && UInt128.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out register)))
             && UInt128.TryParse(id, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out UInt128 number)
             && Enum.TryParse(role, ignoreCase: true, out PairingRole its)
             && long.TryParse(first, CultureInfo.InvariantCulture, out long checkpoint)
-            ? new Pairing(number, its, partner, witness, checkpoint)
+            ? new Pairing(number, its, partner, witness, checkpoint) { Register = rest is [] ? null : register }
             : throw new InvalidDataException(
                 $"'{folder.PairingFile}' is damaged. If the program runs nowhere else, restart it with --alone.");
     }
@@ -60,16 +76,20 @@ internal sealed record Pairing(UInt128 Id, PairingRole Role, string Partner, str
     /// <summary>Durably.</summary>
     internal Pairing Write(GroupFolder folder)
     {
-        string line = $"{Id:x32} {Role} {Partner} {Witness} {First}\n";
+        string line = $"{Id:x32} {Role} {Partner} {Witness} {First}{(Register is { } id ? $" v2 {id:x32}" : "")}\n";
         DurableFile.Replace(folder.PairingFile, Encoding.UTF8.GetBytes(line));
         return this;
     }
 
     /// <summary>Why a backup may not take over, whatever the witness decides. Null if it may.</summary>
     internal string? Lacks(GroupStore store) =>
-        Role == PairingRole.Backup && !store.Read(state => state.Candidates.Any(one => one.Number >= First))
+        Role != PairingRole.Backup ? null
+        : !store.Read(state => state.Candidates.Any(one => one.Number >= First))
             ? $"No checkpoint has been committed here since {Partner} last continued alone."
-            : null;
+        : Register == UnknownRegister ? $"{Partner} has not reached the witness {Witness} since the two nodes paired."
+        : null;
+
+    internal bool IsDecidedBy(WitnessAnswer answer) => !IsBound || Register == answer.Register;
 
     /// <summary>What this node is when the witness has named a winner.</summary>
     internal Pairing WonBy(string winner) =>

@@ -17,18 +17,29 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
     private static readonly TimeSpan LastPause = TimeSpan.FromMinutes(1);
 
     private readonly WitnessClient _witness = new(options);
+    private readonly Lock _writing = new();
     private readonly AsyncSignal _trouble = new();
     private readonly AsyncSignal _paired = new();
     private volatile Term _term = new(Pairing.Read(options.Folder));
     private volatile bool _isToPair;
     private volatile bool _hasCommitted; // in this pairing
     private volatile string _why = "";
+    private volatile WitnessAnswer? _movingTo; // of a reinstalled witness, until the backup has agreed to it
 
     /// <summary>The present pairing, and what is cancelled when it is over; null: the primary is alone.</summary>
     internal (BackupPairing Pairing, CancellationToken Over)? Now =>
         _term is { Pairing: { Role: not PairingRole.Alone } pairing } term
-            ? (new BackupPairing(pairing.Id, NodeName.Parse(options.Node)), term.Over.Token)
+            ? (ToMessage(pairing), term.Over.Token)
             : null;
+
+    /// <summary>Null before the first start.</summary>
+    internal Pairing? Current => _term.Pairing;
+
+    /// <summary>Why the backup was last given up, or why it does not catch up.</summary>
+    internal string Why => _why;
+
+    internal StatusProblem? WitnessProblem =>
+        Current is { Role: PairingRole.Primary } pairing ? _witness.ProblemWith(pairing) : null;
 
     /// <summary>Before the program starts here.</summary>
     /// <exception cref="CheckpointFailedException">It may not; the message says why.</exception>
@@ -52,7 +63,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
             PairingRole.Primary when !hasChanged =>
                 await AskAsync(pairing, isNew: _term.Pairing is null, tell, cancellation).ConfigureAwait(false),
             PairingRole.Primary or PairingRole.Backup =>
-                await _witness.ClaimAsync(pairing, tell, cancellation).ConfigureAwait(false),
+                await _witness.ClaimAsync(() => pairing, tell, cancellation).ConfigureAwait(false),
             _ => null,
         };
         _term = new Term(winner is null ? pairing : pairing.WonBy(winner).Write(options.Folder));
@@ -74,7 +85,42 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
         }
     }
 
-    internal void Committed() => _hasCommitted |= Now is not null;
+    /// <summary>The backup has committed too, so it had not taken over, and has stored the offered register.</summary>
+    internal void Committed()
+    {
+        _hasCommitted |= Now is not null;
+        if (_movingTo is { } witness)
+        {
+            Bind(witness.Register);
+            _movingTo = null;
+        }
+    }
+
+    /// <summary>Notices a failover or another register even while no checkpoint is due.</summary>
+    internal Task ProbeAsync(AsyncSignal wanted, CancellationToken cancellation) => _witness.ProbeAsync(
+        () => Current,
+        (pairing, winner) =>
+        {
+            if (winner is not null)
+            {
+                Fail(pairing.Id, $"{winner} has won at the witness.");
+            }
+            else if (OtherRegister() is not null)
+            {
+                wanted.Set();
+            }
+        },
+        cancellation);
+
+    /// <summary>Ends the pairing after a switchover. If the backup has not responded, the witness decides.</summary>
+    /// <returns>Whether the backup has won.</returns>
+    internal async Task<bool> ConcedeAsync(bool hasResponded, CancellationToken cancellation)
+    {
+        Pairing pairing = Current!;
+        string winner = hasResponded ? pairing.Partner : await _witness
+            .ClaimAsync(() => pairing, options.Events.WaitingForWitness, cancellation).ConfigureAwait(false);
+        return End(pairing, winner) == PairingRole.Outdated;
+    }
 
     /// <summary>
     /// Called between two scheduled checkpoints, so that none that began unpaired releases responses.
@@ -85,9 +131,16 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
         {
             _trouble.Reset();
             _term = new Term(Pairing.Begin(options.Settings).Write(options.Folder));
-            (_isToPair, _hasCommitted) = (false, false);
+            (_isToPair, _hasCommitted, _movingTo) = (false, false, null);
             options.Events.PairedAgain(options.Settings.Backup!);
             _paired.Set();
+        }
+
+        if (OtherRegister() is { } witness)
+        {
+            // The backup may have won in the previous register. Only its next commit proves that it has not.
+            _movingTo = Current!.IsBound ? witness : null;
+            Bind(_movingTo is null ? witness.Register : Pairing.NoRegister);
         }
     }
 
@@ -105,13 +158,11 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
             if (_term is { Pairing: { Role: PairingRole.Primary } pairing } term)
             {
                 string winner = await EndOfAsync(pairing, cancellation).ConfigureAwait(false);
-                Pairing over = pairing.WonBy(winner).Write(options.Folder);
-                if (over.Role == PairingRole.Outdated)
+                if (End(pairing, winner) == PairingRole.Outdated)
                 {
                     return winner;
                 }
 
-                _term = new Term(over);
                 options.Events.ContinuingAlone(_why);
                 await term.Over.CancelAsync().ConfigureAwait(false);
                 sender.Disconnect();
@@ -135,6 +186,35 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
 
     public ValueTask DisposeAsync() => _witness.DisposeAsync();
 
+    private BackupPairing ToMessage(Pairing pairing) => new(pairing.Id, NodeName.Parse(options.Node))
+    {
+        Register = _movingTo is { } witness ? witness.Register : pairing.Register,
+    };
+
+    private WitnessAnswer? OtherRegister() =>
+        Current is { Role: PairingRole.Primary } pairing && _witness.Latest is { } latest
+        && latest.Register != pairing.Register ? latest : null;
+
+    private void Bind(UInt128? register)
+    {
+        lock (_writing)
+        {
+            if (Current is { Role: PairingRole.Primary } pairing && pairing.Register != register)
+            {
+                _term = _term with { Pairing = (pairing with { Register = register }).Write(options.Folder) };
+            }
+        }
+    }
+
+    private PairingRole End(Pairing pairing, string winner)
+    {
+        lock (_writing)
+        {
+            _term = new Term(pairing.WonBy(winner).Write(options.Folder));
+            return Current!.Role;
+        }
+    }
+
     /// <summary>
     /// Waits for a failure, claims the pairing, and returns the winner. A lost part looks like a failure of the backup,
     /// but then only the backup could continue. So nothing is claimed until all parts have responded again.
@@ -146,7 +226,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
             await _trouble.Signaled.WaitAsync(cancellation).ConfigureAwait(false);
             if (parts is null || await parts.AreWellAsync(cancellation).ConfigureAwait(false))
             {
-                return await _witness.ClaimAsync(pairing, options.Events.WaitingForWitness, cancellation)
+                return await _witness.ClaimAsync(() => Current!, options.Events.WaitingForWitness, cancellation)
                     .ConfigureAwait(false);
             }
 
@@ -201,7 +281,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
                 {
                     tell(
                         $"Waiting for the witness {pairing.Witness} or the backup {pairing.Partner}. If both are "
-                        + "permanently lost, restart with --alone.");
+                        + $"permanently lost, restart with --alone. The witness: {failed.Message}");
                 }
             }
 
@@ -242,7 +322,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
             {
                 if (told != failed.Message)
                 {
-                    options.Events.CatchUpFailed(told = failed.Message);
+                    options.Events.CatchUpFailed(_why = told = failed.Message);
                 }
 
                 await Task.Delay(FirstPause, options.Time, cancellation).ConfigureAwait(false);

@@ -1,23 +1,31 @@
-using Ccr.Client;
-using Ccr.Protocol.Messages;
-using Ccr.Protocol.Names;
-using Ccr.Transport;
-
 namespace Ccr.Artemis;
 
 /// <summary>
-/// Sends the queries and claims of a primary or a backup to the witness. It keeps its connection, so that a failover
-/// finds it open.
+/// Sends the queries and claims of a primary or a backup to the witness. It believes only the register that the pairing
+/// names: a reinstalled witness has forgotten who won.
 /// </summary>
-internal sealed class WitnessClient(CheckpointServerOptions options) : IFrameSink, IAsyncDisposable
+internal sealed class WitnessClient(CheckpointServerOptions options) : IAsyncDisposable
 {
+    private const string Replaced =
+        "It was reinstalled after the two nodes paired, so it cannot tell which of them may continue.";
+
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan Again = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
 
     private readonly SemaphoreSlim _asking = new(1);
-    private FramedConnection? _connection;
-    private string? _witness;
-    private TaskCompletionSource<BackupVerdict>? _answer;
+    private (string Name, IWitness Witness)? _open;
+    private volatile string? _failure;
+
+    /// <summary>The last answer from any register, or null.</summary>
+    internal WitnessAnswer? Latest { get; private set; }
+
+    /// <summary>Why the witness could not decide a pairing now, according to the last call. Null if it could.</summary>
+    internal StatusProblem? ProblemWith(Pairing pairing) =>
+        (_failure ?? (Latest is { } answer && !pairing.IsDecidedBy(answer) ? Replaced : null)) is { } why
+            ? new(StatusProblem.Witness, $"The witness {pairing.Witness} is unavailable: {why}")
+            : Latest is null ? new(StatusProblem.Starting, $"The witness {pairing.Witness} has not responded yet.")
+            : null;
 
     /// <summary>The winner of a pairing, or null if there is none yet.</summary>
     /// <exception cref="IOException">The witness has not answered; the message says why.</exception>
@@ -26,17 +34,27 @@ internal sealed class WitnessClient(CheckpointServerOptions options) : IFrameSin
 
     /// <summary>Claims a pairing until the witness answers: a claim whose answer is lost may have won.</summary>
     /// <returns>The winner.</returns>
-    internal async Task<string> ClaimAsync(Pairing pairing, Action<string> tell, CancellationToken cancellation) =>
-        (await AskUntilAnsweredAsync(pairing, NodeName.Parse(options.Node), tell, cancellation).ConfigureAwait(false))!;
+    internal async Task<string> ClaimAsync(
+        Func<Pairing> pairing, Action<string> tell, CancellationToken cancellation) =>
+        (await AskUntilAnsweredAsync(pairing, options.Node, tell, cancellation).ConfigureAwait(false))!;
 
-    /// <summary>Claims in the name of a node, or without one only asks, until the witness answers.</summary>
+    /// <summary>
+    /// Claims in the name of a node, or without one only asks, until the witness answers. The pairing is read for each
+    /// attempt, because it may move to another register meanwhile.
+    /// </summary>
     internal async Task<string?> AskUntilAnsweredAsync(
-        Pairing pairing, NodeName? node, Action<string> tell, CancellationToken cancellation)
+        Func<Pairing> current, string? node, Action<string> tell, CancellationToken cancellation)
     {
         for (bool hasTold = false; ; hasTold = true)
         {
+            Pairing pairing = current();
             try
             {
+                if (ProblemWith(pairing) is not null)
+                {
+                    await AskAsync(pairing, cancellation).ConfigureAwait(false); // leave no claim in another register
+                }
+
                 return await SendAsync(pairing, node, cancellation).ConfigureAwait(false);
             }
             catch (IOException failed)
@@ -51,71 +69,65 @@ internal sealed class WitnessClient(CheckpointServerOptions options) : IFrameSin
         }
     }
 
-    /// <inheritdoc/>
-    public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
+    /// <summary>Keeps <see cref="ProblemWith"/> up to date until it is cancelled.</summary>
+    /// <param name="current">The pairing, if there is one.</param>
+    /// <param name="probed">Called after each probe, with the winner if there is one.</param>
+    /// <param name="cancellation">Ends it.</param>
+    internal async Task ProbeAsync(
+        Func<Pairing?> current, Action<Pairing, string?> probed, CancellationToken cancellation)
     {
-        if (BackupMessage.Decode(frame, out _) is not BackupVerdict verdict)
+        while (true)
         {
-            connection.Close("The witness sent an unexpected message.");
-        }
-        else if (connection == _connection)
-        {
-            _answer?.TrySetResult(verdict);
+            if (current() is { } pairing)
+            {
+                try
+                {
+                    probed(pairing, await AskAsync(pairing, cancellation).ConfigureAwait(false));
+                }
+                catch (IOException)
+                {
+                    probed(pairing, null);
+                }
+            }
+
+            await Task.Delay(Latest is null ? ProbeInterval / 4 : ProbeInterval, options.Time, cancellation)
+                .ConfigureAwait(false);
         }
     }
 
     /// <inheritdoc/>
-    public void OnClosed(FramedConnection connection, string reason)
-    {
-        if (connection == _connection)
-        {
-            _answer?.TrySetException(new IOException(reason));
-        }
-    }
+    public ValueTask DisposeAsync() => _open?.Witness.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _connection?.DisposeAsync() ?? ValueTask.CompletedTask;
-
-    private async Task<string?> SendAsync(Pairing pairing, NodeName? node, CancellationToken cancellation)
+    private async Task<string?> SendAsync(Pairing pairing, string? node, CancellationToken cancellation)
     {
         await _asking.WaitAsync(cancellation).ConfigureAwait(false);
         using CancellationTokenSource timeout = new(AnswerTimeout, options.Time);
         using CancellationTokenSource limit =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        WitnessAnswer answer;
         try
         {
-            await ConnectAsync(pairing.Witness, limit.Token).ConfigureAwait(false);
-            _answer = new TaskCompletionSource<BackupVerdict>(TaskCreationOptions.RunContinuationsAsynchronously);
-            _connection!.Send<BackupMessage>(new BackupClaim(pairing.Id, node));
-            _connection.Flush();
-            BackupVerdict verdict = await _answer.Task.WaitAsync(limit.Token).ConfigureAwait(false);
-            return verdict.Pairing == pairing.Id && (node is null || verdict.Winner is not null)
-                ? verdict.Winner?.Value
-                : throw new IOException("Its response does not match the request.");
+            if (_open?.Name != pairing.Witness)
+            {
+                await DisposeAsync().ConfigureAwait(false);
+                (_open, Latest) = (null, null);
+                _open = (pairing.Witness, Witnesses.Open(options, pairing.Witness));
+            }
+
+            answer = await _open.Value.Witness.SendAsync(pairing.Id, node, limit.Token).ConfigureAwait(false);
+            (Latest, _failure) = (answer, null);
         }
-        catch (Exception e) when (e is IOException or CcrRefusedException or OperationCanceledException)
+        catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            _connection?.Close("The witness did not respond.");
             cancellation.ThrowIfCancellationRequested();
-            throw new IOException(
-                e is OperationCanceledException ? $"No response within {AnswerTimeout.TotalSeconds:F0} s." : e.Message,
-                e);
+            _failure = e is IOException ? e.Message : $"No response within {AnswerTimeout.TotalSeconds:F0} s.";
+            throw new IOException(_failure, e);
         }
         finally
         {
             _asking.Release();
         }
-    }
 
-    private async Task ConnectAsync(string witness, CancellationToken cancellation)
-    {
-        if (_connection is not { IsClosed: false } || _witness != witness)
-        {
-            _connection?.Close("The group has a different witness now.");
-            Place place = await ServerAddress
-                .FindAsync(options.LocationSocket!, WitnessServer.NameOn(witness), cancellation).ConfigureAwait(false);
-            _connection = await ServerDialer.DialAsync(options, place, this, cancellation).ConfigureAwait(false);
-            _witness = witness;
-        }
+        return pairing.IsDecidedBy(answer) ? answer.Winner : throw new IOException(Replaced);
     }
 }

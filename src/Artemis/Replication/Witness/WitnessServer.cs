@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -114,7 +115,8 @@ public sealed class WitnessServer : IAsyncDisposable
 
             try
             {
-                connection.Send<BackupMessage>(new BackupVerdict(claim.Pairing, WinnerOf(claim)));
+                connection.Send<BackupMessage>(
+                    new BackupVerdict(claim.Pairing, WinnerOf(claim)) { Register = ReadIdentity() });
                 connection.Flush();
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
@@ -127,6 +129,21 @@ public sealed class WitnessServer : IAsyncDisposable
         public void OnClosed(FramedConnection connection, string reason)
         {
             // Nothing was kept for it.
+        }
+
+        /// <summary>Read for each answer, so that it changes if the directory is emptied at any time.</summary>
+        private UInt128 ReadIdentity()
+        {
+            string path = Path.Combine(folder, "identity");
+            lock (_lock)
+            {
+                if (!File.Exists(path))
+                {
+                    DurableFile.Replace(path, Encoding.UTF8.GetBytes($"{Pairing.NewId():x32}\n"));
+                }
+
+                return UInt128.Parse(File.ReadAllText(path), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+            }
         }
 
         private NodeName? WinnerOf(BackupClaim claim)

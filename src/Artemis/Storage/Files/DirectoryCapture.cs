@@ -15,6 +15,12 @@ internal static class DirectoryCapture
         List<(string Path, FileState State)> inside, CheckpointImage? before, List<CapturedFile> files,
         FileReader reader)
     {
+        foreach (string embedded in ReservedDirectories.Embedded(files.Select(file => file.Version)))
+        {
+            string? parent = Path.GetDirectoryName(embedded);
+            inside.AddRange(inside.Exists(one => one.Path == parent) ? Inside([embedded], "") : []);
+        }
+
         HashSet<FileKey> seen = [.. files.Select(file => file.Version.Key)];
         foreach ((string path, FileState state) in inside.Where(one => seen.Add(one.State.Key)))
         {
@@ -29,12 +35,15 @@ internal static class DirectoryCapture
         }
     }
 
-    /// <summary>What was made since a checkpoint is moved aside.</summary>
+    /// <summary>What was made since a checkpoint is moved aside. Reserved directories stay as they are.</summary>
     internal static void MoveOthers(
         IReadOnlyList<string> folders, string own, CheckpointImage image, DisplacedFiles displaced)
     {
+        List<string> reserved = [];
+        List<(string Path, FileState State)> inside = Inside(folders, own, reserved);
+        ReservedDirectories.DropFrom(image, folders, reserved);
         HashSet<string> paths = [.. image.Files.Values.Select(file => file.Version.Path)];
-        foreach ((string path, FileState state) in Inside(folders, own).Where(one => one.State.IsPlain))
+        foreach ((string path, FileState state) in inside.Where(one => one.State.IsPlain))
         {
             if (!paths.Contains(path) && !image.Files.ContainsKey(state.Key))
             {
@@ -46,15 +55,24 @@ internal static class DirectoryCapture
     /// <summary>Some directories, and all that is in them.</summary>
     /// <param name="folders">Full paths.</param>
     /// <param name="own">The group's own directory, which is no part of them.</param>
-    internal static List<(string Path, FileState State)> Inside(IReadOnlyList<string> folders, string own)
+    /// <param name="reserved">Receives the <see cref="ReservedDirectories"/> that were left out.</param>
+    internal static List<(string Path, FileState State)> Inside(
+        IReadOnlyList<string> folders, string own, List<string>? reserved = null)
     {
-        string inOwn = own + Path.DirectorySeparatorChar;
-        return [.. folders.SelectMany(WithAllIn).Where(one => !one.Path.StartsWith(inOwn, StringComparison.Ordinal))];
+        FileKey? groups = folders.Count == 0 ? null : FileState.Behind(Path.GetDirectoryName(own) ?? "")?.Key;
+        return [.. folders.SelectMany(WithAllIn)];
 
-        static IEnumerable<(string Path, FileState State)> WithAllIn(string folder) =>
+        IEnumerable<(string Path, FileState State)> WithAllIn(string folder) =>
             FileState.Behind(folder) is { IsFolder: true } state
-                ? NamedFiles.AllIn(folder).Append((Path.TrimEndingDirectorySeparator(folder), state))
+                ? NamedFiles.AllIn(folder, IsReserved).Append((Path.TrimEndingDirectorySeparator(folder), state))
                 : [];
+
+        bool IsReserved((string Path, FileState State) folder, List<string> names)
+        {
+            bool isReserved = folder.State.Key == groups || ReservedDirectories.Is(folder.Path, names);
+            reserved?.AddRange(isReserved ? [folder.Path] : []);
+            return isReserved;
+        }
     }
 
     /// <summary>Reads a file that the program itself has not open, unless it holds what it held.</summary>

@@ -146,6 +146,7 @@ public sealed partial class GroupFolder
                     $"Checkpoint {doubtful.Number} is in doubt. Restart the group first, so that it is resolved.");
             }
 
+            LastEarlierSegment = store.Segments.SkipTo(LastEarlierSegment);
             store.Append(
                 new CheckpointsDropped(store.Read(state => state.Checkpoints.Select(c => c.Number).ToArray())));
             store.Compact();

@@ -15,8 +15,11 @@ internal sealed record OpenedGroup(IDisposable Claim, GroupStore Store) : IDispo
         IDisposable claim = folder.Claim();
         try
         {
-            return new OpenedGroup(
-                claim, GroupStore.Open(new DiskDirectory(folder.Root), new DiskDirectory(folder.Segments), settings));
+            long earlier = folder.LastEarlierSegment;
+            GroupStore store =
+                GroupStore.Open(new DiskDirectory(folder.Root), new DiskDirectory(folder.Segments), settings);
+            store.Segments.SkipTo(earlier);
+            return new OpenedGroup(claim, store);
         }
         catch
         {

@@ -162,12 +162,25 @@ public sealed record BackupRunning() : BackupMessage
     /// <summary>What has changed at the group's doors; null: nothing, or nobody has to know.</summary>
     public BackupCallers? Callers { get; init; }
 
+    /// <summary>The sender's findings about the group, in JSON. Empty: it only asks for the backup's.</summary>
+    public ReadOnlyMemory<byte>? Status { get; init; }
+
     private protected override int Alternative => 5;
 
-    private protected override void WriteFields(BerWriter writer) => Callers?.Write(writer, C0);
+    private protected override void WriteFields(BerWriter writer)
+    {
+        Callers?.Write(writer, C0);
+        if (Status is { } status)
+        {
+            writer.WriteOctets(C1, status.Span);
+        }
+    }
 
-    internal static BackupRunning Read(ref BerReader reader) =>
-        new() { Callers = reader.NextIs(C0) ? BackupCallers.Read(ref reader, C0) : null };
+    internal static BackupRunning Read(ref BerReader reader) => new()
+    {
+        Callers = reader.NextIs(C0) ? BackupCallers.Read(ref reader, C0) : null,
+        Status = reader.NextIs(C1) ? reader.ReadMemory(C1) : default(ReadOnlyMemory<byte>?),
+    };
 }
 
 /// <summary>The program has ended by itself, and is not to go on anywhere.</summary>
@@ -176,9 +189,20 @@ public sealed record BackupEnded(int ExitCode) : BackupMessage
 {
     private const int ExitCodeMax = 255;
 
+    /// <summary>Null unless it was ended on purpose. True: the backup is to resume it now.</summary>
+    public bool? Switchover { get; init; }
+
     private protected override int Alternative => 6;
 
-    private protected override void WriteFields(BerWriter writer) => writer.WriteInteger(C0, ExitCode);
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteInteger(C0, ExitCode);
+        if (Switchover is { } switchover)
+        {
+            writer.WriteBoolean(C1, switchover);
+        }
+    }
 
-    internal static BackupEnded Read(ref BerReader reader) => new(reader.ReadInt32(C0, 0, ExitCodeMax));
+    internal static BackupEnded Read(ref BerReader reader) =>
+        new(reader.ReadInt32(C0, 0, ExitCodeMax)) { Switchover = reader.NextIs(C1) ? reader.ReadBoolean(C1) : null };
 }

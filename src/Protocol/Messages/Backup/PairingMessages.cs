@@ -14,32 +14,46 @@ public sealed record BackupPairing(UInt128 Id, NodeName Primary) : IBerValue
 {
     private const int IdOctets = 16;
 
+    /// <summary>The identity of the witness's register that decides. Null with a witness that has none.</summary>
+    public UInt128? Register { get; init; }
+
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
     {
         int mark = writer.Begin(tag);
         WriteId(writer, Id);
         writer.WriteNode(C1, Primary);
+        WriteRegister(writer, Register);
         writer.End(mark);
     }
 
     internal static BackupPairing Read(ref BerReader reader, int tag)
     {
         BerReader inner = reader.Enter(tag);
-        BackupPairing value = new(ReadId(ref inner), inner.ReadNode(C1));
+        BackupPairing value = new(ReadId(ref inner), inner.ReadNode(C1)) { Register = ReadRegister(ref inner) };
         inner.End();
         return value;
     }
 
-    internal static void WriteId(BerWriter writer, UInt128 id)
+    internal static void WriteRegister(BerWriter writer, UInt128? register)
+    {
+        if (register is { } id)
+        {
+            WriteId(writer, id, C2);
+        }
+    }
+
+    internal static UInt128? ReadRegister(ref BerReader reader) => reader.NextIs(C2) ? ReadId(ref reader, C2) : null;
+
+    internal static void WriteId(BerWriter writer, UInt128 id, int tag = C0)
     {
         Span<byte> octets = stackalloc byte[IdOctets];
         BinaryPrimitives.WriteUInt128BigEndian(octets, id);
-        writer.WriteOctets(C0, octets);
+        writer.WriteOctets(tag, octets);
     }
 
-    internal static UInt128 ReadId(ref BerReader reader) =>
-        BinaryPrimitives.TryReadUInt128BigEndian(reader.ReadOctets(C0, IdOctets, IdOctets), out UInt128 id) ? id : 0;
+    internal static UInt128 ReadId(ref BerReader reader, int tag = C0) =>
+        BinaryPrimitives.TryReadUInt128BigEndian(reader.ReadOctets(tag, IdOctets, IdOctets), out UInt128 id) ? id : 0;
 }
 
 /// <summary>Segments that a primary brings outside any action, before it pairs again.</summary>
@@ -81,14 +95,21 @@ public sealed record BackupClaim(UInt128 Pairing, NodeName? Node) : BackupMessag
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BackupVerdict(UInt128 Pairing, NodeName? Winner) : BackupMessage
 {
+    /// <summary>The identity of the witness's register. Null from release 0.2.0.</summary>
+    public UInt128? Register { get; init; }
+
     private protected override int Alternative => 9;
 
     private protected override void WriteFields(BerWriter writer)
     {
         BackupPairing.WriteId(writer, Pairing);
         writer.WriteOptionalNode(C1, Winner);
+        BackupPairing.WriteRegister(writer, Register);
     }
 
     internal static BackupVerdict Read(ref BerReader reader) =>
-        new(BackupPairing.ReadId(ref reader), reader.ReadOptionalNode(C1));
+        new(BackupPairing.ReadId(ref reader), reader.ReadOptionalNode(C1))
+        {
+            Register = BackupPairing.ReadRegister(ref reader),
+        };
 }

@@ -1,0 +1,127 @@
+namespace Ccr.Artemis;
+
+/// <summary>
+/// Ends a running program on purpose: 'stop', 'switchover', and the shutdown of 'up'. Each request returns a sentence
+/// for the operator, or throws <see cref="CheckpointFailedException"/>.
+/// </summary>
+internal sealed class GroupLifecycle(
+    CheckpointServerOptions options, FinalCheckpoint final, CheckpointScheduler scheduler, BackupBranch? backup,
+    DoorSupervisor? doors)
+{
+    private const int SigTerm = 15;
+    private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(90);
+
+    private readonly TaskCompletionSource<ProgramExit?> _ended =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private Task _requests = Task.CompletedTask;
+
+    /// <summary>Null unless the program is being ended on purpose.</summary>
+    internal ProgramEnd? Planned { get; private set; }
+
+    private string Name => options.Folder.Name;
+
+    /// <summary>All participants know of the exit. Null: the server ends first.</summary>
+    internal void Ended(ProgramExit? exit) => _ended.TrySetResult(exit);
+
+    internal Task<string> StopAsync() => InTurnAsync(async () =>
+    {
+        long number = await final.TakeAsync(static () => true, _ended.Task).ConfigureAwait(false) ?? throw NotTaken();
+        await EndAsync(ProgramEnd.Stopped).ConfigureAwait(false);
+        return $"'{Name}' was stopped at checkpoint {number}.";
+    });
+
+    internal Task<string> TerminateAsync() => InTurnAsync(async () =>
+        $"'{Name}' has exited with {(await EndAsync(ProgramEnd.Exited).ConfigureAwait(false)).Code}.");
+
+    internal Task<string> SwitchOverAsync() => InTurnAsync(async () =>
+    {
+        await AwaitBackupAsync().ConfigureAwait(false);
+        long number = await final.TakeAsync(() => backup!.IsPaired, _ended.Task).ConfigureAwait(false)
+            ?? throw NotTaken();
+        return (await EndAsync(ProgramEnd.SwitchedOver).ConfigureAwait(false)).IsTakenOver
+            ? $"{options.Settings.Backup} has taken '{Name}' over at checkpoint {number}."
+            : throw new CheckpointFailedException(
+                $"'{Name}' was stopped at checkpoint {number}, but {options.Settings.Backup} has not confirmed the "
+                + "switchover. Check 'artemis status' on both nodes.");
+    });
+
+    /// <summary>
+    /// The machine is going down, so the program ends in any case. The backup takes over unless that is known to fail.
+    /// </summary>
+    internal Task<string> ShutDownAsync() => InTurnAsync(async () =>
+    {
+        // Behind a door, the last committed checkpoint already covers everything that clients have seen.
+        bool isSaved = await final.TakeAsync(static () => true, _ended.Task).ConfigureAwait(false) is not null
+            || doors is not null;
+        StatusProblem? obstacle = backup?.Obstacles().FirstOrDefault(one => one.Kind is not (StatusProblem.Starting
+            or StatusProblem.NoCheckpoint or StatusProblem.TrialPostponed or StatusProblem.MissingDirectory));
+        ProgramExit exit = await EndAsync(
+            !isSaved ? ProgramEnd.Exited
+            : backup is null || obstacle is not null ? ProgramEnd.Stopped
+            : ProgramEnd.SwitchedOver).ConfigureAwait(false);
+        return exit.IsTakenOver ? $"{options.Settings.Backup} has taken '{Name}' over."
+            : isSaved ? $"'{Name}' was stopped. {obstacle?.Text}".TrimEnd()
+            : $"'{Name}' was terminated, because no final checkpoint was committed.";
+    });
+
+    private async Task<string> InTurnAsync(Func<Task<string>> request)
+    {
+        TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Interlocked.Exchange(ref _requests, done.Task).ConfigureAwait(false);
+        try
+        {
+            return _ended.Task.IsCompleted ? throw NotRunning() : await request().ConfigureAwait(false);
+        }
+        finally
+        {
+            done.SetResult();
+        }
+    }
+
+    /// <summary>Waits for a trial restore that is under way. Any other obstacle rejects the switchover.</summary>
+    private async Task AwaitBackupAsync()
+    {
+        long began = options.Time.GetTimestamp();
+        while ((backup?.Obstacles() ?? [new(StatusProblem.Backup, "The group has no backup.")]) is [_, ..] obstacles)
+        {
+            if (options.Time.GetElapsedTime(began) > TrialTimeout
+                || obstacles.Any(one => one.Kind is not (StatusProblem.Starting or StatusProblem.NoCheckpoint)))
+            {
+                throw new CheckpointFailedException(
+                    $"'{Name}' keeps running here. {string.Join(' ', obstacles.Select(one => one.Text))}");
+            }
+
+            await Task.Delay(StatusPublisher.Interval / 4, options.Time).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<ProgramExit> EndAsync(ProgramEnd how)
+    {
+        int pid = options.Folder.Member ?? throw NotRunning();
+        Planned = how;
+        if (how == ProgramEnd.SwitchedOver && doors is not null)
+        {
+            await doors.PrepareSwitchoverAsync().ConfigureAwait(false);
+        }
+
+        _ = Libc.kill(pid, how == ProgramEnd.Exited ? SigTerm : Libc.SigKill);
+        try
+        {
+            return await _ended.Task.WaitAsync(ExitTimeout, options.Time).ConfigureAwait(false) ?? throw NotRunning();
+        }
+        catch (TimeoutException)
+        {
+            Planned = how == ProgramEnd.Exited ? null : how;
+            throw new CheckpointFailedException(
+                $"The program, process {pid}, has not ended within {ExitTimeout.TotalSeconds:F0} s.");
+        }
+    }
+
+    private CheckpointFailedException NotRunning() => new($"The program of '{Name}' is not running.");
+
+    private CheckpointFailedException NotTaken() => _ended.Task.IsCompleted ? NotRunning() : new(
+        $"'{Name}' keeps running here, because no final checkpoint was committed. "
+        + (scheduler.Failure ?? backup?.Obstacles().FirstOrDefault()?.Text ?? "See 'artemis status'."));
+}

@@ -1,0 +1,84 @@
+namespace Ccr.Artemis;
+
+/// <summary>Finds the problems of the node that runs the program, for <see cref="StatusPublisher"/>.</summary>
+internal sealed class PrimaryChecks(
+    CheckpointServer server, CheckpointScheduler scheduler, CheckpointPipeline pipeline, BackupBranch? backup,
+    AsyncSignal wanted)
+{
+    private static readonly TimeSpan Stalled = TimeSpan.FromSeconds(10);
+
+    private GroupSettings Settings => server.Options.Settings;
+
+    /// <param name="empty">The status to fill in.</param>
+    /// <param name="trial">Null if the backup does the trial restores.</param>
+    internal GroupStatus Run(GroupStatus empty, TrialReport? trial)
+    {
+        if (!server.Jackets.Runs)
+        {
+            StatusProblem absent = server.Options.Folder.Member is { } pid
+                ? new(StatusProblem.NotRunning, $"The program, process {pid}, is not connected to the group's server.")
+                : GroupStatus.NotRunning(server.Options.Folder);
+            return empty with { Problems = [absent] };
+        }
+
+        GroupStatus status = empty with
+        {
+            Problems =
+            [
+                .. CheckpointProblems(), .. StatusProblem.OfNode(server.Store, server.HasManager, trial),
+                .. backup?.Problems() ?? [],
+            ],
+            Notes = [.. Notes()],
+        };
+
+        // A service without clients would otherwise never get its first checkpoint.
+        if (Settings is { Home: null } and ({ Doors.Count: > 0 } or { Witness: not null })
+            && scheduler.Trying == TimeSpan.Zero
+            && (status.Has(StatusProblem.NoCheckpoint) || backup is { NeedsCheckpoint: true }))
+        {
+            wanted.Set();
+        }
+
+        return status;
+    }
+
+    private IEnumerable<StatusProblem> CheckpointProblems()
+    {
+        long takenAtMs = server.Store.Read(state => state.Candidates.LastOrDefault()?.Figures.TakenAtMs ?? 0);
+        TimeSpan age = server.Options.Time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(takenAtMs);
+        if ((scheduler.Failure ?? pipeline.Failure) is { } why)
+        {
+            yield return new(StatusProblem.Checkpoints, $"Checkpoints fail: {why}");
+        }
+        else if (scheduler.Trying > Stalled && age > Stalled)
+        {
+            yield return new(
+                StatusProblem.Checkpoints,
+                $"A checkpoint has been due for over {Stalled.TotalSeconds:F0} s."
+                + (server.CheckpointLock.Holder is { } holder ? $" The transaction {holder} has not ended." : ""));
+        }
+
+        if (Settings is { Home: { } home, Backup: not null })
+        {
+            yield return new(StatusProblem.Primary, $"This node has only a part. Ask for the status on {home}.");
+        }
+    }
+
+    private IEnumerable<string> Notes()
+    {
+        if (Settings is { Home: null, Backup: null })
+        {
+            yield return "The group has no backup, so it would not survive the loss of this machine.";
+        }
+
+        if (Settings is { OwnHost: > 0, Backup: null })
+        {
+            yield return "This covers only this node's part of the group.";
+        }
+
+        if (Settings is { Home: null, EveryMs: 0, Doors.Count: 0 })
+        {
+            yield return "Checkpoints are taken only on request.";
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Transport;
+
+namespace Ccr.Artemis;
+
+/// <summary>Asks what the node in --backup does with the group, while this node does not run the program.</summary>
+internal static class PartnerQuery
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Waits until that node has a checkpoint server for the group. False after the timeout.</summary>
+    internal static async Task<bool> AwaitServingAsync(CheckpointServerOptions options, TimeSpan timeout)
+    {
+        using CancellationTokenSource limit = new(timeout, options.Time);
+        while (!limit.IsCancellationRequested)
+        {
+            try
+            {
+                await Task.Delay(PollInterval, options.Time, limit.Token).ConfigureAwait(false);
+                if ((await FindAsync(options, limit.Token).ConfigureAwait(false)).Kind != BackupServer.Kind)
+                {
+                    return true;
+                }
+            }
+            catch (Exception e) when (e is IOException or CcrRefusedException or OperationCanceledException)
+            {
+                // Between its two roles, the node has no such Server.
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether that node runs the program or has a checkpoint of it. Waits until it responds.</summary>
+    internal static async Task<bool> HasProgramAsync(
+        CheckpointServerOptions options, Action<string> tell, CancellationToken cancellation)
+    {
+        for (bool hasTold = false; ; hasTold = true)
+        {
+            using CancellationTokenSource timeout = new(BackupLimits.ConnectTimeout, options.Time);
+            using CancellationTokenSource limit =
+                CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+            try
+            {
+                Place place = await FindAsync(options, limit.Token).ConfigureAwait(false);
+                return place.Kind != BackupServer.Kind
+                    || !(await AskAsync(options, place, limit.Token).ConfigureAwait(false))
+                        .Has(StatusProblem.NoCheckpoint);
+            }
+            catch (Exception e) when (e is IOException or CcrRefusedException or OperationCanceledException)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                if (!hasTold)
+                {
+                    tell(
+                        $"Waiting for {options.Settings.Backup}, which may have checkpoints of this group. Run "
+                        + $"'artemis up' there too, with the same --backup. {e.Message}");
+                }
+            }
+
+            await Task.Delay(PollInterval * 5, options.Time, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static Task<Place> FindAsync(CheckpointServerOptions options, CancellationToken cancellation) =>
+        ServerAddress.FindAsync(options.LocationSocket!, options.BackupName!, cancellation);
+
+    private static async Task<GroupStatus> AskAsync(
+        CheckpointServerOptions options, Place place, CancellationToken cancellation)
+    {
+        Response response = new();
+        FramedConnection connection =
+            await ServerDialer.DialAsync(options, place, response, cancellation).ConfigureAwait(false);
+        await using (connection.ConfigureAwait(false))
+        {
+            connection.Send<BackupMessage>(new BackupRunning { Status = ReadOnlyMemory<byte>.Empty });
+            connection.Flush();
+            return await response.Status.Task.WaitAsync(cancellation).ConfigureAwait(false)
+                ?? throw new IOException("It has not sent its status.");
+        }
+    }
+
+    private sealed class Response : IFrameSink
+    {
+        internal TaskCompletionSource<GroupStatus?> Status { get; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame) => Status.TrySetResult(
+            BackupMessage.Decode(frame, out _) is BackupRunning { Status: { } bytes }
+                ? GroupStatus.Parse(bytes.Span)
+                : null);
+
+        public void OnClosed(FramedConnection connection, string reason) => Status.TrySetResult(null);
+    }
+}

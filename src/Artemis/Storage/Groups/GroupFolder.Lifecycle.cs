@@ -1,0 +1,61 @@
+using System.Globalization;
+using System.Text;
+
+namespace Ccr.Artemis;
+
+/// <summary>How a program has ended, other than by a crash.</summary>
+internal enum ProgramEnd
+{
+    /// <summary>At a final checkpoint, from which it is to be resumed.</summary>
+    Stopped,
+
+    /// <summary>It has shut itself down, so it is to be started from the beginning.</summary>
+    Exited,
+
+    /// <summary>At a final checkpoint, from which the backup resumes it.</summary>
+    SwitchedOver,
+}
+
+/// <content>The files behind 'status', 'stop' and 'up'.</content>
+public sealed partial class GroupFolder
+{
+    internal string StatusFile => In("status.json");
+
+    internal string ControlSocket => In("control.sock");
+
+    /// <summary>Null while the program runs, and after a crash.</summary>
+    internal ProgramEnd? LastEnd
+    {
+        get => Enum.TryParse(TextOf("last-end"), out ProgramEnd end) ? end : null;
+        set
+        {
+            if (value is null)
+            {
+                File.Delete(In("last-end"));
+            }
+            else
+            {
+                DurableFile.Replace(In("last-end"), Encoding.ASCII.GetBytes($"{value}\n"));
+            }
+        }
+    }
+
+    /// <summary>The highest segment number of earlier runs. The backup may still have their segments.</summary>
+    internal long LastEarlierSegment
+    {
+        get => long.TryParse(TextOf("last-segment"), CultureInfo.InvariantCulture, out long id) ? id : 0;
+        private set => DurableFile.Replace(In("last-segment"), Encoding.ASCII.GetBytes($"{value}\n"));
+    }
+
+    private string? TextOf(string name)
+    {
+        try
+        {
+            return File.Exists(In(name)) ? File.ReadAllText(In(name)) : null;
+        }
+        catch (FileNotFoundException)
+        {
+            return null;
+        }
+    }
+}

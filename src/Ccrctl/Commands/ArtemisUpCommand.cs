@@ -1,0 +1,171 @@
+using System.CommandLine;
+using System.Diagnostics;
+using Ccr.Artemis;
+using Ccr.Client;
+
+namespace Ccr.Ccrctl.Commands;
+
+/// <summary>ccrctl artemis up: the one command that a service manager runs, on both machines of a pair.</summary>
+internal sealed class ArtemisUpCommand(ArtemisOptions options)
+{
+    private const int EveryMsWithoutDoor = 1_000;
+    private const int CrashesMax = 5;
+    private static readonly TimeSpan CrashPeriod = TimeSpan.FromSeconds(30);
+
+    private readonly ArtemisProgramOptions _program = new(options);
+    private readonly Option<string?> _onTakeOver = ArtemisBackupCommand.OnTakeOverOption();
+    private readonly Option<string> _takeOver = new("--take-over")
+    {
+        Description = "as the backup, resume the program when the primary has been silent this long",
+        HelpName = "TIME",
+        DefaultValueFactory = _ => "3s",
+    };
+
+    private readonly Option<bool> _parts = new("--parts")
+    {
+        Description = "let other nodes join the group with parts, at the address of --listen",
+    };
+
+    public Command Create()
+    {
+        Command command = _program.Create(
+            "up", "Starts a program, resumes it, or keeps its backup, as the group's state requires");
+        _program.Outside.DescribeForUp();
+        _program.Every.Description = "time between two checkpoints; by default 1s if the group has no door";
+        command.Options.Add(_takeOver);
+        command.Options.Add(_onTakeOver);
+        command.Options.Add(_parts);
+        command.SetAction(async (parse, cancellation) =>
+        {
+            (GroupSettings settings, ArtemisBackupCommand.Backup backup) = Read(parse);
+            using ArtemisService service = options.Service = new ArtemisService(options.Terminal, cancellation);
+            try
+            {
+                return await RunAsync(parse, settings, backup, service);
+            }
+            catch (OperationCanceledException) when (service.Cancellation.IsCancellationRequested)
+            {
+                return ExitCodes.Done;
+            }
+            catch (Exception failed) when (failed is InvalidDataException or CcrManagerLostException
+                or CcrRefusedException)
+            {
+                throw new CommandFailedException(
+                    failed is CcrManagerLostException ? ExitCodes.Unreachable : ExitCodes.Refused, failed.Message,
+                    failed);
+            }
+        });
+        return command;
+    }
+
+    private (GroupSettings, ArtemisBackupCommand.Backup) Read(ParseResult parse)
+    {
+        (GroupFolder folder, GroupSettings typed) = _program.Read(parse);
+        string? wrong = typed switch
+        {
+            { Backup: not null, Witness: null } =>
+                "With --backup, 'up' needs --witness, which decides the roles after a failure.",
+            { Listen: null } when typed.Backup is not null || parse.GetValue(_parts) =>
+                "Specify with --listen where the other nodes reach this one, such as 10.0.0.1:7403.",
+            _ => typed.Contradiction,
+        };
+        if (wrong is not null)
+        {
+            throw new CommandFailedException(ExitCodes.Usage, wrong);
+        }
+
+        GroupSettings settings = parse.GetValue(_parts) ? typed : typed with { Listen = null, ListenHost = null };
+        return (
+            settings is { EveryMs: 0, Doors.Count: 0 } ? settings with { EveryMs = EveryMsWithoutDoor } : settings,
+            new(folder, new GroupSettings { Node = typed.Node, Keep = typed.Keep }, typed.Listen!, typed.ListenHost,
+                TimeSpan.FromMilliseconds(ArtemisOptions.MillisecondsOf(parse.GetValue(_takeOver), parse)),
+                Fence: null, parse.GetValue(_onTakeOver)));
+    }
+
+    /// <summary>Crashes are handled here and not by the service manager, which would end the door too.</summary>
+    private async Task<int> RunAsync(
+        ParseResult parse, GroupSettings settings, ArtemisBackupCommand.Backup backup, ArtemisService service)
+    {
+        GroupFolder folder = backup.Folder;
+        List<long> crashes = [];
+        for (bool anew = parse.GetValue(_program.Anew); ; anew = false)
+        {
+            ServicePlan plan = await ServicePlan.MakeAsync(folder, settings, Tell, service.Cancellation);
+            plan = anew && plan.Step == ServiceStep.Restart ? plan with { Step = ServiceStep.Run } : plan;
+            int exitCode = await DoAsync(parse, plan, backup, service.Cancellation);
+            if (await service.EndStepAsync())
+            {
+                return ExitCodes.Done;
+            }
+
+            if (IsOutdated(folder) || folder.LastEnd == ProgramEnd.SwitchedOver)
+            {
+                continue;
+            }
+
+            crashes.RemoveAll(at => Stopwatch.GetElapsedTime(at) > CrashPeriod);
+            crashes.Add(Stopwatch.GetTimestamp());
+            if (!PartLimits.IsKilled(exitCode) || crashes.Count > CrashesMax)
+            {
+                return exitCode;
+            }
+
+            Tell($"The program of '{folder.Name}' was killed or has crashed (exit code {exitCode}). Restarting it.");
+        }
+    }
+
+    private async Task<int> DoAsync(
+        ParseResult parse, ServicePlan plan, ArtemisBackupCommand.Backup backup, CancellationToken cancellation)
+    {
+        GroupFolder folder = backup.Folder;
+        try
+        {
+            switch (plan.Step)
+            {
+                case ServiceStep.Backup:
+                    return await ArtemisBackupCommand.RunAsync(options, parse, backup, cancellation);
+                case ServiceStep.Restart:
+                    RequireSameNetwork(ArtemisRunCommands.SettingsOf(folder), plan.Settings);
+                    return await ArtemisRunCommands.GoOnAsync(
+                        options, parse, folder, plan.Settings, (null, false), cancellation);
+                default:
+                    await ResolveInDoubtAsync(folder, plan.Settings, cancellation);
+                    ArtemisRunCommands.RefuseOccupied(folder, anew: true);
+                    return await ArtemisRunCommands.RunAsync(
+                        options, folder, plan.Settings, parse.GetRequiredValue(_program.Program), cancellation);
+            }
+        }
+        catch (CommandFailedException) when (plan is { Step: not ServiceStep.Backup, Settings.Backup: not null }
+            && IsOutdated(folder))
+        {
+            return ExitCodes.Refused; // the witness has named the other node, so the next step is the backup's
+        }
+    }
+
+    /// <summary>A program may exit during a commit. That checkpoint cannot be deleted until it is resolved.</summary>
+    private async Task ResolveInDoubtAsync(GroupFolder folder, GroupSettings settings, CancellationToken cancellation)
+    {
+        if (folder.ReadState().InDoubt.Any())
+        {
+            await using GroupHost host = await GroupHost.StartAsync(
+                folder, settings, new ArtemisServerLog(folder, options.Terminal), [], cancellation);
+            RestartRequest request = new() { Tell = Tell, Launch = _ => throw new UnreachableException() };
+            await new InDoubtResolver(host.Server.Options, host.Server.Store, request).RunAsync(cancellation);
+        }
+    }
+
+    private static bool IsOutdated(GroupFolder folder) => Pairing.Read(folder) is { Role: PairingRole.Outdated };
+
+    private static void RequireSameNetwork(GroupSettings before, GroupSettings now)
+    {
+        if ((before.Doors.Count > 0, before.OwnHost) != (now.Doors.Count > 0, now.OwnHost))
+        {
+            throw new CommandFailedException(
+                ExitCodes.Usage,
+                "A program cannot be resumed with a private network added or removed (--door, --parts). Use the "
+                + "previous options, or start it from the beginning with --anew.");
+        }
+    }
+
+    private void Tell(string line) => options.Terminal.Error.WriteLine($"ccrctl: {line}");
+}
