@@ -122,7 +122,8 @@ public static class CommandLine
             : "");
 
     private static bool IsLauncher(Command command) =>
-        command.Name is "run" or "restart" or "join" && command.Parents.Any(parent => parent.Name == "artemis");
+        command.Name is "run" or "restart" or "join" or "up"
+        && command.Parents.Any(parent => parent.Name == "artemis");
 
     private static string PathOf(Command command) => command is RootCommand ? ""
         : string.Concat(command.Parents.OfType<Command>().Select(PathOf)) + command.Name + " ";

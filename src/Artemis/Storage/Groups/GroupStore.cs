@@ -132,6 +132,10 @@ internal sealed partial class GroupStore : IDisposable
         }
     }
 
+    /// <summary>True if the disk has no room for another checkpoint.</summary>
+    internal bool IsDiskFull =>
+        Segments.Folder.Free <= JacketProtocol.PageBytes + (Settings.SpaceLimitOctets == 0 ? ReservedBytes : 0);
+
     /// <summary>True when compaction is worth its while.</summary>
     internal bool IsCompactionDue => FoldTarget(always: false) is not null;
 

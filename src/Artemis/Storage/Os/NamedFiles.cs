@@ -141,17 +141,28 @@ internal static class NamedFiles
     }
 
     /// <summary>All that is in a directory, and in those inside; links are not followed.</summary>
-    internal static List<(string Path, FileState State)> AllIn(string folder)
+    /// <param name="folder">The directory.</param>
+    /// <param name="skips">Given a subdirectory and its entries, tells whether to leave it out.</param>
+    internal static List<(string Path, FileState State)> AllIn(
+        string folder, Func<(string Path, FileState State), List<string>, bool>? skips = null)
     {
         List<(string Path, FileState State)> all = [];
-        AddAllIn(folder, all);
+        AddAllIn(folder, all, skips);
         return all;
     }
 
-    private static void AddAllIn(string folder, List<(string Path, FileState State)> all)
+    private static void AddAllIn(
+        string folder, List<(string Path, FileState State)> all, Func<(string, FileState), List<string>, bool>? skips)
     {
         using SafeFileHandle open = Folder.Open(folder);
-        foreach (string name in Inside(open, folder))
+        List<string> names = Inside(open, folder);
+        if (all.Count > 0 && skips?.Invoke(all[^1], names) == true)
+        {
+            all.RemoveAt(all.Count - 1);
+            return;
+        }
+
+        foreach (string name in names)
         {
             if (FileState.Under(open, name) is not { } state)
             {
@@ -161,7 +172,7 @@ internal static class NamedFiles
             all.Add((Path.Combine(folder, name), state));
             if (state.IsFolder)
             {
-                AddAllIn(all[^1].Path, all);
+                AddAllIn(all[^1].Path, all, skips);
             }
         }
     }

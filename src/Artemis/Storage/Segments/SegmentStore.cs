@@ -85,6 +85,15 @@ internal sealed class SegmentStore : IDisposable
         }
     }
 
+    /// <summary>Gives new segments higher numbers than this one, and returns the highest number used.</summary>
+    internal long SkipTo(long id)
+    {
+        lock (_lock)
+        {
+            return _lastId = Math.Max(_lastId, id);
+        }
+    }
+
     /// <summary>Begins to write a segment.</summary>
     internal SegmentDraft Begin(long lengthMax = long.MaxValue)
     {
