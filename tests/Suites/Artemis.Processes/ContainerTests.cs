@@ -17,6 +17,8 @@ public sealed class ContainerTests
     private static readonly string Confined =
         Path.Combine(AppContext.BaseDirectory, "programs", "confined");
 
+    private static readonly string Filtered = Path.Combine(AppContext.BaseDirectory, "programs", "filtered");
+
     /// <summary>
     /// The parts of /proc that engines hide, each by a mount over it; a limit of user namespaces belongs to one.
     /// </summary>
@@ -28,7 +30,50 @@ public sealed class ContainerTests
         "unshare --user --map-root-user sh -c 'echo 0 > /proc/sys/user/max_user_namespaces && exec setpriv "
             + "--bounding-set -all --inh-caps -all \"$@\"' sh",
         "sudo sysctl -w user.max_user_namespaces=")]
-    public async Task A_program_that_could_not_be_restarted_is_not_started(string place, string setting)
+    public Task A_program_that_could_not_be_restarted_is_not_started(string place, string setting) =>
+        IsNotStartedAsync(place, "", setting);
+
+    [Theory]
+    [InlineData("'{filtered}' fail 438 0", "SystemCallFilter=pidfd_getfd\n")]
+    [InlineData("'{filtered}' kill 438 0 '{filtered}' kill 165 0", "SystemCallFilter=mount pidfd_getfd\n")]
+    [InlineData("'{filtered}' fail 41 16", "RestrictAddressFamilies=AF_NETLINK\n")]
+    [InlineData("'{filtered}' fail 272 0x80", "(time). In a systemd unit, set RestrictNamespaces=no")]
+    [InlineData("prlimit --nofile=1024", "LimitNOFILE")]
+    [InlineData("prlimit --as=8000000000", "LimitAS")]
+    public Task A_units_setting_that_would_stop_responses_is_named(string place, string setting) => IsNotStartedAsync(
+        place.Replace("{filtered}", Filtered, StringComparison.Ordinal), "--network own", setting);
+
+    [Fact]
+    public Task Root_without_the_capability_for_a_restart_is_rejected()
+    {
+        Prerequisites.Require(Prerequisites.Root);
+        return IsNotStartedAsync("setpriv --bounding-set -sys_time --inh-caps -all", "", "ProtectClock");
+    }
+
+    /// <summary>As with PrivateDevices: standard input is not the node that the program sees as /dev/null.</summary>
+    [Fact]
+    public async Task A_private_dev_null_is_checkpointed()
+    {
+        Prerequisites.Require(Prerequisites.Root);
+        using Work work = new();
+        await using Jacketed program = await Jacketed.ServeAsync(work.Folder);
+        program.Wrapper =
+        [
+            "unshare", "--mount", "sh", "-ec",
+            "exec < /dev/null; mkdir -p dev; mount -t tmpfs dev dev; mknod -m 666 dev/null c 1 3; "
+            + "mount --bind dev/null /dev/null; exec \"$@\"", "sh",
+        ];
+        program.Launch("-- sleep 600");
+        await program.ArrivedAsync();
+
+        await program.TakeAsync();
+        await program.KillAsync();
+        await program.RestartAsync();
+
+        Assert.Equal("/dev/null", ProcFiles.Link($"/proc/{program.Pid}/fd/0"));
+    }
+
+    private static async Task IsNotStartedAsync(string place, string options, string setting)
     {
         if (place.Contains("{ordinary}", StringComparison.Ordinal))
         {
@@ -39,8 +84,8 @@ public sealed class ContainerTests
         string socket = Path.Combine(work.Folder, "socket");
         string command = place.Replace("{confined}", Confined, StringComparison.Ordinal)
             .Replace("{ordinary}", Ordinary, StringComparison.Ordinal)
-            + $" '{JacketFiles.Launcher}' run --socket {socket} --member p --library '{JacketFiles.Library}' -- "
-            + "touch started";
+            + $" '{JacketFiles.Launcher}' run --socket {socket} --member p --library '{JacketFiles.Library}' "
+            + $"{options} -- touch started";
         ProcessStartInfo start = new("/bin/sh", ["-c", command])
         {
             WorkingDirectory = work.Folder,

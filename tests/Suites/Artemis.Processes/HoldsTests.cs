@@ -22,6 +22,16 @@ public sealed class HoldsTests
         "process cut", "process fibre", "sockets itself", "sockets on-its-way",
     ];
 
+    /// <summary>The jacket has to carry some of these from one restart into the next checkpoint.</summary>
+    private static readonly string[] KeptTwice =
+    [
+        "addresses freebind", "addresses freebind-cleared", "addresses reuseport", "addresses shut", "addresses closed",
+        "addresses reset", "addresses portless", "addresses datagram", "addresses mutual", "addresses own-peer",
+        "addresses peer-gone", "addresses waiting", "attributes mapped-lock", "attributes released-lock",
+        "attributes lock-owner", "attributes memfd", "attributes pipe", "attributes deleted-watch",
+        "attributes hints", "service no-forks", "service full", "service few", "service pidfd", "service async-io",
+    ];
+
     private static readonly Dictionary<string, string> Refused = new()
     {
         ["files folder"] = "leads to what is not there any more",
@@ -29,13 +39,34 @@ public sealed class HoldsTests
         ["sockets nameless"] = "has lost that name",
         ["sockets unaccepted"] = "has connected to its own socket",
         ["sockets filter"] = "has a filter",
+        ["addresses first-waiting"] = "has connected to its own socket",
+        ["attributes private-lock"] = "only through a mapping",
+        ["attributes range-lock"] = "only through a mapping",
         ["process sandbox"] = "has installed a sandbox",
         ["process deaf"] = "blocks all signals",
         ["process headless"] = "first thread has exited",
     };
 
     [Fact]
-    public Task Each_comes_back_as_it_was() => AllAsync(Kept, what => KillOnceAsync(what));
+    public Task Each_comes_back_as_it_was() => AllAsync(Kept, what => SurvivesAsync(what));
+
+    [Fact]
+    public Task State_survives_a_second_restart() => AllAsync(KeptTwice, what => SurvivesAsync(what, times: 2));
+
+    [Theory]
+    [InlineData("service cpu-clock")]
+    [InlineData("service wall-clock")]
+    public async Task Threads_that_poll_a_clock_do_not_starve_checkpoints(string what)
+    {
+        using Work work = new();
+        await using Jacketed program = await StartAsync(work, what);
+        await program.TakeAsync();
+        await program.KillAsync();
+        await program.RestartAsync();
+
+        await EndsWellAsync(program, work);
+        Assert.InRange(program.Report.Checkpoints[^1].Number, 1, 20); // each attempt uses a number
+    }
 
     /// <summary>
     /// On older kernels too, such as Debian 12's own: they mark changed pages in another way, and an eventfd does
@@ -45,7 +76,7 @@ public sealed class HoldsTests
     [InlineData("memory given-back", "older")]
     [InlineData("memory given-back", "oldest")]
     [InlineData("events count", "older")]
-    public Task On_an_older_kernel_too(string what, string kernel) => KillOnceAsync(what, kernel);
+    public Task On_an_older_kernel_too(string what, string kernel) => SurvivesAsync(what, kernel);
 
     [Fact]
     public Task What_a_restart_could_not_bring_back_is_refused_and_not_harmed() => AllAsync(
@@ -85,13 +116,17 @@ public sealed class HoldsTests
     private static string IdOf(Jacketed program) =>
         ProcessStatus.Read($"/proc/{program.Pid}")!["NSpid"].Split('\t')[^1];
 
-    private static async Task KillOnceAsync(string what, string? kernel = null)
+    private static async Task SurvivesAsync(string what, string? kernel = null, int times = 1)
     {
         using Work work = new();
         await using Jacketed program = await StartAsync(work, what, kernel);
-        await program.TakeAsync();
-        await program.KillAsync();
-        await program.RestartAsync();
+        for (int i = 0; i < times; i++)
+        {
+            await program.TakeAsync();
+            await program.KillAsync();
+            await program.RestartAsync();
+        }
+
         await EndsWellAsync(program, work);
     }
 

@@ -53,6 +53,9 @@ internal sealed class ProcessStatus
     /// <summary>Null: it is gone, or a zombie.</summary>
     internal static ProcessStatus? OfLiving(int pid) => Read($"/proc/{pid}") is { IsZombie: false } one ? one : null;
 
+    /// <summary>Whether a process is gone, or is exiting after SIGKILL.</summary>
+    internal static bool IsKilled(int pid) => OfLiving(pid) is not { } one || (one.Bits("ShdPnd") & Bit(9)) != 0;
+
     /// <summary>Null: there is none any more.</summary>
     /// <param name="path">"/proc/1000", "/proc/1000/task/1001".</param>
     internal static ProcessStatus? Read(string path) =>

@@ -5,8 +5,9 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include "syscalls.h"
+#include "tcp_lookup.h"
 
-#define PART_BYTES (2ull << 20) /* of each of the two; only what is touched takes memory */
+#define PART_BYTES (4ull << 20) /* of each of the two; only what is touched takes memory */
 _Static_assert(sizeof(struct common) <= PART_BYTES, "what is common is larger than its place");
 
 struct writer in_group_folder(char *to, const char *name)
@@ -43,6 +44,9 @@ static void note_what_was_given(void)
         COMMON->stdio_inode[fd] = file.st_ino;
     }
     RAW(SYS_sched_getaffinity, 0, sizeof COMMON->processors, COMMON->processors);
+    char path[GROUP_PATH_BYTES];
+    in_group_folder(path, COMMON_FOLDER OWN_NETWORK_FILE);
+    COMMON->has_own_network = RAW(SYS_access, path, 0) == 0;
     COMMON->is_begun = 1;
 }
 

@@ -4,6 +4,7 @@
 
 #include "arena.h"
 #include "marks.h"
+#include "socket_notes.h"
 #include "text.h"
 
 #define BOUND_MOST 256
@@ -80,6 +81,12 @@ struct common {
     struct made_queue queues[QUEUES_MOST];
     uint8_t accepts_by_hook[SOCKETS_KNOWN];   /* by the inode of a UNIX listener (save/unaccepted.h) */
     uint8_t hides_messages[SOCKETS_KNOWN];    /* and of another UNIX socket (save/messages.c) */
+    uint32_t socket_notes[SOCKETS_KNOWN];     /* these three: base/socket_notes.h */
+    uint32_t has_aliases;
+    struct socket_alias aliases[ALIASES_MOST];
+    uint32_t has_own_network;
+    uint32_t has_ccr, has_left_group;         /* these and the ports: before/ccr_guard.h */
+    uint8_t listens_on[UINT16_MAX + 1];
     uint32_t needs_cut;                       /* the last one had what only process 1 can save */
     volatile uint32_t held_count, held_round;
     struct held held[HELD_MOST];

@@ -7,7 +7,9 @@
 #define _GNU_SOURCE
 #include "real.h"
 #include "accepting.h"
+#include "ccr_guard.h"
 #include "notes.h"
+#include "socket_notes.h"
 
 #include <netinet/in.h>
 #include <sys/stat.h>
@@ -26,11 +28,23 @@ static void note_membership(int level, int name)
         hooks_note("the program has joined a multicast group, which a restart cannot bring back");
 }
 
+/* The program may turn these off once the socket is bound. */
+static void note_bind_option(int descriptor, int level, int name)
+{
+    if (level == SOL_SOCKET && name == SO_REUSEPORT)
+        socket_note(descriptor, NOTE_REUSEPORT);
+    if ((level == IPPROTO_IP && (name == IP_FREEBIND || name == IP_TRANSPARENT))
+        || (level == IPPROTO_IPV6 && (name == IPV6_FREEBIND || name == IPV6_TRANSPARENT)))
+        socket_note(descriptor, NOTE_FREEBIND);
+}
+
 HOOK int setsockopt(int descriptor, int level, int name, const void *value, socklen_t octets)
 {
     if (level == SOL_SOCKET && (name == SO_RCVTIMEO || name == SO_SNDTIMEO))
         limits_in_use = true;
     int result = real()->setsockopt(descriptor, level, name, value, octets);
+    if (result == 0 && jacket_is_on() && value && octets && *(const char *)value)
+        note_bind_option(descriptor, level, name);
     if (result == 0 && level != SOL_SOCKET)
         note_membership(level, name);
     return result;
@@ -150,6 +164,12 @@ HOOK int connect(int descriptor, const struct sockaddr *address, socklen_t octet
 {
     struct watch watch = watch_begin();
     int result = connect_patiently(descriptor, address, octets);
+    bool is_begun = result == 0 || errno == EINPROGRESS || errno == EINTR;
+    if (is_begun && jacket_is_on() && !ccr_guard_allows(descriptor, address, octets)) {
+        real()->shutdown(descriptor, SHUT_RDWR);
+        errno = EACCES;
+        return -1;
+    }
     if (result == 0 || errno != EISCONN || jacket_generation() == watch.generation)
         return result;
     errno = watch.error;

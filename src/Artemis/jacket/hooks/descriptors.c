@@ -4,6 +4,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "locked_files.h"
 #include "notes.h"
 
 #include <stdarg.h>
@@ -75,8 +76,10 @@ HOOK int dup3(int from, int to, int flags)
 }
 
 /* Asking each descriptor who gets its signals would cost two calls at each checkpoint. */
-static void note_command(int command)
+static void note_command(int descriptor, int command)
 {
+    if ((command == F_OFD_SETLK || command == F_OFD_SETLKW) && jacket_is_on())
+        locked_file_note(descriptor, true);
     if (__builtin_expect(command == F_SETOWN || command == F_SETOWN_EX || command == F_SETSIG, 0))
         hooks_note_owner();
 }
@@ -88,7 +91,7 @@ HOOK int fcntl(int descriptor, int command, ...)
     va_start(arguments, command);
     long argument = va_arg(arguments, long);
     va_end(arguments);
-    note_command(command);
+    note_command(descriptor, command);
     return refuse(descriptor) ? -1 : real()->fcntl(descriptor, command, argument);
 }
 
@@ -98,8 +101,16 @@ HOOK int fcntl64(int descriptor, int command, ...)
     va_start(arguments, command);
     long argument = va_arg(arguments, long);
     va_end(arguments);
-    note_command(command);
+    note_command(descriptor, command);
     return refuse(descriptor) ? -1 : real()->fcntl64(descriptor, command, argument);
+}
+
+HOOK int flock(int descriptor, int operation)
+{
+    int result = real()->flock(descriptor, operation);
+    if (result == 0 && jacket_is_on())
+        locked_file_note(descriptor, false);
+    return result;
 }
 
 static int close_between_ours(unsigned first, unsigned last, int flags)

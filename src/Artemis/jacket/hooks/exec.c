@@ -14,13 +14,15 @@
 extern char **environ;
 
 /* Calls a real exec with the jacket's environment, or with the program's where it gets none. */
-#define EXECUTE(name, searches, programs, call) \
+#define EXECUTE(directory, name, programs, call) \
     do { \
         jacket_before_exec(); \
-        size_t room = next_program_is_given_jacket(name, searches) ? jacket_environment_octets(programs) : 0; \
+        enum next_program next = next_program(directory, name, programs, jacket_is_first()); \
+        size_t room = next == NEXT_WITH_JACKET ? jacket_environment_octets(programs) : 0; \
         char *const *environment = \
             room ? jacket_environment_in(alloca(room), programs, jacket_is_first()) : (char *const *)(programs); \
-        int result = real()->call; \
+        errno = EPERM; \
+        int result = next == NEXT_DENIED ? -1 : real()->call; \
         jacket_exec_failed(); \
         return result; \
     } while (0)
@@ -30,22 +32,22 @@ HOOK int execve(const char *path, char *const *arguments, char *const *programs)
 {
     if (access(path, X_OK) != 0)
         return real()->execve(path, arguments, programs);
-    EXECUTE(path, false, programs, execve(path, arguments, environment));
+    EXECUTE(AT_FDCWD, path, programs, execve(path, arguments, environment));
 }
 
 HOOK int execvpe(const char *name, char *const *arguments, char *const *programs)
 {
-    EXECUTE(name, true, programs, execvpe(name, arguments, environment));
+    EXECUTE(IN_PATH, name, programs, execvpe(name, arguments, environment));
 }
 
 HOOK int fexecve(int descriptor, char *const *arguments, char *const *programs)
 {
-    EXECUTE("", false, programs, fexecve(descriptor, arguments, environment));
+    EXECUTE(descriptor, "", programs, fexecve(descriptor, arguments, environment));
 }
 
 HOOK int execveat(int folder, const char *path, char *const *arguments, char *const *programs, int flags)
 {
-    EXECUTE(folder == AT_FDCWD ? path : "", false, programs, execveat(folder, path, arguments, environment, flags));
+    EXECUTE(folder, path, programs, execveat(folder, path, arguments, environment, flags));
 }
 
 HOOK int execv(const char *path, char *const *arguments)

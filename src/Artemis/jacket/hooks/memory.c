@@ -6,6 +6,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "hints.h"
 #include "notes.h"
 #include "pagemap.h"
 #include "syscalls.h"
@@ -32,6 +33,8 @@ HOOK int madvise(void *address, size_t octets, int advice)
     long result = RAW(SYS_madvise, address, octets, advice);
     if (advice == MADV_REMOVE) /* a checkpoint may have come in between */
         hooks_note_unmarked();
+    if (result == 0)
+        hints_note((uint64_t)address, octets, advice);
     if (advice == GUARD_INSTALL && result == 0)
         hooks_note_guards();
     return (int)answer(result);
@@ -41,7 +44,10 @@ HOOK void *mmap(void *address, size_t octets, int protection, int flags, int des
 {
     if (flags & (MAP_GROWSDOWN | MAP_LOCKED))
         hooks_note_advice();
-    return (void *)answer(RAW(SYS_mmap, address, octets, protection, flags, descriptor, offset));
+    long result = RAW(SYS_mmap, address, octets, protection, flags, descriptor, offset);
+    if (result > 0)
+        hints_forget((uint64_t)result, octets);
+    return (void *)answer(result);
 }
 
 extern __typeof__(mmap) mmap64 __attribute__((visibility("default"), alias("mmap")));
@@ -72,6 +78,8 @@ HOOK int mlock2(const void *address, size_t octets, unsigned flags)
 
 HOOK int mlockall(int flags)
 {
+    if (jacket_is_on() && (flags & MCL_CURRENT))
+        flags |= MCL_ONFAULT; /* or the kernel would populate the whole arena */
     int result = (int)answer(RAW(SYS_mlockall, flags));
     if (result == 0) {
         hooks_note_advice();

@@ -1,6 +1,7 @@
 /*
  * A static or setuid program ignores the jacket, and may hand it on. A loader that is not ours (musl, 32 bits) would
- * fail over it, or complain. None of them tells which files it changes.
+ * fail over it, or complain. Go bypasses the hooks. None of them tells which files it changes.
+ * Behind a door they are denied: no response would leave while one runs, and a restart would repeat its writes.
  */
 #define _GNU_SOURCE
 #include "next_program.h"
@@ -10,19 +11,44 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "allowances.h"
+#include "common.h"
+#include "go_program.h"
 #include "keep.h"
 #include "presence.h"
+#include "spare.h"
 #include "syscalls.h"
 #include "text.h"
 
-enum fit { WEARS_IT, IGNORES_IT, IS_FOREIGN };
-enum { NAME_OCTETS = 512 };
+enum fit { WEARS_IT, IGNORES_IT, IS_FOREIGN, IS_GO };
+enum { NAME_OCTETS = 512, SCRIPTS_MOST = 5 };
 
-static long open_program(const char *path)
+static long open_program(int directory, const char *path)
 {
+    char own[48];
     struct stat file;
-    bool is_program = RAW(SYS_stat, path, &file) == 0 && S_ISREG(file.st_mode) && (file.st_mode & 0111);
-    return is_program ? RAW(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC, 0) : -1;
+    if (!*path) {
+        numbered_path(own, sizeof own, "/proc/self/fd/", (uint64_t)directory, "");
+        path = own;
+    }
+    bool is_program =
+        RAW(SYS_newfstatat, directory, path, &file, 0) == 0 && S_ISREG(file.st_mode) && (file.st_mode & 0111);
+    return is_program ? RAW_SPARE(SYS_openat, directory, path, O_RDONLY | O_CLOEXEC, 0) : -1;
+}
+
+/* Replaces a script by its interpreter. */
+static long follow_scripts(long fd)
+{
+    for (int depth = 0; depth < SCRIPTS_MOST; depth++) {
+        char line[256] = "";
+        if (RAW(SYS_pread64, fd, line, sizeof line - 1, 0) < 2 || !text_starts(line, "#!"))
+            break;
+        char *interpreter = line + 2 + strspn(line + 2, " \t");
+        interpreter[strcspn(interpreter, " \t\n")] = 0;
+        RAW(SYS_close, fd);
+        fd = open_program(AT_FDCWD, interpreter);
+    }
+    return fd;
 }
 
 static long search(const char *name)
@@ -33,7 +59,7 @@ static long search(const char *name)
         size_t length = strcspn(at, ":");
         if (length + strlen(name) + 2 <= sizeof path) {
             strcpy(stpcpy(mempcpy(path, at, length), length ? "/" : ""), name);
-            fd = open_program(path);
+            fd = open_program(AT_FDCWD, path);
         }
         at += length;
     }
@@ -56,6 +82,8 @@ static enum fit fit_of(long fd)
         return WEARS_IT;
     if (head.e_ident[EI_CLASS] != ELFCLASS64 || head.e_machine != EM_X86_64)
         return IS_FOREIGN;
+    if (is_go_program(fd))
+        return IS_GO;
     for (unsigned i = 0; i < head.e_phnum && !*loader; i++)
         if (RAW(SYS_pread64, fd, &part, sizeof part, head.e_phoff + i * sizeof part) > 0 && part.p_type == PT_INTERP)
             RAW(SYS_pread64, fd, loader, sizeof loader - 1, part.p_offset);
@@ -64,14 +92,42 @@ static enum fit fit_of(long fd)
     return !*loader || changes_user(fd) ? IGNORES_IT : WEARS_IT;
 }
 
-bool next_program_is_given_jacket(const char *name, bool searches)
+/* glibc's own static programs. Python and ldd run them to find libraries. */
+static bool is_library_tool(const char *name)
+{
+    const char *base = strrchr(name, '/') ? strrchr(name, '/') + 1 : name;
+    return text_starts(base, "ldconfig") || text_starts(base, "ld-linux");
+}
+
+static void tell_denial(const char *name, enum fit fit)
+{
+    char line[2 * NAME_OCTETS];
+    struct writer writer = write_to(line, sizeof line);
+    write_text(&writer, "jacket: ");
+    write_text(&writer, *name ? name : "the program");
+    write_text(&writer, " is not started. It ");
+    write_text(&writer, fit == IS_GO ? GO_REASON : "is static, setuid or not built for glibc on x86-64, so a restart "
+                                                   "could not undo its file changes");
+    write_text(&writer, ". Run it outside the group. If it exits soon and is safe to repeat, set "
+                        "CCR_ARTEMIS_ALLOW=untracked for it.\n");
+    RAW(SYS_write, 2, line, writer.at - line);
+}
+
+enum next_program next_program(int directory, const char *name, char *const *environment, bool replaces_command)
 {
     if (!jacket_is_on())
-        return false;
-    long fd = searches && !strchr(name, '/') ? search(name) : open_program(name);
+        return NEXT_WITHOUT_JACKET;
+    bool searches = directory == IN_PATH && !strchr(name, '/');
+    long fd = follow_scripts(searches ? search(name) : open_program(directory == IN_PATH ? AT_FDCWD : directory, name));
     enum fit fit = fit_of(fd);
     RAW(SYS_close, fd);
-    if (fit != WEARS_IT)
-        keep_unseen();
-    return fit != IS_FOREIGN;
+    if (fit == WEARS_IT)
+        return NEXT_WITH_JACKET;
+    if ((COMMON->has_own_network || (replaces_command && fit == IS_GO)) && !is_library_tool(name) &&
+        !is_allowed(environment, "untracked")) {
+        tell_denial(name, fit);
+        return NEXT_DENIED;
+    }
+    keep_unseen();
+    return fit == IGNORES_IT ? NEXT_WITH_JACKET : NEXT_WITHOUT_JACKET;
 }

@@ -4,7 +4,15 @@
 
 #include <stdbool.h>
 
-/* Whether to give it the jacket's variables; true for what cannot be read. searches: in PATH, as execvp does. */
-bool next_program_is_given_jacket(const char *name, bool searches);
+enum next_program { NEXT_WITH_JACKET, NEXT_WITHOUT_JACKET, NEXT_DENIED };
+
+/* As the directory: the name is looked up in PATH, as execvp does. */
+#define IN_PATH (-1)
+
+/*
+ * How to execute a file, which is named as for execveat. One that cannot be read gets the jacket's variables. The
+ * reason for a denial is printed. replaces_command: it takes the place of the process that was launched.
+ */
+enum next_program next_program(int directory, const char *name, char *const *environment, bool replaces_command);
 
 #endif

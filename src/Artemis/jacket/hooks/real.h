@@ -22,6 +22,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/file.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/msg.h>
@@ -48,7 +49,7 @@ int __openat_2(int folder, const char *path, int flags);
     X(sigtimedwait) X(signalfd) X(poll) X(ppoll) X(select) X(pselect) X(epoll_wait) X(epoll_pwait) X(epoll_pwait2) \
     X(nanosleep) X(clock_nanosleep) X(pause) X(sem_timedwait) X(sem_clockwait) \
     X(read) X(readv) X(write) X(writev) X(recv) X(recvfrom) X(recvmsg) X(recvmmsg) X(send) X(sendto) X(sendmsg) \
-    X(sendmmsg) X(accept4) X(connect) X(setsockopt) \
+    X(sendmmsg) X(accept4) X(connect) X(setsockopt) X(shutdown) X(listen) X(getsockname) X(getpeername) X(flock) \
     X(close) X(close_range) X(dup) X(dup2) X(dup3) X(fcntl) X(fcntl64) \
     X(timer_create) X(timer_delete) X(timer_settime) X(eventfd) X(pthread_create) X(sigaltstack) \
     X(_Fork) X(clone) X(execve) X(execvpe) X(fexecve) X(execveat) X(posix_spawn) X(posix_spawnp) X(system) X(popen) \

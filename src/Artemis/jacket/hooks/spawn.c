@@ -23,8 +23,8 @@ struct action {
     };
 };
 
-/* The child opens these before it has a jacket. */
-static void keep_what_is_opened(const posix_spawn_file_actions_t *actions)
+/* The child opens these before it has a jacket. Returns the directory that it ends up in. */
+static int keep_what_is_opened(const posix_spawn_file_actions_t *actions)
 {
     const struct action *action = (const struct action *)actions->__actions;
     struct change change = change_begin();
@@ -40,27 +40,30 @@ static void keep_what_is_opened(const posix_spawn_file_actions_t *actions)
         if (folder != before)
             RAW(SYS_close, before);
     }
-    RAW(SYS_close, folder);
     change_end(&change);
+    return (int)folder;
 }
 
 /* No checkpoint comes between what is kept and the child. Its own jacket frees the signal again. */
-#define SPAWN(name, searches) \
+#define SPAWN(name, directory) \
     HOOK int name(pid_t *child, const char *path, const posix_spawn_file_actions_t *actions, \
                   const posix_spawnattr_t *attributes, char *const *arguments, char *const *programs) \
     { \
         mask_own_signal(SIG_BLOCK); \
-        if (actions) \
-            keep_what_is_opened(actions); \
-        size_t room = next_program_is_given_jacket(path, searches) ? jacket_environment_octets(programs) : 0; \
+        int entered = actions ? keep_what_is_opened(actions) : AT_FDCWD; \
+        bool searches = directory == IN_PATH && !strchr(path, '/'); \
+        enum next_program next = next_program(searches ? IN_PATH : entered, path, programs, false); \
+        RAW(SYS_close, entered); \
+        size_t room = next == NEXT_WITH_JACKET ? jacket_environment_octets(programs) : 0; \
         char *const *environment = room ? jacket_environment_in(alloca(room), programs, false) : programs; \
-        int error = real()->name(child, path, actions, attributes, arguments, environment); \
+        int error = next == NEXT_DENIED ? EPERM \
+                                        : real()->name(child, path, actions, attributes, arguments, environment); \
         mask_own_signal(SIG_UNBLOCK); \
         return error; \
     }
 
-SPAWN(posix_spawn, false)
-SPAWN(posix_spawnp, true)
+SPAWN(posix_spawn, AT_FDCWD)
+SPAWN(posix_spawnp, IN_PATH)
 
 enum { ARGUMENT_OCTETS_MAX = 128 << 10 }; /* the kernel's */
 

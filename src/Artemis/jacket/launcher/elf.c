@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "launcher.h"
+#include "../go_program.h"
 
 #include <elf.h>
 #include <limits.h>
@@ -53,38 +54,6 @@ static void refuse_by_interpreter(int file, const Elf64_Phdr *segments, size_t c
          "program.", exe);
 }
 
-static int has_go_note(int file, const Elf64_Phdr *segments, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        Elf64_Nhdr *note = segments[i].p_type == PT_NOTE && segments[i].p_filesz >= sizeof *note + 4
-            ? read_part(file, segments[i].p_offset, segments[i].p_filesz) : NULL;
-        int is_go = note && note->n_namesz == 4 && !memcmp(note + 1, "Go\0\0", 4);
-        free(note);
-        if (is_go)
-            return 1;
-    }
-    return 0;
-}
-
-static int has_go_section(int file, const Elf64_Ehdr *header)
-{
-    size_t count = header->e_shnum;
-    Elf64_Shdr *sections = header->e_shentsize == sizeof *sections
-        ? read_part(file, header->e_shoff, count * sizeof *sections) : NULL;
-    if (!sections || header->e_shstrndx >= count)
-        return 0;
-    const Elf64_Shdr *names_section = &sections[header->e_shstrndx];
-    char *names = read_part(file, names_section->sh_offset, names_section->sh_size);
-    int is_go = 0;
-    for (size_t i = 0; names && i < count && !is_go; i++) {
-        const char *name = sections[i].sh_name < names_section->sh_size ? names + sections[i].sh_name : "";
-        is_go = !strcmp(name, ".go.buildinfo") || !strcmp(name, ".note.go.buildid");
-    }
-    free(names);
-    free(sections);
-    return is_go;
-}
-
 void refuse_by_headers(int file, const char *exe)
 {
     Elf64_Ehdr header = {0};
@@ -96,9 +65,8 @@ void refuse_by_headers(int file, const char *exe)
         ? read_part(file, header.e_phoff, count * sizeof *segments) : NULL;
     if (!segments)
         fail(EXIT_REFUSED, "the program headers of %s cannot be read.", exe);
-    if (has_go_note(file, segments, count) || has_go_section(file, &header))
-        fail(EXIT_REFUSED, "%s is written in Go, whose runtime calls the kernel past the C library: the jacket cannot "
-             "hold it.", exe);
+    if (is_go_program(file))
+        fail(EXIT_REFUSED, "%s " GO_REASON ". Run it outside the group, and reach it through an outbound door.", exe);
     refuse_by_interpreter(file, segments, count, exe);
     free(segments);
 }

@@ -89,6 +89,11 @@ void refuse_by_headers(int file, const char *exe);
 void probe_kernel(char *const *environment);
 void fix_addresses(void);
 
+/* restrictions.c and filters.c: what a systemd unit or a container may forbid. */
+void probe_restrictions(const struct launch *launch, const struct options *options);
+void probe_filters(const struct options *options);
+void probe_loopback(void);
+
 /* async_io.c: needs the capabilities that enter_namespaces leaves. */
 void hide_async_io(char *const *environment);
 

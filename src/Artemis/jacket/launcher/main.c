@@ -132,6 +132,7 @@ int main(int count, char **arguments)
         prepare_run(&options, &launch);
     if (!options.is_group && !options.uses_restorer)
         refuse_unsupported(launch.exe);
+    probe_restrictions(&launch, &options);
     probe_kernel(launch.environment);
     if (!options.restart && options.launch_file)
         write_record(options.launch_file, &launch);

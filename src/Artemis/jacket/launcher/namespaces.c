@@ -65,7 +65,8 @@ static void write_text(const char *path, const char *text)
     if (file < 0 || write(file, text, strlen(text)) != (ssize_t)strlen(text)) {
         int error = errno;
         refuse_by_setting(error);
-        fail(EXIT_KERNEL, "%s cannot be written in the new namespace: %s.", path, strerror(error));
+        fail(EXIT_KERNEL, "%s cannot be written in the new namespace: %s. In a systemd unit, set User= to an ordinary "
+             "user, or remove CapabilityBoundingSet, SecureBits and ProtectClock.", path, strerror(error));
     }
     close(file);
 }
@@ -156,7 +157,8 @@ void enter_namespaces(const struct options *options)
         if (unshare(CLONE_NEWUSER | wanted) != 0) {
             int error = errno;
             refuse_by_setting(error);
-            fail(EXIT_KERNEL, "an ordinary user gets no user namespace here (%s). " IN_CONTAINER, strerror(error));
+            fail(EXIT_KERNEL, "an ordinary user gets no user namespace here (%s). In a systemd unit, remove "
+                 "RestrictNamespaces and RootDirectory. " IN_CONTAINER, strerror(error));
         }
         map_ids(uid, gid);
         in_user_namespace = 1;
@@ -165,8 +167,9 @@ void enter_namespaces(const struct options *options)
         shift_clocks(options);
     /* Mounts of outside still come in, ours do not go out. */
     if (mount("none", "/", NULL, MS_REC | MS_SLAVE, NULL) != 0) {
-        refuse_by_setting(errno);
-        fail(EXIT_KERNEL, "the mount namespace cannot be set apart (%s). " IN_CONTAINER, strerror(errno));
+        int error = errno;
+        refuse_by_setting(error);
+        fail(EXIT_KERNEL, "the mount namespace cannot be set apart (%s). " IN_CONTAINER, strerror(error));
     }
     mount_common(options);
     if (strcmp(options->library, options->library_at)
@@ -189,6 +192,8 @@ void mount_proc(void)
     int error = errno;
     if (readlink("/proc/self", self, sizeof self - 1) < 0 || strcmp(self, "1"))
         fail(EXIT_KERNEL, "no fresh /proc can be mounted for the program (%s), since parts of this one are hidden. "
+             "In a systemd unit without CAP_SYS_ADMIN, turn off ProtectKernelTunables, ProtectKernelLogs, "
+             "ProtectHostname and ProcSubset. "
              IN_CONTAINER, strerror(error));
 }
 

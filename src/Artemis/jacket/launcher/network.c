@@ -66,6 +66,7 @@ void set_up_network(const struct options *options)
     int loopback = raise_loopback(), error = make_all_local(AF_INET, loopback);
     if (error)
         fail(EXIT_KERNEL, "the group's network gets no route: %s.", strerror(error));
+    probe_loopback();
     make_all_local(AF_INET6, loopback); /* a kernel may have none */
     set("ipv6/ip_nonlocal_bind", '1');
     set("ipv4/tcp_syncookies", '0'); /* a connection that waits for its turn can be seen */

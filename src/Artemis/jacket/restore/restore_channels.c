@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include "arena.h"
+#include "ccr_guard.h"
 #include "descriptor_kinds.h"
 #include "end_restart.h"
 #include "endpoints.h"
@@ -17,6 +18,7 @@
 #include "syscalls.h"
 #include "text.h"
 
+#define KERNEL_LARGEFILE 0100000 /* the C library defines O_LARGEFILE as 0 */
 #define LINGER_SECONDS 70 /* TIME_WAIT lasts 60 */
 
 void refill(long fd, const struct descriptor *descriptor)
@@ -102,26 +104,36 @@ static long bind_when_free(long fd, const struct descriptor *descriptor)
     }
 }
 
+static bool is_ip(const struct descriptor *descriptor)
+{
+    return descriptor->domain == AF_INET || descriptor->domain == AF_INET6;
+}
+
 static void bind_to_address(long fd, const struct descriptor *descriptor)
 {
     uint32_t yes = 1;
     RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEPORT, &descriptor->reuse_port, sizeof yes);
+    if (descriptor->reuse_port || (descriptor->notes & NOTE_REUSEPORT))
+        RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEPORT, &yes, sizeof yes);
     socket_options_before_bind(fd, descriptor);
+    if (descriptor->notes & NOTE_FREEBIND)
+        RAW(SYS_setsockopt, fd, IPPROTO_IP, IP_FREEBIND, &yes, sizeof yes);
+    if (is_ip(descriptor) && !endpoint_of(descriptor->address).port)
+        RAW(SYS_setsockopt, fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &yes, sizeof yes);
     long bound = bind_when_free(fd, descriptor);
     if (bound < 0 && !descriptor->peer_length) /* who only sends to one peer may do so from anywhere */
         end_restart(bound == -EADDRINUSE ? "the program's address is taken by another"
                                          : "this machine does not have the program's address", (uint64_t)-bound);
 }
 
-static void bind_again(long fd, const struct descriptor *descriptor)
+void bind_again(long fd, const struct descriptor *descriptor)
 {
     const struct sockaddr_in *internet = (const struct sockaddr_in *)descriptor->address;
     bool has_name = descriptor->domain == AF_UNIX && descriptor->address_length > sizeof(sa_family_t);
     if (has_name && ((const struct sockaddr_un *)internet)->sun_path[0])
         bind_to_name(fd, descriptor);
     else if (has_name || descriptor->domain == AF_NETLINK ||
-             ((descriptor->domain == AF_INET || descriptor->domain == AF_INET6) && internet->sin_port))
+             (is_ip(descriptor) && (internet->sin_port || !is_any_host(endpoint_of(internet)))))
         bind_to_address(fd, descriptor);
 }
 
@@ -133,18 +145,23 @@ long make_socket(const struct descriptor *descriptor)
     if (descriptor->domain == AF_INET6)
         RAW(SYS_setsockopt, fd, IPPROTO_IPV6, IPV6_V6ONLY, &descriptor->only_v6, sizeof descriptor->only_v6);
     bind_again(fd, descriptor);
-    if (descriptor->type == DESCRIPTOR_LISTENER)
-        RAW(SYS_listen, fd, 4096); /* the kernel cuts it to what it allows */
-    RAW(SYS_setsockopt, fd, SOL_SOCKET, SO_REUSEADDR, &descriptor->reuse_address, sizeof descriptor->reuse_address);
+    if (descriptor->type == DESCRIPTOR_LISTENER) {
+        long error = RAW(SYS_listen, fd, 4096); /* the kernel cuts it to what it allows */
+        if (error < 0)
+            end_restart("the program's socket cannot listen on its address again", (uint64_t)-error);
+        ccr_guard_listening((int)fd);
+    }
     if (descriptor->peer_length && descriptor->domain != AF_UNIX) /* those get their messages first */
         RAW(SYS_connect, fd, descriptor->peer_address, descriptor->peer_length);
     return fd;
 }
 
-/* A further open file of the same pipe: opened through the number of its first. */
+/* An end that pipe() made is used as it is. Any other was opened by name, which sets O_LARGEFILE. */
 static long open_again(long end, uint32_t flags)
 {
     char path[64];
+    if (!(flags & KERNEL_LARGEFILE))
+        return RAW(SYS_fcntl, end, F_DUPFD_CLOEXEC, 0);
     numbered_path(path, sizeof path, "/proc/self/fd/", (uint64_t)end, "");
     return RAW(SYS_openat, AT_FDCWD, path, (flags & O_ACCMODE) | O_NONBLOCK | O_CLOEXEC, 0);
 }
@@ -168,12 +185,11 @@ uint64_t restore_pipe(uint64_t index)
     if (in < 0 || out < 0)
         end_restart_file(path, " cannot be recreated", in < 0 ? in : out);
     RAW(SYS_fcntl, out, F_SETPIPE_SZ, first->values[0]);
-    bool filled = false;
-    for (; index < count && all[index].inode == first->inode && all[index].device == first->device; index++) {
-        if (all[index].channel_length && !filled) {
-            refill(out, &all[index]);
-            filled = true;
-        }
+    uint64_t end = index, filled = 0;
+    for (; end < count && all[end].inode == first->inode && all[end].device == first->device; end++)
+        if (all[end].channel_length && !filled++) /* while the writing end is still non-blocking */
+            refill(out, &all[end]);
+    for (; index < end; index++) {
         if (all[index].same_as < 0)
             place_descriptor(open_again(reads(&all[index]) ? in : out, all[index].flags), &all[index]);
     }

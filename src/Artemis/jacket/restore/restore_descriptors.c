@@ -18,6 +18,7 @@
 #include "presence.h"
 #include "restore_captures.h"
 #include "restore_channels.h"
+#include "restore_locks.h"
 #include "restore_loopback.h"
 #include "restore_messages.h"
 #include "restore_numbers.h"
@@ -31,14 +32,44 @@
 
 #define TIMERFD_SET_TICKS _IOW('T', 0, uint64_t) /* linux/timerfd.h, which does not go together with sys/timerfd.h */
 
+/*
+ * The open file that memfd_create returned, for the first descriptor that can be it; else -1. One that is opened again
+ * counts as a writer, and prevents exec.
+ */
+static long original_memfd(const struct descriptor *descriptor)
+{
+    int64_t memfd = descriptor->capture ? TABLE_AT(SCRATCH_MEMFDS, int64_t)[descriptor->capture - 1] : -1;
+    if (memfd < 0 || (descriptor->flags & O_ACCMODE) != O_RDWR)
+        return -1;
+    for (const struct descriptor *one = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor); one < descriptor; one++)
+        if (one->capture == descriptor->capture && (one->flags & O_ACCMODE) == O_RDWR)
+            return -1;
+    return RAW(SYS_fcntl, memfd, F_DUPFD_CLOEXEC, 0);
+}
+
+static void give_memfds_attributes(void)
+{
+    const struct capture *all = PLAN_AT(SECTION_CAPTURES, struct capture);
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_CAPTURES, struct capture); i++) {
+        if (!(all[i].flags & CAPTURE_MEMFD))
+            continue;
+        int64_t memfd = TABLE_AT(SCRATCH_MEMFDS, int64_t)[i], at = all[i].mtime_ns;
+        struct kernel_timespec times[] = {{0, UTIME_OMIT}, {at / 1000000000, at % 1000000000}};
+        RAW(SYS_fchmod, memfd, all[i].mode & 07777);
+        RAW(SYS_utimensat, memfd, 0, times, 0);
+    }
+}
+
 static long make_file(const struct descriptor *descriptor)
 {
     const char *path = plan_string(descriptor->path);
     uint32_t flags = descriptor->flags & ~(uint32_t)(O_CREAT | O_EXCL | O_TRUNC);
     if ((flags & O_TMPFILE) == O_TMPFILE)
         flags &= ~(uint32_t)O_TMPFILE;
-    long fd = descriptor->capture ? open_capture(descriptor->capture, (int)flags | O_NOCTTY)
-                                  : RAW(SYS_openat, AT_FDCWD, path, flags | O_NOCTTY, 0);
+    long fd = original_memfd(descriptor);
+    if (fd < 0)
+        fd = descriptor->capture ? open_capture(descriptor->capture, (int)flags | O_NOCTTY)
+                                 : RAW(SYS_openat, AT_FDCWD, path, flags | O_NOCTTY, 0);
     if (fd >= 0 && !(flags & O_PATH) && !S_ISCHR(descriptor->mode))
         RAW(SYS_lseek, fd, descriptor->position, SEEK_SET);
     return fd;
@@ -142,25 +173,18 @@ static void make_all(const long *given)
             end_restart("a shared descriptor cannot be made", (uint64_t)all[i].fd);
 }
 
-static void take_locks(void)
-{
-    const struct saved_lock *locks = PLAN_AT(SECTION_LOCKS, struct saved_lock);
-    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_LOCKS, struct saved_lock); i++) {
-        struct flock lock = {.l_type = locks[i].exclusive ? F_WRLCK : F_RDLCK, .l_whence = SEEK_SET,
-                             .l_start = (long)locks[i].start, .l_len = (long)locks[i].length};
-        long taken = locks[i].kind == LOCK_WHOLE_FILE
-                         ? RAW(SYS_flock, locks[i].fd, (locks[i].exclusive ? 2 : 1) | 4)
-                         : RAW(SYS_fcntl, locks[i].fd, locks[i].kind == LOCK_POSIX ? F_SETLK : F_OFD_SETLK, &lock);
-        if (taken < 0)
-            end_restart("a file lock that the program held is held by another process now, descriptor",
-                (uint64_t)locks[i].fd);
-    }
-}
-
 /* It may be of another size, and shows something else. */
 static void tell_of_terminal(void)
 {
     RAW(SYS_kill, RAW(SYS_getpid), SIGWINCH);
+}
+
+/* A signal names the descriptor through which O_ASYNC was turned on. */
+static void signal_through(int64_t fd)
+{
+    long flags = RAW(SYS_fcntl, fd, F_GETFL);
+    RAW(SYS_fcntl, fd, F_SETFL, flags & ~O_ASYNC);
+    RAW(SYS_fcntl, fd, F_SETFL, flags | O_ASYNC);
 }
 
 /* Who gets their signals; and the settings of terminals, which the shell has changed since. */
@@ -171,6 +195,8 @@ static void give_settings(void)
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_DESCRIPTORS, struct descriptor); i++) {
         if (all[i].same_as >= 0)
             continue;
+        if (all[i].flags & O_ASYNC)
+            signal_through(all[i].fd);
         if (all[i].owner[1])
             RAW(SYS_fcntl, all[i].fd, F_SETOWN_EX, all[i].owner);
         if (all[i].owner_signal > 0)
@@ -205,19 +231,23 @@ void restore_descriptors(void)
     for (int fd = 0; fd < 3; fd++)
         if (given[fd] >= 0)
             RAW(SYS_close, given[fd]);
-    restore_watches();
-    take_locks();
+    if (ARENA->in_group) /* before the members, which take their own over */
+        restore_locks();
     socket_options_restore();
     restore_datagrams();
 }
 
 void finish_descriptors(void)
 {
+    give_memfds_attributes();
     seal_memfds();
     restore_messages();
     give_settings();
     lock_terminals();
     take_names_away();
+    restore_watches(); /* pidfds exist now, and inotify sees nothing of the restart */
+    if (!ARENA->in_group) /* nothing is closed after this, which would release POSIX locks */
+        restore_locks();
 }
 
 /* The group's own terminals are as they were. */
@@ -247,13 +277,15 @@ void restore_numbers(void)
     }
     RAW(SYS_close_range, highest + 1, ~0u, 0); /* those that were only to be mapped */
     take_common_names_away();
-    take_locks();
+    restore_locks();
 }
 
 void finish_numbers(void)
 {
     const struct number *all = PLAN_AT(SECTION_NUMBERS, struct number);
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_NUMBERS, struct number); i++) {
+        if ((RAW(SYS_fcntl, all[i].fd, F_GETFL) & O_ASYNC) && RAW(SYS_fcntl, all[i].fd, F_GETOWN) == ARENA_OWNER)
+            signal_through(all[i].fd);
         if (!all[i].is_of_process)
             continue;
         long passed = passed_descriptor(all[i].fd);

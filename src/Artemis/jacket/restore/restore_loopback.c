@@ -90,6 +90,7 @@ static void send_unread(long from, long to, const struct descriptor *reader)
 
 static void finish_end(long fd, const struct descriptor *one)
 {
+    set_option(fd, SO_REUSEPORT, one->reuse_port); /* or no further listener could share its port */
     if (one->shut)
         RAW(SYS_shutdown, fd, SHUT_WR);
     place_descriptor(fd, one);

@@ -1,7 +1,9 @@
 #define _GNU_SOURCE
 #include "restore_messages.h"
 #include <fcntl.h>
+#include <sys/wait.h>
 #include "common.h"
+#include "descriptor_kinds.h"
 #include "end_restart.h"
 #include "messages.h"
 #include "passing.h"
@@ -34,7 +36,10 @@ long make_with_other_end(const struct descriptor *descriptor, int type)
 
 long make_lost_socket(const struct descriptor *descriptor)
 {
-    return make_with_other_end(descriptor, (int)descriptor->socket_type);
+    long fd = make_with_other_end(descriptor, (int)descriptor->socket_type);
+    if (fd >= 0 && descriptor->socket_type == SOCK_DGRAM)
+        bind_again(fd, descriptor);
+    return fd;
 }
 
 static uint64_t add_control(uint8_t *control, uint64_t used, int type, const void *octets, uint64_t length)
@@ -130,11 +135,28 @@ static void let_wait(const struct descriptor *listener)
         COMMON->accepts_by_hook[file.st_ino % SOCKETS_KNOWN] = listener->values[2] != 0;
 }
 
+/* For a process that was already reaped, a child that exits at once stands in. */
+static long open_pidfd(const struct descriptor *descriptor)
+{
+    uint32_t flags = descriptor->flags & (O_NONBLOCK | O_EXCL); /* PIDFD_NONBLOCK, PIDFD_THREAD */
+    if (descriptor->values[0])
+        return RAW(SYS_pidfd_open, descriptor->values[0], flags);
+    long child = RAW(SYS_clone, 0, 0, 0, 0, 0);
+    if (child == 0)
+        RAW(SYS_exit_group, 0);
+    if (child < 0)
+        return child;
+    long fd = RAW(SYS_pidfd_open, child, flags);
+    RAW(SYS_wait4, child, 0, __WALL, 0);
+    return fd;
+}
+
 /* The members have inherited a socket in its place. */
 static void open_of_process(const struct descriptor *descriptor)
 {
     const char *path = plan_string(descriptor->path);
-    long fd = RAW(SYS_openat, AT_FDCWD, path, (descriptor->flags & ~(uint32_t)O_CREAT) | O_CLOEXEC, 0);
+    long fd = is_pidfd(path) ? open_pidfd(descriptor)
+        : RAW(SYS_openat, AT_FDCWD, path, (descriptor->flags & ~(uint32_t)O_CREAT) | O_CLOEXEC, 0);
     if (fd < 0 || !pass_descriptor(OTHER_END(descriptor), fd))
         end_restart_file(path, " cannot be opened again", fd < 0 ? fd : 0);
     RAW(SYS_lseek, fd, descriptor->position, SEEK_SET);
@@ -155,7 +177,7 @@ void restore_messages(void)
     FOR_EACH(one) {
         if (one->domain == AF_UNIX && one->type == DESCRIPTOR_SOCKET && one->peer_length)
             connect_box(one);
-        if (one->domain == AF_UNIX && one->type == DESCRIPTOR_PAIR && one->shut)
+        if (one->shut && (one->domain == AF_UNIX || one->type == DESCRIPTOR_SOCKET))
             RAW(SYS_shutdown, one->fd, one->shut == 3 ? SHUT_RDWR : one->shut == 2 ? SHUT_WR : SHUT_RD);
     }
 }

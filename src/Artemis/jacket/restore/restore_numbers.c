@@ -7,7 +7,7 @@
 #include "plan.h"
 #include "syscalls.h"
 
-#define SETTABLE_FLAGS (O_APPEND | O_ASYNC | O_DIRECT | O_NOATIME | O_NONBLOCK)
+#define SETTABLE_FLAGS (O_APPEND | O_DIRECT | O_NOATIME | O_NONBLOCK)
 
 long put_aside(long fd)
 {

@@ -31,11 +31,15 @@ static void dress(const struct thread *thread, const struct process_state *state
     if (state->rseq_length && thread->has_rseq)
         RAW(SYS_rseq, thread->fs_base + (uint64_t)state->rseq_offset, state->rseq_length, 0, RSEQ_SIGNATURE);
     RAW(SYS_prctl, PR_SET_NAME, thread->name, 0, 0, 0);
-    if (thread->policy != SCHED_OTHER)
+    /* Only what differs is set: a unit's filter may forbid these calls. */
+    int32_t priority = 0;
+    RAW(SYS_sched_getparam, 0, &priority);
+    if (thread->policy != RAW(SYS_sched_getscheduler, 0) || thread->priority != priority)
         RAW(SYS_sched_setscheduler, 0, thread->policy, &thread->priority);
-    if (thread->nice)
+    if (thread->nice && thread->nice != 20 - RAW(SYS_getpriority, PRIO_PROCESS, 0))
         RAW(SYS_setpriority, PRIO_PROCESS, 0, thread->nice);
-    RAW(SYS_ioprio_set, 1, 0, thread->io_priority);
+    if (thread->io_priority != RAW(SYS_ioprio_get, 1, 0))
+        RAW(SYS_ioprio_set, 1, 0, thread->io_priority);
     RAW(SYS_prctl, PR_SET_TIMERSLACK, thread->timer_slack_ns, 0, 0, 0);
     for (unsigned i = 0; i < 16; i++)
         if (thread->processors[i]) /* this machine may have fewer: then it runs on all */

@@ -9,21 +9,25 @@
 #include "plan.h"
 #include "restore_channels.h"
 #include "syscalls.h"
+#include "text.h"
 #include "watched.h"
 
 static void watch_by_inotify(const struct watch *watch)
 {
     const uint32_t settable = IN_ALL_EVENTS | IN_EXCL_UNLINK | IN_ONESHOT; /* what inotify keeps */
+    char through[48];
+    numbered_path(through, sizeof through, "/proc/self/fd/", (uint64_t)watch->through, "");
+    const char *path = watch->through < 0 ? plan_string(watch->path) : through;
+    uint32_t follows = watch->through < 0 ? IN_DONT_FOLLOW : 0;
     for (;;) {
-        long number = RAW(SYS_inotify_add_watch, watch->fd, plan_string(watch->path),
-                          (watch->events & settable) | IN_DONT_FOLLOW);
+        long number = RAW(SYS_inotify_add_watch, watch->fd, path, (watch->events & settable) | follows);
         if (number == watch->target)
             break;
         if (number < 0 || number > watch->target)
             end_restart_file(plan_string(watch->path), " cannot be watched by inotify again", number);
         RAW(SYS_inotify_rm_watch, watch->fd, number); /* numbers are given in turn */
     }
-    watched_note(plan_string(watch->path), IN_DONT_FOLLOW);
+    watched_note(path, follows);
     int waiting = 0;
     if (RAW(SYS_ioctl, watch->fd, FIONREAD, &waiting) == 0 && waiting > 0) /* remarks on those just removed */
         RAW(SYS_read, watch->fd, table(SCRATCH_CHANNEL)->data, waiting);

@@ -92,6 +92,18 @@ static void find_addresses(struct descriptor *descriptor)
         descriptor->peer_length = 0; /* only datagrams are sent there again */
 }
 
+static void alias_save(struct descriptor *descriptor)
+{
+    const struct socket_alias *earlier = socket_alias_of(descriptor->fd);
+    if (earlier) {
+        copy_octets(&descriptor->alias, earlier, sizeof *earlier);
+    } else if (descriptor->protocol == IPPROTO_TCP) {
+        descriptor->alias.length = descriptor->address_length;
+        copy_octets(descriptor->alias.own, descriptor->address, IP_ADDRESS_BYTES);
+        copy_octets(descriptor->alias.peer, descriptor->peer_address, IP_ADDRESS_BYTES);
+    }
+}
+
 bool socket_save(struct descriptor *descriptor, const char *info)
 {
     int64_t fd = descriptor->fd;
@@ -109,6 +121,11 @@ bool socket_save(struct descriptor *descriptor, const char *info)
         descriptor->type = DESCRIPTOR_LISTENER;
     else
         descriptor->type = is_stream(descriptor) && connected ? DESCRIPTOR_LOST_SOCKET : DESCRIPTOR_SOCKET;
+    if (descriptor->type == DESCRIPTOR_LOST_SOCKET)
+        alias_save(descriptor);
+    descriptor->notes = socket_notes_of(descriptor->inode);
+    descriptor->shut = descriptor->notes & (NOTE_SHUT_READ | NOTE_SHUT_WRITE);
+    descriptor->reuse_port = option(fd, SOL_SOCKET, SO_REUSEPORT);
     if (descriptor->domain == AF_UNIX && !unix_socket_save(descriptor, connected))
         return false;
     if (descriptor->protocol == IPPROTO_UDP && descriptor->domain != AF_NETLINK && !datagrams_save(descriptor))
@@ -116,7 +133,6 @@ bool socket_save(struct descriptor *descriptor, const char *info)
     if (descriptor->type == DESCRIPTOR_LOST_SOCKET && descriptor->domain != AF_UNIX)
         return true; /* it leads outside, and comes back at its end */
     descriptor->reuse_address = option(fd, SOL_SOCKET, SO_REUSEADDR);
-    descriptor->reuse_port = option(fd, SOL_SOCKET, SO_REUSEPORT);
     if (descriptor->domain == AF_INET6)
         descriptor->only_v6 = option(fd, IPPROTO_IPV6, IPV6_V6ONLY);
     socket_options_save(descriptor);

@@ -9,6 +9,7 @@
 #include <sys/ucontext.h>
 #include "advice.h"
 #include "arena.h"
+#include "ccr_guard.h"
 #include "claims.h"
 #include "common.h"
 #include "conversation.h"
@@ -42,7 +43,7 @@ static bool read_kernel_state(void)
     string_add("");
     return process_save() && (ARENA->in_group ? numbers_save() : descriptors_save()) &&
            maps_read(SECTION_REGIONS, ARENA->start_brk) && advice_save() && guards_save() && captures_save() &&
-           claim_memory();
+           mapped_locks_save() && claim_memory();
 }
 
 /* True when the checkpoint is tentative. */
@@ -55,6 +56,7 @@ static bool take(void)
     if (!ARENA->in_group) /* else process 1 has */
         keep_from_here();
     captures_tell();
+    ccr_guard_saved();
     ARENA->must_be_full = 1; /* from here on the marks of changed pages are used up */
     if (!tracking_scan(full))
         return false;
@@ -82,8 +84,8 @@ static bool is_outside_vdso(void)
 
 static bool stand_still(void)
 {
-    return process_may_be_saved() && threads_stop(asked()->stop_timeout_ms) && threads_may_be_saved() &&
-           is_outside_vdso();
+    return process_may_be_saved() && is_outside_vdso() && threads_stop(asked()->stop_timeout_ms) &&
+           threads_may_be_saved() && is_outside_vdso();
 }
 
 static bool track_from_now(void)

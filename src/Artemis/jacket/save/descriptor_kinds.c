@@ -131,6 +131,9 @@ static bool classify_anonymous(struct descriptor *descriptor, const char *link, 
         descriptor->settime_flags = (uint32_t)read_field(info, "settime flags:", 8, 0);
         return true;
     }
+    if (text_equal(link, "anon_inode:[io_uring]"))
+        return fail(FAILURE_UNSUPPORTED, "The program uses io_uring, which cannot be saved. Start it again without "
+                                         "async-io in CCR_ARTEMIS_ALLOW, so that it falls back to ordinary I/O.");
     if (text_equal(link, "anon_inode:inotify")) {
         descriptor->type = DESCRIPTOR_INOTIFY;
         return inotify_save(descriptor, info);
@@ -146,11 +149,26 @@ static bool is_other_terminal(const struct descriptor *descriptor)
             (ARENA->in_group && RAW(SYS_ioctl, descriptor->fd, TIOCGPGRP, &(int){0}) < 0));
 }
 
+/* Any node of such a device will do. With a private /dev, standard input is a node that the program cannot see. */
+static bool names_standard_device(struct descriptor *descriptor)
+{
+    static const char names[][16] = {"/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom"};
+    struct stat file;
+    for (unsigned i = 0; i < sizeof names / sizeof *names; i++)
+        if (RAW(SYS_stat, names[i], &file) == 0 && S_ISCHR(file.st_mode) && file.st_rdev == descriptor->raw_device) {
+            descriptor->path = string_add(names[i]);
+            return true;
+        }
+    return false;
+}
+
 static bool character_classify(struct descriptor *descriptor, const char *link)
 {
     descriptor->type = DESCRIPTOR_FILE;
     bool plain = device_is_plain(descriptor->raw_device);
     bool null_device = major(descriptor->raw_device) == 1;
+    if (null_device && names_standard_device(descriptor))
+        return true;
     if (!null_device)
         terminal_save(descriptor);
     if ((!null_device || !plain) && is_inherited(descriptor))
@@ -169,6 +187,21 @@ bool is_of_process(const char *link)
     return text_starts(link, "/proc/") && link[6] >= '0' && link[6] <= '9';
 }
 
+bool is_pidfd(const char *link)
+{
+    return text_equal(link, "anon_inode:[pidfd]") || text_starts(link, "pidfd:[");
+}
+
+/* fdinfo shows -1 for a process that was reaped, and 0 for one in another namespace. */
+static bool pidfd_save(struct descriptor *descriptor, const char *info)
+{
+    descriptor->type = DESCRIPTOR_OF_PROCESS;
+    descriptor->values[0] = read_field(info, "Pid:", 10, 0);
+    if (!descriptor->values[0] && !text_find(info, "Pid:\t-1"))
+        return unsupported(descriptor, "a pidfd of a process outside the group");
+    return is_in_cut();
+}
+
 /* It looks like a file in the root folder. */
 static bool is_message_queue(const struct descriptor *descriptor, const char *link)
 {
@@ -178,6 +211,8 @@ static bool is_message_queue(const struct descriptor *descriptor, const char *li
 
 bool descriptor_classify(struct descriptor *descriptor, const char *link, const char *info)
 {
+    if (is_pidfd(link))
+        return pidfd_save(descriptor, info);
     if (S_ISREG(descriptor->mode))
         is_inherited(descriptor); /* for a restart that may not open it */
     descriptor->type = DESCRIPTOR_FILE;

@@ -11,6 +11,7 @@ bool descriptor_classify(struct descriptor *descriptor, const char *link, const 
 bool descriptor_group(struct descriptor *first, uint64_t count);
 /* A file about one process. link: as above. */
 bool is_of_process(const char *link);
+bool is_pidfd(const char *link);
 bool locks_save(const struct descriptor *descriptor, const char *info);
 bool epoll_save(const struct descriptor *descriptor, const char *info);
 bool inotify_save(const struct descriptor *descriptor, const char *info);

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include "socket_notes.h"
 #include "socket_options.h"
 
 enum descriptor_type {
@@ -25,7 +26,7 @@ enum descriptor_type {
     DESCRIPTOR_TTY,      /* whose master is its peer */
     DESCRIPTOR_LOST_TERMINAL, /* its master is outside the group, or closed: it comes back hung up */
     DESCRIPTOR_QUEUE,      /* POSIX messages */
-    DESCRIPTOR_OF_PROCESS, /* in a cut: a file of /proc/PID, which can be opened only when all are built */
+    DESCRIPTOR_OF_PROCESS, /* in a cut: a file of /proc/PID or a pidfd, which can be opened only when all are built */
 };
 
 #define ADDRESS_BYTES 128
@@ -57,11 +58,12 @@ struct descriptor {
     uint64_t channel;      /* where its content stands in SECTION_CHANNELS */
     uint64_t channel_length;
     uint64_t values[4];    /* eventfd: count, semaphore. timerfd: clock, ticks, left, interval (ns). signalfd: mask.
+                              pidfd: the process, or 0 if that was reaped.
                               pipe: capacity. terminal: the process group in the foreground.
                               Tty: at [1], that it is not hung up. queue: most messages, most octets of one.
                               UNIX: inode of its peer, descriptors on their way, whether a hook accepts */
     uint32_t domain, socket_type, protocol, address_length;
-    uint32_t reuse_address, reuse_port, only_v6, padding;
+    uint32_t reuse_address, reuse_port, only_v6, notes; /* enum socket_note */
     uint8_t address[ADDRESS_BYTES];      /* of a terminal: its settings */
     uint8_t peer_address[ADDRESS_BYTES]; /* datagrams: where they go */
     uint32_t peer_length;
@@ -74,6 +76,7 @@ struct descriptor {
     int32_t owner_signal;    /* F_SETSIG */
     uint32_t seals;          /* memfd */
     struct socket_options options;
+    struct socket_alias alias;
 };
 
 /* SECTION_LOCKS. */
@@ -84,7 +87,7 @@ struct saved_lock {
     int32_t fd;
     uint32_t kind;
     uint32_t exclusive;
-    uint32_t padding;
+    uint32_t region; /* 1 + index in SECTION_REGIONS if only that mapping holds it; fd is -1 then */
 };
 
 /* SECTION_WATCHES: of epoll and of inotify. */
@@ -96,7 +99,8 @@ struct watch {
     int32_t target;  /* epoll: descriptor. inotify: the watch's number */
     uint32_t events;
     uint32_t path;   /* inotify: in SECTION_STRINGS */
-    int64_t through; /* epoll: a descriptor of the watched file, where the target is none any more; else -1 */
+    int64_t through; /* epoll: a descriptor of the watched file, where the target is none any more; else -1.
+                        inotify: a descriptor of the watched file, or -1 */
     uint64_t added_by; /* epoll, in a cut: the member that has to add it itself, or 0 */
 };
 
@@ -106,6 +110,8 @@ void descriptors_clear(void);
 bool descriptors_describe(void);
 /* After the memory map was read: which files belong to the checkpoint. */
 bool captures_save(void);
+/* And the locks that only a mapping holds. */
+bool mapped_locks_save(void);
 /* Tells the keeper which files the checkpoint holds. */
 void captures_tell(void);
 

@@ -36,9 +36,12 @@ static bool not_taken(const struct holding *holding, long error)
     ARENA->failure_pid = holding->pid;
     if (error == -EMFILE || error == -EINVAL)
         return fail(FAILURE_SYSTEM, "The program's processes have more files open together than one process may: "
-                                    "raise the hard limit (ulimit -Hn).");
+                                    "raise the hard limit (LimitNOFILE, ulimit -Hn).");
+    if (error == -ESRCH || error == -EBADF || has_ended(holding->pid))
+        return fail(FAILURE_PASSING, "It has ended during the checkpoint.");
     return fail_number(FAILURE_SYSTEM, "The program's descriptors cannot be inspected (pidfd_getfd, error ", -error,
-                       "): it has ended, or the system forbids that (kernel.yama.ptrace_scope=3).");
+                       "). Allow that call in SystemCallFilter or the container's profile, keep CAP_SYS_PTRACE, "
+                       "and set kernel.yama.ptrace_scope below 3.");
 }
 
 /* The process whose descriptors are being taken: its holdings follow each other. */

@@ -35,6 +35,10 @@ static bool lock_save(const struct descriptor *descriptor, const char *at)
     skip_word(&at);
     lock->exclusive = text_starts(at, "WRITE");
     skip_word(&at);
+    const char *owner = at;
+    bool is_own = read_number(&owner, 10) == ARENA_OWNER;
+    if (lock->kind == LOCK_WHOLE_FILE && ARENA->in_group && ARENA_OWNER != 1 && !is_own)
+        table(SECTION_LOCKS)->used -= sizeof *lock; /* process 1 restores it, and its owner takes it over */
     skip_word(&at); /* process */
     skip_word(&at); /* file */
     lock->start = read_number(&at, 10);
@@ -80,7 +84,8 @@ bool inotify_save(const struct descriptor *descriptor, const char *info)
     int waiting = 0;
     if (RAW(SYS_ioctl, descriptor->fd, FIONREAD, &waiting) == 0 && waiting > 0)
         return fail_number(FAILURE_PASSING, "The inotify descriptor ", blame(descriptor->fd),
-                           " has events that were not read yet, which cannot be saved: try again.");
+                           " has unread events, which cannot be saved. No checkpoint is possible until the "
+                           "program has read them.");
     while ((at = text_find(at, "inotify wd:")) != 0) {
         struct watch *watch = table_add(SECTION_WATCHES, sizeof *watch);
         if (!watch)
@@ -92,6 +97,7 @@ bool inotify_save(const struct descriptor *descriptor, const char *info)
         watch->device = (minor & 0xff) | (major << 8) | ((minor & ~0xffull) << 12);
         watch->events = (uint32_t)read_field(at, "mask:", 16, 0);
         watch->path = UINT32_MAX;
+        watch->through = -1;
         at += 11;
     }
     return true;
@@ -160,11 +166,12 @@ static bool inotify_resolve(struct watch *watch)
     for (uint64_t k = 0; k < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); k++)
         if (all[k].inode == watch->data && all[k].device == watch->device) {
             watch->path = all[k].path;
+            watch->through = all[k].fd; /* it may have no name */
             return true;
         }
     watch->path = watched_name(watch->device, watch->data);
     return watch->path || fail_number(FAILURE_UNSUPPORTED, "The inotify descriptor ", blame(watch->fd),
-                                      " watches a file that has gone to another directory, so its name is not known.");
+                                      " watches a file that was deleted or moved to another directory.");
 }
 
 /* A restart has another descriptor in its place when it tells epoll what to watch. */
@@ -173,7 +180,7 @@ static bool watches_no_process(const struct watch *watch)
     const uint32_t *places = TABLE_AT(SCRATCH_SORT, uint32_t);
     const struct descriptor *watched = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor) +
                                        places[watch->through < 0 ? watch->target : watch->through] - 1;
-    if (watched->type != DESCRIPTOR_OF_PROCESS)
+    if (watched->type != DESCRIPTOR_OF_PROCESS || is_pidfd(string_at(watched->path)))
         return true;
     blame(watch->fd);
     return fail_with(FAILURE_UNSUPPORTED, "The program watches ", string_at(watched->path),

@@ -11,9 +11,9 @@
 
 static bool leads_to_process(uint32_t fd)
 {
-    char path[48], link[16] = "";
+    char path[48], link[24] = "";
     numbered_path(path, sizeof path, "/proc/self/fd/", fd, "");
-    return RAW(SYS_readlink, path, link, sizeof link - 1) > 0 && is_of_process(link);
+    return RAW(SYS_readlink, path, link, sizeof link - 1) > 0 && (is_of_process(link) || is_pidfd(link));
 }
 
 /* Locks of the open file are noted too: to take one again through the same open file changes nothing. */

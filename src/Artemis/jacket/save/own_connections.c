@@ -75,9 +75,7 @@ static struct descriptor *socket_at(struct endpoint own, struct endpoint peer)
 /* Negative where the group has no network of its own. */
 static long open_lookups(void)
 {
-    char path[GROUP_PATH_BYTES];
-    in_group_folder(path, COMMON_FOLDER OWN_NETWORK_FILE);
-    return RAW(SYS_access, path, 0) == 0 ? RAW(SYS_socket, AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG) : -1;
+    return COMMON->has_own_network ? RAW(SYS_socket, AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG) : -1;
 }
 
 /* An end in the group's own network that somebody holds who is no member. */

@@ -6,10 +6,14 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include "arena.h"
+#include "ccr_guard.h"
 #include "common.h"
+#include "go_program.h"
+#include "hints.h"
 #include "notes.h"
 #include "posix_timers.h"
 #include "signals.h"
+#include "spare.h"
 #include "syscalls.h"
 #include "text.h"
 #include "threads.h"
@@ -51,9 +55,23 @@ static bool has_no_keys(void)
                                                       "may only be executed, which cannot be saved.");
 }
 
+/* The exec hooks keep the jacket from Go. But a static program, or the loader, passes it on unseen. */
+static bool is_not_go(void)
+{
+    static bool is_checked, is_go;
+    if (!is_checked) {
+        long fd = RAW_SPARE(SYS_openat, AT_FDCWD, "/proc/self/exe", O_RDONLY | O_CLOEXEC, 0);
+        is_go = is_go_program(fd);
+        is_checked = true;
+        RAW(SYS_close, fd);
+    }
+    return !is_go || fail(FAILURE_UNSUPPORTED, "The program " GO_REASON ". Run it outside the group.");
+}
+
 bool process_may_be_saved(void)
 {
-    return (ARENA->in_group || is_alone()) && hooks_allow() && has_no_keys();
+    return (ARENA->in_group || is_alone()) && hooks_allow() && has_no_keys() && is_not_go() &&
+           ccr_guard_may_be_saved();
 }
 
 /*
@@ -145,6 +163,8 @@ static void settings_restore(const struct process_state *state)
     if (read_score() != state->memory_score)
         write_score(state->memory_score);
     register_barriers(state->barriers);
+    hints_repeat();
+    ccr_guard_restored();
     if (state->locked_memory)
         RAW(SYS_mlockall, state->locked_memory);
 }

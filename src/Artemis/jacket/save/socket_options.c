@@ -128,6 +128,10 @@ static void give(const struct descriptor *descriptor)
         give_buffer(fd, SO_RCVBUF, options->numbers[INDEX_RECEIVE_BUFFER]);
     for (int i = INDEX_FIRST_PLAIN; i < OPTIONS; i++)
         give_plain(fd, descriptor, i);
+    if (descriptor->type == DESCRIPTOR_LISTENER || descriptor->type == DESCRIPTOR_SOCKET) { /* all are bound now */
+        set(fd, SOL_SOCKET, SO_REUSEADDR, &descriptor->reuse_address, sizeof descriptor->reuse_address);
+        set(fd, SOL_SOCKET, SO_REUSEPORT, &descriptor->reuse_port, sizeof descriptor->reuse_port);
+    }
     set(fd, SOL_SOCKET, SO_LINGER, options->linger, sizeof options->linger);
     set(fd, SOL_SOCKET, SO_RCVTIMEO, options->receive_limit, sizeof options->receive_limit);
     set(fd, SOL_SOCKET, SO_SNDTIMEO, options->send_limit, sizeof options->send_limit);
@@ -146,6 +150,20 @@ void socket_options_before_bind(int64_t fd, const struct descriptor *descriptor)
     }
 }
 
+static void give_notes(const struct descriptor *descriptor)
+{
+    const struct socket_alias *alias = &descriptor->alias;
+    uint8_t own[IP_ADDRESS_BYTES] = {0}, peer[IP_ADDRESS_BYTES] = {0};
+    if (descriptor->notes)
+        socket_note(descriptor->fd, descriptor->notes);
+    if (!alias->length)
+        return;
+    RAW(SYS_getsockname, descriptor->fd, own, &(uint32_t){sizeof own});
+    RAW(SYS_getpeername, descriptor->fd, peer, &(uint32_t){sizeof peer});
+    if (!same_octets(own, alias->own, alias->length) || !same_octets(peer, alias->peer, alias->length))
+        socket_alias_add(descriptor->fd, alias);
+}
+
 void socket_options_restore(void)
 {
     const struct descriptor *all = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor);
@@ -153,4 +171,6 @@ void socket_options_restore(void)
         if (all[i].socket_type && all[i].same_as < 0 &&
             (all[i].type != DESCRIPTOR_LOST_SOCKET || all[i].domain == AF_UNIX))
             give(&all[i]);
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_DESCRIPTORS, struct descriptor); i++)
+        give_notes(&all[i]);
 }

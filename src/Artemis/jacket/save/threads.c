@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include "arena.h"
 #include "common.h"
+#include "held.h"
 #include "signals.h"
 #include "spare.h"
 #include "syscalls.h"
@@ -172,8 +173,23 @@ static bool count_as_parked(uint32_t round)
     return true;
 }
 
+/*
+ * A thread in the vDSO may hold half of a clock reading. It does not if the vDSO has fallen back to a system call, as
+ * it does for CPU-time clocks. A copy of another kernel's vDSO has no hash, and consists of such calls.
+ */
+static bool reads_vdso_data(uint64_t at)
+{
+    static const uint8_t no_hash[sizeof ARENA->vdso_hash], system_call[] = {0x0f, 0x05};
+    return at >= ARENA->vdso_start && at < ARENA->vdso_end && !same_octets(ARENA->vdso_hash, no_hash, sizeof no_hash) &&
+           !same_octets((const uint8_t *)at - sizeof system_call, system_call, sizeof system_call);
+}
+
 void thread_park(uint32_t round, uint64_t interrupted)
 {
+    if (reads_vdso_data(interrupted) && !held_as(ARENA_OWNER)) {
+        TABLE_AT(SCRATCH_SIGNALLED, uint32_t)[RAW(SYS_gettid)] = 0; /* it runs on, and the leader signals it again */
+        return;
+    }
     struct thread *self = thread_describe(interrupted);
     if (context_save(&self->context) != 0)
         return; /* restarted: back to where the signal struck */
@@ -199,13 +215,9 @@ void threads_let_go(void)
 
 bool threads_in_vdso(void)
 {
-    /* A copy of another kernel's vDSO has no hash. It is ordinary memory, so a thread inside it can be saved. */
-    static const uint8_t no_hash[sizeof ARENA->vdso_hash];
-    if (same_octets(ARENA->vdso_hash, no_hash, sizeof no_hash))
-        return false;
     const struct thread *threads = TABLE_AT(SECTION_THREADS, struct thread);
     for (uint32_t i = 0; i < ARENA->slots; i++)
-        if (threads[i].interrupted >= ARENA->vdso_start && threads[i].interrupted < ARENA->vdso_end)
+        if (reads_vdso_data(threads[i].interrupted))
             return true;
     return false;
 }

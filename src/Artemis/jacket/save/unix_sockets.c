@@ -170,7 +170,7 @@ static bool is_programs(const struct descriptor *listener, uint32_t inode)
     for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); i++)
         if (all[i].device == listener->device && all[i].inode == inode)
             return true;
-    return !inode && ARENA->in_group;
+    return !inode;
 }
 
 /* Others who wait lose their connections at a restart; the program itself would wait for ever. */
@@ -195,7 +195,8 @@ bool unix_listener_save(struct descriptor *listener)
 /* Datagrams may go one way only: to a socket with a name, which is not connected back. */
 static bool is_pair(const struct descriptor *one, const struct descriptor *other)
 {
-    return other && (one->socket_type != SOCK_DGRAM || other->values[0] == (uint32_t)one->inode);
+    return other && other->inode != one->inode &&
+           (one->socket_type != SOCK_DGRAM || other->values[0] == (uint32_t)one->inode);
 }
 
 bool pairs_resolve(void)

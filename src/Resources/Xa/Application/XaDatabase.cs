@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Protocol;
 
 namespace Ccr.Resources.Xa;
@@ -27,6 +28,7 @@ public sealed class XaDatabase
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(dialect);
+        CheckpointNotice.Give();
         if (System.Text.Encoding.UTF8.GetByteCount(name) > Limits.ServerNameOctetsMax)
         {
             throw new ArgumentException(

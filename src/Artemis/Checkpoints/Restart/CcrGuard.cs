@@ -1,0 +1,34 @@
+namespace Ccr.Artemis;
+
+/// <summary>
+/// Rejects a restart that would take a Ccr application back behind what it has told its databases. The jacket leaves
+/// the markers (ccr_guard.h). They are removed with the group's checkpoints.
+/// </summary>
+internal static class CcrGuard
+{
+    private const string Risk =
+        "Restoring it would take Ccr's transaction log back, so a transaction could commit in one database and roll "
+        + "back in another. Nothing was modified.";
+
+    /// <exception cref="CheckpointFailedException">The checkpoint must not be restored.</exception>
+    internal static void Check(CheckpointServerOptions options, GroupStore store, long number)
+    {
+        if (IsMarked("ccr-outside"))
+        {
+            throw new CheckpointFailedException(
+                $"The program uses Ccr, and connected outside its group without a door after checkpoint {number}. "
+                + $"{Risk} Start it with 'run --anew', and Ccr recovers from its log.");
+        }
+
+        bool isCurrent =
+            !options.Folder.HasEnded && number == store.Read(state => state.Candidates.LastOrDefault()?.Number);
+        if (!isCurrent && IsMarked("ccr") && options.Settings.Doors.Any(door => !door.LeadsIn))
+        {
+            throw new CheckpointFailedException(
+                $"The program uses Ccr, and its outbound doors have released output since checkpoint {number}. {Risk} "
+                + "Restart it without --at, or start it with 'run --anew'.");
+        }
+
+        bool IsMarked(string name) => File.Exists(Path.Combine(options.Folder.Root, "before", name));
+    }
+}

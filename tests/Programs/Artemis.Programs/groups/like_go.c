@@ -1,0 +1,9 @@
+/* Has the section by which a Go executable is recognized, so that the tests need no Go compiler. */
+#include <stdio.h>
+
+__attribute__((used, section(".go.buildinfo"))) static const char build_info[] = "none";
+
+int main(void)
+{
+    return puts("it ran") < 0;
+}
