@@ -29,7 +29,8 @@ public sealed class DoorService : IDisposable
         _control = new DoorControlListener(folder.DoorSocket, _poller, Answer);
         _connections = new DoorConnections(_poller, _control.Tell, _time);
         _network = new DoorNetwork(folder, _poller, _connections, _time);
-        _listeners = new InboundListeners(_poller, _connections.Take, _time);
+        _listeners = new InboundListeners(
+            _poller, _connections.Take, () => _connections.All.Count >= DescriptorBudget.Connections, _time);
         _servedAt = _time.GetTimestamp();
     }
 

@@ -8,9 +8,10 @@ namespace Ccr.Artemis;
 /// </summary>
 /// <param name="poller">Watches the listeners.</param>
 /// <param name="take">Takes who has called.</param>
+/// <param name="isFull">Whether further clients have to wait in the backlog.</param>
 /// <param name="time">The clock.</param>
 internal sealed class InboundListeners(
-    Poller poller, Action<Door, NonBlockingSocket, IPEndPoint> take, TimeProvider time)
+    Poller poller, Action<Door, NonBlockingSocket, IPEndPoint> take, Func<bool> isFull, TimeProvider time)
     : IDisposable
 {
     // Until the lease of a killed door has expired, its machine may still answer for the address.
@@ -135,7 +136,7 @@ internal sealed class InboundListeners(
 
     private void Accept(Door door)
     {
-        while (_listeners[door].Accept() is var (socket, caller))
+        while (!isFull() && _listeners[door].Accept() is var (socket, caller))
         {
             take(door, socket, caller);
         }

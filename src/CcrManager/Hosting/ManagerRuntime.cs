@@ -56,6 +56,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _options = options;
         _time = time;
         _logger = logger;
+        CheckpointNotice.Give();
         _layout = new NodeLayout(options.Data);
         _shared = parts.Shared;
         if (_shared is null)

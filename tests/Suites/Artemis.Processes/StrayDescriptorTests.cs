@@ -18,7 +18,7 @@ public sealed class StrayDescriptorTests
         using Work work = new();
         using Process other = Process.Start("sleep", ["1000"]);
         await using Jacketed program = await Jacketed.StartAsync(
-            work.Folder, $"-- {Waits} 9</proc/{other.Id}/task/{other.Id}/comm");
+            work.Folder, $"-- {Waits} 9</proc/{other.Id}/task/{other.Id}/comm 8</proc/{other.Id}/statm");
         await program.TakeAsync();
         other.Kill();
         await other.WaitForExitAsync();

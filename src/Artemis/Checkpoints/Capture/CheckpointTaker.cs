@@ -128,7 +128,8 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
             store.Forget(); // what was copied is lost: the next one must be full
-            throw new CheckpointFailedException(WhyNot(e), e);
+            throw new CheckpointFailedException(
+                alone is not null && ProcessStatus.IsKilled(alone.Pid) ? "The program has ended." : WhyNot(e), e);
         }
         catch (OperationCanceledException)
         {
@@ -172,6 +173,12 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         try
         {
             await cut.RunAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is CheckpointFailedException or IOException
+            && cut.Members.Any(member => ProcessStatus.IsKilled(member.Pid)))
+        {
+            store.Forget();
+            throw new RetryCheckpointException(Failure.Passing, "A process has ended during the checkpoint.");
         }
         catch (CheckpointFailedException) when (SandboxCheck.Objection(ProcessTree.Below(init), init) is { } objection)
         {

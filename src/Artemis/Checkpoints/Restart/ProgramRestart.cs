@@ -66,6 +66,7 @@ internal sealed class ProgramRestart(
         await new InDoubtResolver(options, store, request).RunAsync(cancellation).ConfigureAwait(false);
         using IDisposable still = store.SuspendCompaction(); // the plan names segments by their paths
         long number = Choose();
+        CcrGuard.Check(options, store, number);
         try
         {
             options.Folder.NoteRestarting(true);

@@ -105,7 +105,7 @@ internal sealed class JacketConnection : IDisposable
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             Dispose();
-            throw new IOException($"The program {Pid} is unreachable: {e.Message}", e);
+            throw new IOException($"The program {Pid} has ended, or closed its connection.", e);
         }
     }
 

@@ -10,8 +10,8 @@ namespace Ccr.Artemis.Groups.Doors;
 [Needs("postgres")]
 public sealed class CcrApplicationTests
 {
-    private const string InDirectory = "--Log=log";
-    private const string InDatabase = "--LogDatabase=a";
+    private const string InDirectory = "--Ccr:LogFolder=log";
+    private const string InDatabase = "--Ccr:LogDatabase=a";
     private const string Rows = "SELECT count(*) || ' ' || count(DISTINCT id) || ' ' || max(id) FROM t";
 
     [Theory]
@@ -60,7 +60,9 @@ public sealed class CcrApplicationTests
         Assert.Single(rows.Split(' ').Distinct());
         Assert.Equal(rows, await cluster.ScalarAsync(Rows, "b"));
         Assert.Equal("0", await cluster.ScalarAsync("SELECT count(*) FROM pg_prepared_xacts"));
-        Assert.NotEqual(0, await doored.CcrctlAsync("restart", "p", "--at", $"{doored.Newest}"));
+        long older = GroupReport.Read(doored.Group).Checkpoints
+            .Last(one => one is { Status: CheckpointStatus.Committed, IsNext: false }).Number;
+        Assert.NotEqual(0, await doored.CcrctlAsync("restart", "p", "--at", $"{older}"));
         Assert.Contains("have released output since", doored.Said, StringComparison.Ordinal);
     }
 
@@ -132,8 +134,8 @@ public sealed class CcrApplicationTests
             echo waits; until [ -e go ]; do sleep 0.05; done
             mkfifo answers
             while read -r _ && [ ! -e enough ]; do echo "$((row += 1)) a b"; done < answers |
-              "$DOTNET_ROOT/dotnet" {{ShellWord.Quoted(worker)}} {{log}} \
-              '--Databases:a:Connection={{connection("a")}}' '--Databases:b:Connection={{connection("b")}}' > answers
+              "$DOTNET_ROOT/dotnet" {{ShellWord.Quoted(worker)}} {{log}} --Ccr:Databases:{a,b}:Kind=postgres \
+              '--ConnectionStrings:a={{connection("a")}}' '--ConnectionStrings:b={{connection("b")}}' > answers
             """);
         doored.Run([.. options, "--", "bash", "start"]);
     }
@@ -145,7 +147,7 @@ public sealed class CcrApplicationTests
             async () => doored.Serving.IsCompleted || await CountAsync() >= goal, "more rows commit", 180_000);
         Assert.False(doored.Serving.IsCompleted, doored.Said);
 
-        async Task<int> CountAsync() =>
-            int.Parse(await cluster.ScalarAsync("SELECT count(*) FROM t", "a"), CultureInfo.InvariantCulture);
+        async Task<int> CountAsync() => int.Parse( // each call starts a backend, so it must not poll fast
+            await cluster.ScalarAsync("SELECT count(*), pg_sleep(0.1) FROM t", "a"), CultureInfo.InvariantCulture);
     }
 }
