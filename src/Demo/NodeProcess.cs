@@ -20,12 +20,12 @@ internal sealed class NodeProcess : IDisposable
     private ServiceProcess? _location;
     private ServiceProcess? _files;
 
-    public NodeProcess(string name, string scratch)
+    public NodeProcess(string name, string scratch, bool isOsi = false)
     {
         Name = name;
         Layout = new NodeLayout(Path.Combine(scratch, name));
         Layout.Prepare();
-        Address = $"127.0.0.1:{KeptPort.Take()}";
+        Address = $"{(isOsi ? "osi:" : "")}127.0.0.1:{KeptPort.Take()}";
     }
 
     /// <summary>The node's name.</summary>

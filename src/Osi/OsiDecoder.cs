@@ -1,9 +1,11 @@
+using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Ber;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Osi;
 
-/// <summary>A value above ACSE. Its abstract syntax is null if the stream does not contain the CP.</summary>
-internal sealed record DecodedValue(long? Context, ObjectId? AbstractSyntax, byte[] Bytes);
+/// <summary>A value above ACSE. Its syntax is null if it belongs to another application.</summary>
+internal sealed record DecodedValue(long? Context, Syntax? Syntax, byte[] Bytes);
 
 /// <summary>A control TPDU or a TSDU of a recorded stream.</summary>
 internal sealed record DecodedUnit(int Offset, int Length)
@@ -20,13 +22,14 @@ internal sealed record DecodedUnit(int Offset, int Length)
 /// <summary>Describes a recorded RFC 1006 stream of any application. It does not check the order of PDUs.</summary>
 internal sealed class OsiDecoder
 {
-    private List<ContextProposal> _contexts = [];
+    private readonly Dictionary<long, Syntax?> _syntaxes = [];
 
     private OsiDecoder()
     {
     }
 
-    public static bool Recognizes(ReadOnlySpan<byte> bytes) => bytes is [TpktReader.Version, 0, ..];
+    public static bool Recognizes(ReadOnlySpan<byte> bytes) =>
+        bytes is [TpktReader.Version, 0, _, _, > 1, byte code, ..] && Enum.IsDefined((TpduKind)(code & 0xF0));
 
     /// <summary>Reads one direction of a connection, or the whole TSDUs of both.</summary>
     public static IEnumerable<DecodedUnit> Decode(byte[] stream)
@@ -93,7 +96,8 @@ internal sealed class OsiDecoder
     {
         bool isSetup = spdu.Kind is SpduKind.Connect or SpduKind.Accept or SpduKind.Refuse;
         List<DataValue> values = [];
-        BerStatus status = isSetup ? DescribeSetup(spdu, unit, values) : DataPpdu.Read(spdu.Kind, spdu.UserData, values);
+        BerStatus status = isSetup ? DescribeSetup(spdu, unit, values)
+            : DataPpdu.Read(spdu.Kind, spdu.UserData, values);
         if (!status.Ok)
         {
             unit.Error = $"The presentation PDU is malformed. {status}";
@@ -116,7 +120,7 @@ internal sealed class OsiDecoder
     private BerStatus DescribeSetup(in Spdu spdu, DecodedUnit unit, List<DataValue> values)
     {
         ConnectPpdu ppdu = ConnectPpdu.Read(spdu.Kind, spdu.UserData, out BerStatus status);
-        _contexts = spdu.Kind == SpduKind.Connect ? ppdu.Proposals : _contexts;
+        LearnContexts(ppdu);
         values.AddRange(ppdu.Values);
         unit.Layers.AddRange(ppdu.Proposals.Select(one => $"presentation context {one.Number}: {one.AbstractSyntax}"));
         if (ppdu.Results.Count > 0)
@@ -132,12 +136,34 @@ internal sealed class OsiDecoder
         return status;
     }
 
+    /// <summary>The application context gives the arc. Only an initiator's stream has the list of contexts.</summary>
+    private void LearnContexts(ConnectPpdu ppdu)
+    {
+        AcseApdu? acse = ppdu.Values.Select(value => AcseApdu.Decode(value.Bytes)).FirstOrDefault();
+        OsiIdentifiers identifiers = acse?.Context is { Hex: [.. var arc, '0', '1'] }
+            ? new OsiIdentifiers(new ObjectId(arc))
+            : OsiIdentifiers.Default;
+        ppdu.Proposals.ForEach(one => _syntaxes[one.Number] = identifiers.SyntaxOf(one.AbstractSyntax));
+        if (acse is not { Kind: AcseKind.Aare })
+        {
+            return;
+        }
+
+        foreach (DataValue value in acse.Information)
+        {
+            _syntaxes.TryAdd(value.Context ?? 0, Apdu.Decode(value.Bytes, out _) is InitializeRc ? Syntax.Ccr
+                : ProfileData.Decode(value.Bytes, out _) is RefusalData ? Syntax.Profile
+                : null);
+        }
+    }
+
+    /// <summary>A context that the stream has not defined is assumed to have the number that nodes give it.</summary>
     private DecodedValue WithSyntax(DataValue value) => new(
         value.Context,
-        _contexts.FindIndex(one => one.Number == value.Context) is >= 0 and int at ? _contexts[at].AbstractSyntax : null,
+        _syntaxes.TryGetValue(value.Context ?? 0, out Syntax? syntax) ? syntax : ContextSet.UsualSyntax(value.Context),
         value.Bytes);
 
-    private static string Describe(AcseApdu apdu) => $"ACSE {apdu.Kind.ToString().ToUpperInvariant()}" + apdu.Kind switch
+    private static string Describe(AcseApdu apdu) => $"ACSE {apdu.Kind}".ToUpperInvariant() + apdu.Kind switch
     {
         AcseKind.Aarq => $", context {apdu.Context}, calling {apdu.Sender}, called {apdu.Called}",
         AcseKind.Aare => $", context {apdu.Context}, responding {apdu.Sender}, "

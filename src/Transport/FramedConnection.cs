@@ -212,7 +212,9 @@ public sealed class FramedConnection : IAsyncDisposable
             while (!IsClosed && _pause is null)
             {
                 int limit = _options.FrameOctetsMax;
-                BerError error = BerFrame.Measure(buffer.Pending, out int frameOctets, limit);
+                int frameOctets = buffer.Pending.Length;
+                BerError error = _options.IsUnframed ? BerError.None
+                    : BerFrame.Measure(buffer.Pending, out frameOctets, limit);
                 if (error != BerError.None)
                 {
                     wrong = BerFrame.Complaint(error, frameOctets, limit);

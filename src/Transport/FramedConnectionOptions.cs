@@ -18,6 +18,9 @@ public sealed record FramedConnectionOptions
     /// <summary>Octets of the receive buffer to begin with; it grows as a longer frame comes in.</summary>
     public int ReceiveBufferOctets { get; init; } = TransportLimits.ReceiveBufferOctets;
 
+    /// <summary>True if the sink has its own framing. It then gets the bytes as they arrive.</summary>
+    public bool IsUnframed { get; init; }
+
     /// <summary>What <see cref="FramedConnection.Tag"/> is at the start.</summary>
     public object? Tag { get; init; }
 }

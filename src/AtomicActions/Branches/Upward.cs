@@ -57,7 +57,13 @@ internal sealed class Upward : NodeBranch
     /// </summary>
     internal void Begun(IReadOnlyList<ServerPlace> places)
     {
-        if (State == SubordinateState.UA && !_begunAnswered)
+        if (Association is { Peer.IsPartner: true } && Coordinator.Phase == ActionPhase.Active
+            && places.FirstOrDefault(place => place.Refused is not null) is { Refused: { } why })
+        {
+            // A partner cannot be told that a Server is missing, and would commit without it.
+            Coordinator.Failed(why);
+        }
+        else if (State == SubordinateState.UA && !_begunAnswered)
         {
             _begunAnswered = true;
             Apply(SubordinateEvent.BeginRsp, places: places);

@@ -47,7 +47,14 @@ public sealed record LogFailed(string Reason) : Input;
 /// <param name="Address">Where the peer's manager listens, "HOST:PORT": a hint for the log.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LinkUp(
-    LinkId Link, ManagerIdentity Peer, int PeerLanes, bool OpenedHere, string Address) : Input;
+    LinkId Link, ManagerIdentity Peer, int PeerLanes, bool OpenedHere, string Address) : Input
+{
+    /// <summary>The title of a peer that speaks only standard CCR; null for a node.</summary>
+    internal AeTitle? PartnerTitle { get; init; }
+}
+
+/// <summary>The lane is to end one of its own associations as soon as that is idle, with the code Asked.</summary>
+internal sealed record ReleaseRequested(LinkId Link, long Association) : Input;
 
 /// <summary>A connection ended: LOSS for every association on it (SEM-15).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -49,6 +49,9 @@ internal sealed class Association(Lane lane, Peer peer, long number, bool begunH
 
     internal bool Gone { get; set; }
 
+    /// <summary>It gets no further branch.</summary>
+    internal bool IsRetired { get; set; }
+
     /// <summary>Both ends offered no-change completion.</summary>
     internal bool NochangeOffered { get; set; }
 
@@ -79,7 +82,11 @@ internal sealed class Association(Lane lane, Peer peer, long number, bool begunH
     internal void Release()
     {
         User = null;
-        if (BegunHere && Established && !Gone)
+        if (IsRetired)
+        {
+            Break(RefusalCode.Asked, "The association is no longer needed.");
+        }
+        else if (BegunHere && Established && !Gone)
         {
             Peer.IdleOf((int)(Number & 0xFF)).Push(this);
         }
@@ -125,7 +132,10 @@ internal sealed class Peer(LinkUp up)
 
     internal ManagerIdentity Identity { get; } = up.Peer;
 
-    internal AeTitle Title { get; } = AeTitle.Of(up.Peer.Node);
+    internal AeTitle Title { get; } = up.PartnerTitle ?? AeTitle.Of(up.Peer.Node);
+
+    /// <summary>It speaks only standard CCR, so it gets no user data.</summary>
+    internal bool IsPartner { get; } = up.PartnerTitle is not null;
 
     internal string Label { get; } = WirePhrases.ManagerLabel + up.Peer.Node.Value;
 
@@ -205,6 +215,21 @@ internal sealed class Associations(Lane lane)
             foreach ((IAssociationUser user, AtomicActionId action) in waiting)
             {
                 Acquire(peer, action, user);
+            }
+        }
+
+        lane.Recovery.RetryNow(null, up.Peer.Node);
+    }
+
+    /// <summary>Ends an association now, or after its current branch.</summary>
+    internal void Retire(LinkId link, long number)
+    {
+        if (_peers.GetValueOrDefault(link)?.Associations.GetValueOrDefault(number) is { } association)
+        {
+            association.IsRetired = true;
+            if (association.User is null)
+            {
+                association.Release();
             }
         }
     }

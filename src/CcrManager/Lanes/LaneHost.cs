@@ -208,9 +208,8 @@ internal sealed class LaneHost : IDisposable
         {
             case SendOnLink link:
                 Traffic.MessagesSent++;
-                if (_around.World.ConnectionOf(link.Link) is { } toPeer)
+                if (_around.World.Send(link.Link, link.Message) is { } toPeer)
                 {
-                    toPeer.Send(link.Message);
                     _around.Notices.Sent(link.Message, toPeer);
                     _touched.Add(toPeer);
                     NoteSent(link.Message);

@@ -10,9 +10,9 @@ namespace Ccr.CcrManager.Lanes;
 internal interface ILaneRouter
 {
     /// <summary>
-    /// The connection of a link, or null when it has ended: what was to be sent is then lost (SEM-15).
+    /// Buffers a message, and returns the socket to flush, if any. On a link that has ended it is lost (SEM-15).
     /// </summary>
-    FramedConnection? ConnectionOf(LinkId link);
+    FramedConnection? Send(LinkId link, LinkMessage message);
 
     /// <summary>The connection of a session, or null when it has ended.</summary>
     FramedConnection? ConnectionOf(SessionId session);

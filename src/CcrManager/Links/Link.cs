@@ -2,7 +2,6 @@ using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Lanes;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
-using Ccr.Transport;
 
 namespace Ccr.CcrManager.Links;
 
@@ -19,7 +18,7 @@ internal enum LinkPhase
     Down,
 }
 
-/// <summary>One TCP connection to a peer. All associations on it are begun by whoever opened it.</summary>
+/// <summary>A link to a peer, over TCP or OSI. All associations on it are begun by whoever opened it.</summary>
 internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long openedAt)
 {
     private long _heardAt = openedAt;
@@ -34,7 +33,7 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     public NodeName Expected { get; } = expected;
 
     /// <summary>Its connection, from the moment it is open.</summary>
-    public FramedConnection? Connection { get; set; }
+    public ILinkConnection? Connection { get; set; }
 
     /// <summary>How far it has come; changed under the table's lock.</summary>
     public LinkPhase Phase { get; set; }
@@ -58,11 +57,6 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     /// What the peer has said of itself, while it is asked whether its log goes on from what was seen.
     /// </summary>
     public LinkHelloFacts? Asked { get; set; }
-
-    /// <summary>
-    /// How far this node's log was forced when the peer was told last; more is told before it matters.
-    /// </summary>
-    public long ToldPosition;
 
     /// <summary>Its share of the lanes' inboxes.</summary>
     public Inflow Inflow { get; } = new(ManagerLimits.LinkInputsMax, ManagerLimits.InputOctetsMax);

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Lanes;
+using Ccr.Client.Settings;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -209,7 +210,8 @@ internal sealed partial class LinkDialer : IAsyncDisposable
 
     private void Dial(Target target)
     {
-        if (target.IsDialing || _stopping.IsCancellationRequested || target.Node == _table.Self.Node)
+        if (target.IsDialing || _stopping.IsCancellationRequested || target.Node == _table.Self.Node
+            || _table.Osi.IsPartner(target.Node))
         {
             return;
         }
@@ -285,7 +287,8 @@ internal sealed partial class LinkDialer : IAsyncDisposable
 
     private async Task GreetAsync(NodeName node, string address, CancellationToken token)
     {
-        Carrier carrier = await FrameDialer.ConnectToNodeAsync("tcp:" + address, node, _credentials, token)
+        string? osi = ListenAddresses.OsiPart(address);
+        Carrier carrier = await FrameDialer.ConnectToNodeAsync("tcp:" + (osi ?? address), node, _credentials, token)
             .ConfigureAwait(false);
         Link? link = _table.Add(openedHere: true, node);
         if (link is null)
@@ -295,8 +298,9 @@ internal sealed partial class LinkDialer : IAsyncDisposable
                 $"{_table.Self.Node} has {ManagerLimits.LinksMax} links, which is the limit.");
         }
 
-        FramedConnectionOptions options = new() { Tag = link };
-        FramedConnection connection = FramedConnection.Start(carrier, Sink!, options);
+        FramedConnection connection = osi is null
+            ? FramedConnection.Start(carrier, Sink!, new FramedConnectionOptions { Tag = link })
+            : _table.Osi.OpenLink(link, carrier, osi);
         try
         {
             Refusal? refusal = await link.Greeted.Task.WaitAsync(token).ConfigureAwait(false);
@@ -325,15 +329,15 @@ internal sealed partial class LinkDialer : IAsyncDisposable
 
     /// <summary>
     /// Where the node may be, the newest word first: a roster, its announcement, the configuration, the log's hint.
+    /// A peer that is configured with an OSI address is called over OSI only.
     /// </summary>
     private List<string> AddressesOf(Target target)
     {
-        string[] candidates =
-        [
-            target.Listed, _table.Book.Find(target.Node)?.Address ?? "",
-            _configured.GetValueOrDefault(target.Node, ""), target.Hint,
-        ];
-        return [.. candidates.Where(address => address.Length > 0).Distinct()];
+        string configured = _configured.GetValueOrDefault(target.Node, "");
+        string[] candidates = [target.Listed, _table.Book.Find(target.Node)?.Address ?? "", configured, target.Hint];
+        return [.. candidates.Where(one => IsOsi(configured) ? IsOsi(one) : one.Length > 0).Distinct()];
+
+        static bool IsOsi(string address) => ListenAddresses.OsiPart(address) is not null;
     }
 
     private void Ended(Target target, string? failure)

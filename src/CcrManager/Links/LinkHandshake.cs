@@ -187,6 +187,13 @@ internal sealed class LinkHandshake(
                 + $"{ManagerLimits.ProtocolVersion}: run the same release on both.");
         }
 
+        if (table.Osi.IsPartner(peer.Identity.Node))
+        {
+            return new Refusal(
+                RefusalCode.NotPermitted,
+                $"{peer.Identity.Node} is the name of a partner of {table.Self.Node}, so no node can have it.");
+        }
+
         return link.Connection!.Peer is { } proved && !proved.SpeaksFor(peer.Identity.Node)
             ? new Refusal(
                 RefusalCode.NotPermitted,

@@ -37,7 +37,7 @@ internal sealed class LinkReceiver(
         }
 
         connection.Tag = link;
-        link.Connection = connection;
+        link.Connection = new TcpLinkConnection(connection);
         if (link.OpenedHere)
         {
             greeting.Open(link);
@@ -57,13 +57,22 @@ internal sealed class LinkReceiver(
         {
             TakeUnreadable(link, frame, status);
         }
-        else if (link.Phase == LinkPhase.Greeting)
+        else
+        {
+            Receive(link, message, frame.Length);
+        }
+    }
+
+    /// <summary>Takes a decoded message of either kind of link.</summary>
+    public void Receive(Link link, LinkMessage message, int octets)
+    {
+        if (link.Phase == LinkPhase.Greeting)
         {
             greeting.Take(link, message);
         }
         else
         {
-            Take(link, message, frame.Length);
+            Take(link, message, octets);
         }
     }
 

@@ -33,6 +33,9 @@ internal sealed class LinkTable(
     /// <summary>Decides about replicas that come with a new log. Set before the first link.</summary>
     public ReplacedLogs? ReplacedLogs { get; set; }
 
+    /// <summary>The OSI stack. Its partners are not among <see cref="All"/>. Set before the first link.</summary>
+    public OsiNetwork Osi { get; set; } = null!;
+
     /// <summary>Who this manager is.</summary>
     public ManagerIdentity Self => self;
 
@@ -46,8 +49,8 @@ internal sealed class LinkTable(
     public Announcement SelfAnnouncement => new(log.Self, Address, Volatile.Read(ref _locationAddress));
 
     /// <summary>Octets that were sent on all links, those that have ended included.</summary>
-    public long OctetsSent =>
-        Interlocked.Read(ref _octetsOfEnded) + _links.Values.Sum(link => link.Connection?.OctetsSent ?? 0);
+    public long OctetsSent => Osi.BytesSent
+        + Interlocked.Read(ref _octetsOfEnded) + _links.Values.Sum(link => link.Connection?.OctetsSent ?? 0);
 
     /// <summary>All links.</summary>
     public ICollection<Link> All => _links.Values;
@@ -78,31 +81,21 @@ internal sealed class LinkTable(
             return null;
         }
 
-        Link link = new(new LinkId(Interlocked.Increment(ref _lastId)), openedHere, expected, time.GetTimestamp());
+        Link link = new(NextId(), openedHere, expected, time.GetTimestamp());
         _links[link.Id.Value] = link;
         return link;
     }
 
     /// <summary>
-    /// The connection of a link for a message of a lane, or null when it has ended. What the message relies on is
-    /// forced, and the peer is told so beside it: it will know an old copy of this log by that (SEM-6).
+    /// Buffers a lane's message, and returns the socket to flush. The peer first learns how far this log is flushed, so
+    /// that it can recognize an old copy (SEM-6).
     /// </summary>
-    public FramedConnection? ConnectionOf(LinkId id)
-    {
-        if (!_links.TryGetValue(id.Value, out Link? link))
-        {
-            return null;
-        }
+    public FramedConnection? Send(LinkId id, LinkMessage message) => _links.TryGetValue(id.Value, out Link? link)
+        ? link.Connection!.SendFromLane(message, link.Peer?.Start is null ? 0 : log.Position)
+        : Osi.SendToPartner(id, message);
 
-        long position = log.Position;
-        if (position > Volatile.Read(ref link.ToldPosition) && link.Peer?.Start is not null)
-        {
-            link.Connection!.Send(new Reached(position));
-            Volatile.Write(ref link.ToldPosition, position); // behind it: no other lane's message may overtake the word
-        }
-
-        return link.Connection;
-    }
+    /// <summary>A number that no link has had.</summary>
+    public LinkId NextId() => new(Interlocked.Increment(ref _lastId));
 
     /// <summary>The peer's log is forced up to this record.</summary>
     public void HasReached(Link link, long position) => book.HasReached(link.Peer!, position);
@@ -149,7 +142,8 @@ internal sealed class LinkTable(
             link.PeerLanes = peer.Lanes;
             link.Phase = LinkPhase.Up;
             _met[peer.Identity.Node] = LinksMadeWith(peer.Identity.Node) + 1;
-            lanes.EnqueueAll(new LinkUp(link.Id, peer.Identity, peer.Lanes, link.OpenedHere, peer.Address));
+            int peerLanes = link.Connection is OsiLinkConnection ? 1 : peer.Lanes; // there the peer selects its lane
+            lanes.EnqueueAll(new LinkUp(link.Id, peer.Identity, peerLanes, link.OpenedHere, peer.Address));
         }
 
         ManagerLog.LinkUp(logger, link.ToString());
@@ -198,7 +192,8 @@ internal sealed class LinkTable(
         Replicas?.Take(from, announce);
         foreach (Announcement seen in announce.Nodes)
         {
-            if (!seen.Identity.Equals(from.Peer) && Replicas?.TakesHearsayOf(seen.Identity) == false)
+            if (Osi.IsPartner(seen.Identity.Node)
+                || (!seen.Identity.Equals(from.Peer) && Replicas?.TakesHearsayOf(seen.Identity) == false))
             {
                 continue;
             }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Ccr.Asn1;
 using Ccr.Ccrctl.Frames;
 using Ccr.Client.Settings;
+using Ccr.Osi;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -18,7 +19,7 @@ internal static class DecodeCommand
         Option<FileInfo?> file = new("--file")
         {
             Description =
-                "a file of frames from any of Ccr's sockets, or a log segment; binary or hexadecimal",
+                "frames from any of Ccr's sockets, an OSI stream, or a log segment; binary or hexadecimal",
             HelpName = "FILE",
         };
         Option<string?> module = new("--type")
@@ -34,6 +35,12 @@ internal static class DecodeCommand
         {
             byte[] octets = await InputAsync(
                 context, parse.GetValue(hex) ?? [], parse.GetValue(file), cancellation);
+            if (parse.GetValue(module) is null && OsiDecoder.Recognizes(octets))
+            {
+                OsiStreamText.Print(context.Terminal, octets, context.WantsJson(parse));
+                return ExitCodes.Done;
+            }
+
             IReadOnlyList<FoundFrame> frames = FrameSplitter.Split(octets);
             if (frames.Count == 0)
             {

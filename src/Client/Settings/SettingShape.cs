@@ -16,8 +16,16 @@ internal sealed record SettingShape
 
     public static SettingShape Number { get; } = new() { ValueType = typeof(int), Example = "NUMBER" };
 
+    public static SettingShape TextList { get; } = new() { Entry = Text, IsList = true, Example = "[ \"...\" ]" };
+
     public static SettingShape Access { get; } = Of(typeof(AccessOptions))
         .With(Text with { Example = "\"ledger, @dba\"" }, "Look", "Begin", "Serve", "Resolve");
+
+    /// <summary>The manager's PartnerOptions. Native code cannot reflect on the values of a dictionary.</summary>
+    public static SettingShape Partner { get; } = Section()
+        .With(Text, "Title", "Qualifier", "Address", "TransportSelector", "SessionSelector", "PresentationSelector")
+        .With(TextList, "Servers", "Begins")
+        .With(Number, "TimeoutMs");
 
     /// <summary>The type of a single value.</summary>
     public Type? ValueType { get; private init; }
@@ -71,7 +79,8 @@ internal sealed record SettingShape
             : type == typeof(bool) ? new() { ValueType = type, Example = "true or false" }
             : type == typeof(int) || type == typeof(long) ? Number with { ValueType = type }
             : type == typeof(AccessOptions) ? Access
-            : type == typeof(IList<string>) ? new() { Entry = Text, IsList = true, Example = "[ \"...\" ]" }
+            : type == typeof(IList<string>) ? TextList
+            : property.Name == "Partners" ? Map(Partner, """{ "NAME": { "Title": "...", "Address": "HOST:PORT" } }""")
             : type != typeof(Dictionary<string, string>) ? Any
             : property.Name == "Peers" ? Map(Text with { Example = "\"HOST:PORT\"" }, "{ \"NAME\": \"HOST:PORT\" }")
             : Map(Text, "{ \"NAME\": \"...\" }");

@@ -54,6 +54,13 @@ internal sealed partial class SettingsReader
 
     private void Read(Node node, string path, SettingShape shape, string parent)
     {
+        if (Is(node.Key, "Listen") && node.IsList
+            && node.Children.Values.Any(one => ListenAddresses.OsiPart(one.Value ?? "") is not null))
+        {
+            node.Value ??= string.Join(',', node.Children.Values.Select(one => one.Value));
+            node.Children.Clear();
+        }
+
         CheckShape(node, shape);
         if (node.Value is not null || node.Children.Count == 0)
         {
@@ -66,13 +73,14 @@ internal sealed partial class SettingsReader
             if (known is null && shape is { Keys: not null, AllowsOtherKeys: false } && !node.IsList)
             {
                 string[] names = [.. shape.Keys.Where(one => one.Value.Instead is null).Select(one => one.Key)];
-                _warnings.Add(NearestWord.Sentence(
+                Complain(child, NearestWord.Sentence(
                     $"There is no setting '{child.Path}', so it is ignored", child.Key, names,
                     $"there are {string.Join(", ", names)}."));
             }
 
             // A variable's name is written in capitals and cannot have a hyphen; a node's name has no capitals.
-            bool isVariable = shape.Entry is not null && Is(node.Key, "Peers") && !child.Key.Any(char.IsLower);
+            bool isVariable = shape.Entry is not null && (Is(node.Key, "Peers") || Is(node.Key, "Partners"))
+                && !child.Key.Any(char.IsLower);
             string key = isVariable ? child.Key.ToLowerInvariant().Replace('_', '-') : child.Key;
             Read(child, $"{path}:{key}", known ?? SettingShape.Any, shape.Entry is null ? "" : node.Key);
         }
@@ -94,7 +102,20 @@ internal sealed partial class SettingsReader
             : null;
         if (wrong is not null)
         {
-            _warnings.Add($"{node.Path} is {wrong}: write \"{node.Key}\": {shape.Example}.");
+            Complain(node, $"{node.Path} is {wrong}: write \"{node.Key}\": {shape.Example}.");
+        }
+    }
+
+    /// <summary>A partner whose Begins is ignored would commit without those Servers, so that is an error.</summary>
+    private void Complain(Node node, string text)
+    {
+        if (node.Path.Split(':') is [_, var key, ..] && Is(key, "Partners"))
+        {
+            _errors.Add((node.Path, $"Partners is invalid. {text}"));
+        }
+        else
+        {
+            _warnings.Add(text);
         }
     }
 

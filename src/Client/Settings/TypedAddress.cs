@@ -23,10 +23,15 @@ internal static partial class TypedAddress
         return host.Trim('[', ']');
     }
 
-    /// <summary>"HOST:PORT", without a scheme.</summary>
+    /// <summary>"HOST:PORT" or "osi:HOST:PORT", without another scheme.</summary>
     /// <inheritdoc cref="Host" path="/param"/>
     public static string Peer(string typed, string setting, Action<string> warn)
     {
+        if (ListenAddresses.OsiPart(typed) is { } osi)
+        {
+            return ListenAddresses.OsiPrefix + Peer(osi, setting, warn);
+        }
+
         string bare = WithoutScheme(typed);
         if (HostAndPort().IsMatch(bare) ? !HasPort(bare) : !IsBareIPv6WithPort(bare))
         {

@@ -10,7 +10,7 @@ internal sealed partial class OsiAssociation
     private long _reportedPosition;
 
     /// <summary>Sends an APDU in its service.</summary>
-    /// <param name="logPosition">How far the sender's log is flushed. A node learns it in the same PPDU (SEM-6).</param>
+    /// <param name="logPosition">How far our log is flushed. A node learns it in the same PPDU (SEM-6).</param>
     public void Send(Apdu apdu, long logPosition = 0)
     {
         if (!IsOpen || (_session.OwesResyncAck ? AfterPeerRollback(apdu) : apdu) is not { } sent)

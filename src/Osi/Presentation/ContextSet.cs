@@ -16,6 +16,9 @@ internal sealed class ContextSet(OsiIdentifiers identifiers)
 
     public long? this[Syntax syntax] => _numbers[(int)syntax];
 
+    /// <summary>The syntax to which <see cref="Propose"/> gives a number, if any.</summary>
+    public static Syntax? UsualSyntax(long? number) => number is 1 or 3 or 5 or 7 ? (Syntax)(number / 2) : null;
+
     public bool Is(DataValue value, Syntax syntax) => value.Context is not null && value.Context == this[syntax];
 
     /// <summary>The first value of a syntax; empty if there is none.</summary>

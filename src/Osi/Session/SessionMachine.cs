@@ -139,7 +139,8 @@ internal sealed class SessionMachine(bool isInitiator, TransportMachine transpor
             case SpduKind.MinorSyncPoint when spdu.Serial == _nextSerial && _nextSerial < SerialMax:
                 _nextSerial++;
                 return null;
-            case SpduKind.MinorSyncAck when isInitiator && spdu.Serial >= _firstUnconfirmed && spdu.Serial < _nextSerial:
+            case SpduKind.MinorSyncAck
+                when isInitiator && spdu.Serial >= _firstUnconfirmed && spdu.Serial < _nextSerial:
                 _firstUnconfirmed = spdu.Serial.Value + 1;
                 return null;
             case SpduKind.MinorSyncPoint or SpduKind.MinorSyncAck:

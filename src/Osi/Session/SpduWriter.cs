@@ -52,8 +52,9 @@ internal sealed class SpduWriter(TransportMachine transport)
     private static void WriteUnit(BerWriter target, byte code, ReadOnlySpan<byte> value)
     {
         ushort length = checked((ushort)value.Length);
-        target.WriteRaw(
-            length < Spdu.LongLength ? [code, (byte)length] : [code, Spdu.LongLength, (byte)(length >> 8), (byte)length]);
+        target.WriteRaw(length < Spdu.LongLength
+            ? [code, (byte)length]
+            : [code, Spdu.LongLength, (byte)(length >> 8), (byte)length]);
         target.WriteRaw(value);
     }
 }

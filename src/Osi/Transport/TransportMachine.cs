@@ -83,7 +83,7 @@ internal sealed class TransportMachine(bool isInitiator, BerWriter output)
             {
                 case SizeCode when value is [>= SizeExponentMin]:
                     _sizeExponent = Math.Min(value[0], SizeExponentMax);
-                    reply.AddRange(SizeCode, 1, _sizeExponent);
+                    reply.AddRange([SizeCode, 1, _sizeExponent]);
                     break;
                 case SizeCode:
                     return false;

@@ -32,7 +32,7 @@ internal sealed class FakeSurroundings : ILaneLog, ILaneRouter, IManagerFailure
     public void Hand(int lane, IReadOnlyList<(LogContent Content, bool Forced)> records, bool writes) =>
         Handed.Add([.. records.Select(record => record.Content)]);
 
-    public Ccr.Transport.FramedConnection? ConnectionOf(LinkId link) => null;
+    public Ccr.Transport.FramedConnection? Send(LinkId link, LinkMessage message) => null;
 
     public Ccr.Transport.FramedConnection? ConnectionOf(SessionId session) => null;
 

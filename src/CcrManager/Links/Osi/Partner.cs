@@ -1,0 +1,59 @@
+using System.Security.Cryptography;
+using Ccr.AtomicActions.Contract;
+using Ccr.Client.Settings;
+using Ccr.Osi;
+using Ccr.Protocol.Apdus;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+
+namespace Ccr.CcrManager.Links;
+
+/// <summary>
+/// A program that speaks only standard CCR. The lanes see a link in each direction that is always up. Settings replace
+/// what a node would say about itself and its branches.
+/// </summary>
+internal sealed class Partner
+{
+    public Partner(OsiNetwork network, NodeName name, PartnerOptions options)
+    {
+        OsiTarget target = OsiSettings.TargetOf(options);
+        Title = target.Title;
+        Address = OsiSettings.AddressOf(options)!;
+        Servers = [.. options.Servers];
+
+        // Log records keep this identity. If the name gets another title, its answers do not count for them (SEM-3).
+        Identity = new ManagerIdentity(name, LogIdentity.Read(SHA256.HashData(Title.Whole!.Encoded)), 1);
+        int timeoutMs = options.TimeoutMs > 0 ? options.TimeoutMs : network.Options.ActionTimeoutMs;
+        BeginData = UserData.Of(new BeginData([name], [.. options.Begins.Distinct()], timeoutMs));
+        Outgoing = new AssociationGroup(network, NewLink(openedHere: true), this, new OsiRoute(name, Address, target));
+        Incoming = new AssociationGroup(network, NewLink(openedHere: false), this, route: null);
+
+        Link NewLink(bool openedHere) => new(network.Table.NextId(), openedHere, name, 0) { Peer = Identity };
+    }
+
+    public ManagerIdentity Identity { get; }
+
+    public EntityTitle Title { get; }
+
+    /// <summary>"HOST:PORT".</summary>
+    public string Address { get; }
+
+    public IReadOnlyList<string> Servers { get; }
+
+    /// <summary>The user data that its C-BEGIN-RI is given on arrival.</summary>
+    public UserData BeginData { get; }
+
+    public AssociationGroup Outgoing { get; }
+
+    public AssociationGroup Incoming { get; }
+
+    /// <summary>Why the last attempt to associate with it failed, or null.</summary>
+    public string? Failure { get; set; }
+
+    public PeerStatus Status => new(
+        Identity, ListenAddresses.OsiPrefix + Address,
+        "standard partner, log cannot be verified" + (Failure is null ? "" : ", last call failed"));
+
+    public LinkUp LinkUpOf(AssociationGroup group) =>
+        new(group.Link.Id, Identity, 1, group.Link.OpenedHere, "") { PartnerTitle = Title.Whole };
+}
