@@ -35,7 +35,7 @@ internal static class Child
 
     private static Task<int> PlayAsync(string[] args) => args switch
     {
-        ["manager", var node, var data, .. var peers] => ManagerAsync(node, data, peers),
+        ["manager", var node, var data, var listen, .. var peers] => ManagerAsync(node, data, listen, peers),
         ["server", var node, var data] => ServerAsync(node, data),
         [LoadProcess.Part, var kind, var orders, var stock, var isMixed] => LoadProcess.RunAsync(
             Enum.Parse<LoadKind>(kind), new DbAddresses(orders, stock, bool.Parse(isMixed))),
@@ -50,7 +50,7 @@ internal static class Child
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private static async Task<int> ManagerAsync(string node, string data, string[] peers)
+    private static async Task<int> ManagerAsync(string node, string data, string listen, string[] peers)
     {
         HostApplicationBuilder builder = Quiet();
         builder.Services.AddCcrManager(options =>
@@ -58,6 +58,7 @@ internal static class Child
             options.Node = node;
             options.Data = data;
             options.ExitOnFailure = true;
+            options.Listen = listen;
             options.Lanes = 1;
             options.Trace = false;
             foreach (string peer in peers)

@@ -23,7 +23,8 @@ internal sealed class NodePair : IDisposable
 
     /// <param name="root">Their folders are made in it.</param>
     /// <param name="withTls">They have certificates, and trust each other.</param>
-    internal static async Task<NodePair> StartAsync(string root, bool withTls = false)
+    /// <param name="listen">The setting Listen of both managers.</param>
+    internal static async Task<NodePair> StartAsync(string root, bool withTls = false, string listen = "127.0.0.1:0")
     {
         NodePair pair = new(root);
         try
@@ -33,9 +34,9 @@ internal sealed class NodePair : IDisposable
                 pair.LetTrustEachOther();
             }
 
-            await pair.AddAsync("manager", "osaka", pair.Osaka);
+            await pair.AddAsync("manager", "osaka", pair.Osaka, listen);
             string address = NodeLayout.ReadAddress(new NodeLayout(pair.Osaka).ManagerAddressFile) ?? "";
-            await pair.AddAsync("manager", "tokyo", pair.Tokyo, "osaka=" + address);
+            await pair.AddAsync("manager", "tokyo", pair.Tokyo, listen, "osaka=" + address);
             await pair.AddAsync("server", "osaka", pair.Osaka);
             await pair.AddAsync("server", "tokyo", pair.Tokyo);
             return pair;

@@ -55,6 +55,9 @@ public sealed class NodeLayout
     /// <summary>One line: where the manager listens for its peers, HOST:PORT.</summary>
     public string ManagerAddressFile => In("manager.address");
 
+    /// <summary>Holds "osi:HOST:PORT" if the manager has an OSI listener.</summary>
+    internal string OsiAddressFile => In("osi.address");
+
     /// <summary>One line: where the Location Server listens for its peers, HOST:PORT.</summary>
     public string LocationAddressFile => In("location.address");
 
@@ -152,6 +155,19 @@ public sealed class NodeLayout
         catch (Exception absent) when (absent is FileNotFoundException or DirectoryNotFoundException)
         {
             return null;
+        }
+    }
+
+    /// <summary>Writes <see cref="OsiAddressFile"/>, or removes that of an earlier start.</summary>
+    internal void WriteOsiAddress(string? address)
+    {
+        if (address is null)
+        {
+            File.Delete(OsiAddressFile);
+        }
+        else
+        {
+            WriteAddress(OsiAddressFile, address);
         }
     }
 

@@ -7,6 +7,9 @@ namespace Ccr.Demo;
 /// <param name="Keep">Leave the nodes' folders there.</param>
 internal sealed record DemoOptions(bool Json, bool Keep)
 {
+    /// <summary>The transfers' nodes are linked by the OSI stack.</summary>
+    public bool IsOsi { get; init; }
+
     /// <summary>The shop that loses its machines, not the transfers.</summary>
     public bool IsArtemis { get; init; }
 
@@ -27,6 +30,8 @@ internal sealed record DemoOptions(bool Json, bool Keep)
         {
             case []:
                 return options;
+            case ["--osi"]:
+                return options with { IsOsi = true };
             case ["replicas"]:
                 return options with { IsReplicas = true };
             case ["replicas", "--short"]:
@@ -38,7 +43,8 @@ internal sealed record DemoOptions(bool Json, bool Keep)
                 return options with { IsArtemis = true, Losses = losses };
         }
 
-        error.WriteLine("./ccr demo [artemis [--losses N] | replicas [--short]] [--json] [--keep]");
+        error.WriteLine("./ccr demo [--osi | artemis [--losses N] | replicas [--short]] [--json] [--keep]");
+        error.WriteLine("  --osi    links the two nodes by RFC 1006, session, presentation and ACSE");
         error.WriteLine("  artemis  a shop of nginx, Python and PostgreSQL loses N machines (4), and no order");
         error.WriteLine("  replicas a shop and a service lose replicas, and no order; --short only kills two");
         error.WriteLine("  --json   ends with one JSON object; progress goes to the error stream");

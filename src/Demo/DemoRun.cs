@@ -51,8 +51,8 @@ internal static class DemoRun
         Stopwatch clock = Stopwatch.StartNew();
         Bank bank = TransferGenerator.Generate();
         Replay replay = Replay.Of(bank);
-        using NodeProcess first = new(First, scratch.Folder);
-        using NodeProcess second = new(Second, scratch.Folder);
+        using NodeProcess first = new(First, scratch.Folder, options.IsOsi);
+        using NodeProcess second = new(Second, scratch.Folder, options.IsOsi);
         first.KnowPeer(second);
         second.KnowPeer(first);
         NodeProcess[] nodes = [first, second];
@@ -60,6 +60,11 @@ internal static class DemoRun
 
         Progress progress = new(options.Json, bank.Transfers.Count);
         progress.Say($"Starting two nodes, {First} and {Second}, of three processes each ...");
+        if (options.IsOsi)
+        {
+            progress.Say($"Their managers speak CCR over the OSI stack, at {first.Address} and {second.Address}.");
+        }
+
         await Task.WhenAll(nodes.Select(n => n.StartAsync(cancellation))).ConfigureAwait(false);
 
         Tally tally = new(bank.Transfers.Count);

@@ -21,6 +21,7 @@ internal static class Banner
         LocationHostedService location = services.GetRequiredService<LocationHostedService>();
         FilesHostedService files = services.GetRequiredService<FilesHostedService>();
         bool registered = await IsRegisteredAsync(files).ConfigureAwait(false);
+        string? osi = NodeLayout.ReadAddress(layout.OsiAddressFile);
         string other = options.Node == "osaka" ? "tokyo" : "osaka";
         (string ctl, string up) = Commands();
         string data = Path.GetRelativePath(Directory.GetCurrentDirectory(), layout.Root);
@@ -28,7 +29,7 @@ internal static class Banner
         string console = services.GetService<NodeEndpoints>() is { } http ? $"  console          {http.Url}\n" : "";
         await Console.Out.WriteLineAsync($"""
             Node {options.Node} is up, epoch {manager.Identity?.Epoch}.
-              CCR Manager      {manager.Address}
+              CCR Manager      {manager.Address}{(osi is null || osi == manager.Address ? "" : $", {osi}")}
               Location Server  {location.Address}
               file Server      {options.Node}.files, for the files in {Printable.Of(layout.FilesDirectory)}
               for programs     {Printable.Of(layout.ManagerSocket)} (CcrClient.ConnectAsync)

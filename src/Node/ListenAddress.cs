@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Ccr.Client;
+using Ccr.Client.Settings;
 
 namespace Ccr.Node;
 
@@ -48,8 +49,8 @@ internal static class ListenAddress
     /// that a firewall can let them pass.
     /// </summary>
     public static string Beside(string manager, int above) =>
-        IPEndPoint.TryParse(manager, out IPEndPoint? listening) && !IPAddress.IsLoopback(listening.Address)
-            && listening.Port > 0
+        IPEndPoint.TryParse(ListenAddresses.Parse(manager).Primary, out IPEndPoint? listening)
+            && !IPAddress.IsLoopback(listening.Address) && listening.Port > 0
             ? new IPEndPoint(listening.Address, listening.Port + above).ToString()
             : "127.0.0.1:0";
 

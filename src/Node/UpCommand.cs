@@ -24,11 +24,12 @@ internal static class UpCommand
             HelpName = "DIR",
             Required = true,
         };
-        Option<string?> listen = new("--listen")
+        Option<string[]> listen = new("--listen")
         {
             Description = "the address on which the manager listens for peers; default: the previous port, or a "
                 + "loopback port from 7400 to 7499. Other interfaces need certificates (ctl node init); the Location "
-                + "Server and the file Server then use the next two ports",
+                + "Server and the file Server then use the next two ports. osi:ADDRESS:PORT listens for the OSI "
+                + "stack; repeat the option for both kinds",
             HelpName = "ADDRESS:PORT",
         };
         Option<string?> host = new("--host")
@@ -38,7 +39,8 @@ internal static class UpCommand
         };
         Option<string[]> peers = new("--peer")
         {
-            Description = "an initial peer; nodes discover each other's peers; may be repeated",
+            Description = "an initial peer; nodes discover each other's peers; NAME=osi:HOST:PORT uses the OSI "
+                + "stack; may be repeated",
             HelpName = "NAME=HOST:PORT",
         };
         Option<string[]> access = new("--access")
@@ -66,7 +68,7 @@ internal static class UpCommand
         up.SetAction((parsed, _) => ServiceProgram.ReportAsync("ccr up", () => NodeRun.RunAsync(new NodeOptions(
             parsed.GetRequiredValue(node),
             parsed.GetRequiredValue(data),
-            parsed.GetValue(listen),
+            parsed.GetValue(listen) is [_, ..] addresses ? string.Join(',', addresses) : null,
             parsed.GetValue(host),
             parsed.GetValue(peers) ?? [],
             AccessOf(parsed.GetValue(access) ?? []),

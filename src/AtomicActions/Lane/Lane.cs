@@ -245,11 +245,9 @@ public sealed class Lane
                 break;
             case LinkUp up:
                 Associations.Up(up);
-                if (up.OpenedHere)
-                {
-                    Recovery.RetryNow(null, up.Peer.Node);
-                }
-
+                break;
+            case ReleaseRequested release:
+                Associations.Retire(release.Link, release.Association);
                 break;
             case LinkDown down:
                 Associations.Down(down.Link, down.Reason);

@@ -75,6 +75,7 @@ internal sealed class SlotSet(EmbeddedCcrManagerOptions options, IConfiguration?
         made.Peers.Remove(slot.Node); // one list of peers serves all processes of the application
         made.Trace &= slot is not ISharedSlot { HasSocket: false };
         network?.Configure(made, isAdopted);
+        made.IsEmbedded = true;
         made.Listen = !isAdopted ? made.Listen
             : network?.Certificate is null ? "127.0.0.1:0"
             : made.Listen[..(made.Listen.LastIndexOf(':') + 1)] + "0";

@@ -17,7 +17,10 @@ public sealed class CcrManagerOptions
     /// <summary>The node's directory: sockets, log, peers, trace.</summary>
     public string Data { get; set; } = "";
 
-    /// <summary>Where to listen for peers, "ADDRESS:PORT"; beyond the loopback only with certificates.</summary>
+    /// <summary>
+    /// Where to listen for peers: "ADDRESS:PORT", "osi:ADDRESS:PORT", or both with a comma between them. Other
+    /// interfaces than loopback need certificates.
+    /// </summary>
     public string Listen { get; set; } = "127.0.0.1:0";
 
     /// <summary>
@@ -33,6 +36,18 @@ public sealed class CcrManagerOptions
 
     /// <summary>The initial peers, from name to HOST:PORT. More are discovered through them.</summary>
     public Dictionary<string, string> Peers { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The programs that speak only standard CCR, by name.</summary>
+    public Dictionary<string, PartnerOptions> Partners { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The object identifier above Ccr's application context and abstract syntaxes.</summary>
+    public string OsiArc { get; set; } = Osi.OsiIdentifiers.DefaultArc;
+
+    /// <summary>An OSI association that was idle for this long is released.</summary>
+    public int OsiIdleMs { get; set; } = 30_000;
+
+    /// <summary>The limit for OSI associations with one node or partner, in each direction.</summary>
+    public int OsiAssociationsMax { get; set; } = 2_000;
 
     /// <summary>The maximum size of the log on disk, in bytes.</summary>
     public long LogLimitBytes { get; set; } = 256L << 20;
@@ -123,6 +138,9 @@ public sealed class CcrManagerOptions
 
     /// <summary>With <see cref="Network"/>: the manager runs the log of another process.</summary>
     internal bool IsAdopted;
+
+    /// <summary>The manager runs a slot of an application.</summary>
+    internal bool IsEmbedded;
 
     /// <summary>The configured peers by name; what is no peer is left out (validation has said so).</summary>
     internal Dictionary<NodeName, string> PeerAddresses()

@@ -1,6 +1,8 @@
 using System.ComponentModel;
 using Ccr.AtomicActionLog;
+using Ccr.CcrManager.Links;
 using Ccr.Client;
+using Ccr.Client.Settings;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -19,7 +21,7 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
     public ValidateOptionsResult Validate(string? name, CcrManagerOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        List<string> wrong = [.. Check(options)];
+        List<string> wrong = [.. Check(options), .. OsiSettings.Check(options)];
         return wrong.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(wrong);
     }
 
@@ -112,6 +114,7 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
             (nameof(options.ConnectRetryDelayMs), options.ConnectRetryDelayMs),
             (nameof(options.ReconnectMsMax), options.ReconnectMsMax),
             (nameof(options.PingIntervalMs), options.PingIntervalMs),
+            (nameof(options.OsiIdleMs), options.OsiIdleMs),
             (nameof(options.TraceTimeoutMs), options.TraceTimeoutMs),
         ];
         foreach ((string name, long value) in times)
@@ -135,7 +138,13 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
         {
             bool hasCertificates = options.Network?.Certificate is not null
                 || (options.Data.Length > 0 && new NodeLayout(options.Data).Tls.Exists);
-            return FrameAddress.Parse("tcp:" + options.Listen).ListeningComplaint(hasCertificates, options.Host);
+            (string? tcp, string? osi) = ListenAddresses.Parse(options.Listen ?? "");
+            return options.Listen?.Count(c => c == ',') > (tcp is null || osi is null ? 0 : 1)
+                ? $"'{options.Listen}' has too many listen addresses: give one HOST:PORT, one osi:HOST:PORT, or both."
+                : Objection(tcp) ?? Objection(osi);
+
+            string? Objection(string? address) => address is null ? null
+                : FrameAddress.Parse("tcp:" + address).ListeningComplaint(hasCertificates, options.Host);
         }
         catch (FormatException)
         {

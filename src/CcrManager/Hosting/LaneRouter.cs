@@ -13,7 +13,7 @@ internal sealed class LaneRouter(
     SessionTable sessions, LinkTable links, LinkDialer dialer, LocationHandler location) : ILaneRouter
 {
     /// <inheritdoc/>
-    public FramedConnection? ConnectionOf(LinkId link) => links.ConnectionOf(link);
+    public FramedConnection? Send(LinkId link, LinkMessage message) => links.Send(link, message);
 
     /// <inheritdoc/>
     public FramedConnection? ConnectionOf(SessionId session)
@@ -30,5 +30,15 @@ internal sealed class LaneRouter(
     public void Connect(int lane, ConnectTo wanted) => dialer.Connect(lane, wanted);
 
     /// <inheritdoc/>
-    public void Locate(int lane, LocateServer wanted) => location.Ask(lane, wanted);
+    public void Locate(int lane, LocateServer wanted)
+    {
+        if (links.Osi.PartnerWith(wanted.Server) is { } partner)
+        {
+            links.Osi.Lanes[lane].Post(new ServerLocated(wanted.Server, partner, null));
+        }
+        else
+        {
+            location.Ask(lane, wanted);
+        }
+    }
 }

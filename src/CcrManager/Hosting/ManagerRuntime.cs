@@ -6,6 +6,7 @@ using Ccr.CcrManager.Operator;
 using Ccr.CcrManager.Replicas;
 using Ccr.CcrManager.Sessions;
 using Ccr.Client;
+using Ccr.Client.Settings;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -108,6 +109,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         LinkHandshake greeting = new(_links, own, _first, _dialer.IsAlive, lanes, time, logger);
         _receiver = new LinkReceiver(_links, greeting, _lanes, _traces, time, logger);
         _dialer.Sink = _receiver;
+        _links.Osi = new OsiNetwork(_links, greeting, _receiver, _lanes, options, _credentials, time, logger);
         _watch = new LinkWatch(_links, options, time);
 
         world.World = new LaneRouter(sessions, _links, _dialer, location);
@@ -234,6 +236,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _replicas.Dispose();
         await _dialer.DisposeAsync().ConfigureAwait(false);
         _links.Close(null, $"Node {Self.Node} has stopped.");
+        await _links.Osi.DisposeAsync().ConfigureAwait(false);
         if (_sessions is not null)
         {
             await _sessions.DisposeAsync().ConfigureAwait(false);
@@ -270,15 +273,17 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
 
         FrameListenerOptions options = new() { Time = _time, Log = line => ManagerLog.Listener(_logger, line) };
         bool isAlone = _shared is not null && _options.Network is null && _links.Book.Known.Count == 0;
-        _peers = isAlone ? null : FrameListener.Start(
-            "tcp:" + _options.Listen, _receiver, options with
-            {
-                ConnectionsMax = ManagerLimits.LinksMax,
-                Credentials = _credentials,
-                Access = _access,
-                Host = _options.Host,
-            });
-        _links.Address = _peers?.Address["tcp:".Length..] ?? "";
+        FrameListenerOptions peers = options with
+        {
+            ConnectionsMax = ManagerLimits.LinksMax,
+            Credentials = _credentials,
+            Access = _access,
+            Host = _options.Host,
+        };
+        ListenAddresses listen = ListenAddresses.Parse(_options.Listen);
+        _links.Osi.Start(listen.Osi, peers);
+        _peers = isAlone || listen.Tcp is null ? null : FrameListener.Start("tcp:" + listen.Tcp, _receiver, peers);
+        _links.Address = _peers?.Address["tcp:".Length..] ?? _links.Osi.Address ?? "";
         if (_options is { Network: { } network, IsAdopted: false })
         {
             network.Own = _replicas.Own;
@@ -295,12 +300,13 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _sessions = FrameListener.Start("unix:" + _layout.ManagerSocket, _sessionReceiver, sessions);
         if (_shared is null)
         {
+            _layout.WriteOsiAddress(_links.Osi.Address);
             NodeLayout.WriteAddress(_layout.ManagerAddressFile, Address);
         }
 
         TimeSpan tick = TimeSpan.FromMilliseconds(TickMs);
         _ticker = _time.CreateTimer(_ => Tick(), null, TimeSpan.Zero, tick);
-        ManagerLog.Started(_logger, Self.ToString(), _peers is null ? "no port" : Address, Socket, _lanes.Count);
+        ManagerLog.Started(_logger, Self.ToString(), isAlone ? "no port" : Address, Socket, _lanes.Count);
     }
 
     /// <summary>
@@ -352,6 +358,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             _replicas.Tick();
             _watch.Tick();
             _dialer.Tick();
+            _links.Osi.Tick();
             Volatile.Write(ref _isTickingLinks, 0);
         }
 

@@ -22,7 +22,7 @@ internal sealed class LaneRouterProxy : ILaneRouter
 {
     public ILaneRouter? World { get; set; }
 
-    public FramedConnection? ConnectionOf(LinkId link) => World!.ConnectionOf(link);
+    public FramedConnection? Send(LinkId link, LinkMessage message) => World!.Send(link, message);
 
     public FramedConnection? ConnectionOf(SessionId session) => World!.ConnectionOf(session);
 

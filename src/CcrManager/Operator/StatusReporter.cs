@@ -33,7 +33,7 @@ internal sealed class StatusReporter(
 
     private Status Make(LaneSet lanes, Dictionary<string, long>[] counts) => new(
         0, links.Self, Release, (long)time.GetElapsedTime(_since).TotalMilliseconds, lanes.Count, links.Address,
-        [.. Counters(lanes, counts)], servers.Status(), [.. Peers()]);
+        [.. Counters(lanes, counts)], servers.Status(), [.. Peers(), .. links.Osi.Partners.Select(one => one.Status)]);
 
     private IEnumerable<Counter> Counters(LaneSet lanes, Dictionary<string, long>[] counts)
     {

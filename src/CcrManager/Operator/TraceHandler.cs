@@ -1,7 +1,7 @@
+using Ccr.CcrManager.Links;
 using Ccr.CcrManager.Sessions;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
-using Ccr.Transport;
 
 namespace Ccr.CcrManager.Operator;
 
@@ -34,7 +34,7 @@ internal sealed class TraceHandler(
     private long _lastNumber;
 
     /// <summary>A peer asks what this node recorded; one that gets no answer says that it has none.</summary>
-    public void Answer(FramedConnection connection, TraceRequest request) => _reader.TryAsk(request.Action, events =>
+    public void Answer(ILinkConnection connection, TraceRequest request) => _reader.TryAsk(request.Action, events =>
     {
         if (events is not null)
         {

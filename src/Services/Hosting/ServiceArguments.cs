@@ -1,3 +1,5 @@
+using Ccr.Client.Settings;
+
 namespace Ccr.Services.Hosting;
 
 /// <summary>The arguments of a service, as configuration keys.</summary>
@@ -78,6 +80,11 @@ internal sealed class ServiceArguments
         else if (name.Contains(':', StringComparison.Ordinal) || ServiceSettings.IsCommon(name))
         {
             Settings[name] = value;
+        }
+        else if (name.Equals("listen", StringComparison.OrdinalIgnoreCase)
+            && Settings.TryGetValue($"{section}:{name}", out string? earlier))
+        {
+            Settings[$"{section}:{name}"] = ListenAddresses.Parse($"{earlier},{value}").ToString(); // one of each kind
         }
         else
         {

@@ -76,7 +76,8 @@ public sealed class ServiceSettings
     /// <summary>The settings of a section, as arguments write them.</summary>
     internal static IEnumerable<string> NamesOf(
         [DynamicallyAccessedMembers(Settings)] Type options) => SettingsOf(options)
-        .Select(property => IsList(property) ? "--peer NAME=HOST:PORT" : $"--{property.Name.ToLowerInvariant()} VALUE");
+        .Select(property => property.Name == "Partners" ? "--manager:partners:NAME:SETTING VALUE"
+            : IsList(property) ? "--peer NAME=HOST:PORT" : $"--{property.Name.ToLowerInvariant()} VALUE");
 
     /// <summary>Complains about keys that no service has, so that a misspelt one does not go unnoticed.</summary>
     internal static void Check(
@@ -192,5 +193,6 @@ public sealed class ServiceSettings
         return type.IsPrimitive || type.IsEnum || type == typeof(string) || type == typeof(TimeSpan);
     }
 
-    private static bool IsList(PropertyInfo property) => property.PropertyType == typeof(Dictionary<string, string>);
+    private static bool IsList(PropertyInfo property) =>
+        property.PropertyType == typeof(Dictionary<string, string>) || property.Name == "Partners";
 }

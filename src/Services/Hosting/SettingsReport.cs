@@ -88,7 +88,7 @@ internal sealed class SettingsReport
             {
                 entries.ToList().ForEach(entry => Add($"{section}:{property.Name}:{entry.Key}", entry.Value));
             }
-            else
+            else if (property.CanWrite)
             {
                 Add($"{section}:{property.Name}", property.GetValue(options));
             }

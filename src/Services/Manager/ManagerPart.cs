@@ -57,9 +57,16 @@ internal static class ManagerPart
         CcrManagerOptions options = services.GetRequiredService<IOptions<CcrManagerOptions>>().Value;
         DatabasesOptions databases = services.GetRequiredService<IOptions<DatabasesOptions>>().Value;
         report.AddCommon(options.Node, options.Data, options.Host, options.Access);
-        SettingsReport.CheckListening(options.Listen, options.Data, options.Host);
+        SettingsReport.CheckListening(ListenAddresses.Parse(options.Listen).Primary, options.Data, options.Host);
         report.Add("Http", services.GetService<NodeEndpoints>()?.Address);
         report.AddSection("Manager", options);
+        foreach ((string name, PartnerOptions partner) in options.Partners)
+        {
+            report.AddSection($"Manager:Partners:{name}", partner);
+            report.Add($"Manager:Partners:{name}:Servers", string.Join(", ", partner.Servers));
+            report.Add($"Manager:Partners:{name}:Begins", string.Join(", ", partner.Begins));
+        }
+
         report.AddSection(DatabasesOptions.Section, databases);
         foreach ((string name, DatabaseOptions database) in databases.Databases)
         {
