@@ -84,7 +84,7 @@ public sealed class SelfContainedTests
         }
 
         await script.AskAsync("one.close(), two.close()");
-        for (int taken = 0; Directory.GetFiles(script.Program.Folder.Segments).Count(IsOfContent) > 0; taken++)
+        for (int taken = 0; Directory.GetFiles(script.Program.Folder.Segments).Any(IsOfContent); taken++)
         {
             Assert.True(taken < 500, "the pack is kept");
             await script.Program.TakeAsync();
@@ -162,11 +162,37 @@ public sealed class SelfContainedTests
         Change(app, "removed");
         await script.Program.TakeAsync();
         await script.Program.KillAsync();
-        const string Deny = "import ctypes, os, sys; assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0; " // PR_SET_MDWE
-            + "os.execv(sys.argv[1], sys.argv[1:])";
+        const string Deny = "import ctypes, os, sys; PR_SET_MDWE = 65; "
+            + "assert ctypes.CDLL(None).prctl(PR_SET_MDWE, 1, 0, 0, 0) == 0; os.execv(sys.argv[1], sys.argv[1:])";
         script.Program.Wrapper = ["python3", "-c", Deny];
         await script.Program.RestartAsync();
         Assert.Equal("True", await script.AskAsync("time.time() > 0"));
+    }
+
+    /// <summary>Most of them are gone when the program has resumed, and the server looks for them.</summary>
+    [Fact]
+    public async Task Files_that_live_for_a_moment_are_in_the_checkpoint()
+    {
+        await using Scripted script = new();
+        await script.StartAsync("""
+            import itertools, threading
+            def churn():
+                for n in itertools.count():
+                    with open(f"brief{n}", "w") as made: made.write(str(n))
+                    with open(f"brief{n}") as read:
+                        time.sleep(0.0005)
+                        if read.read() != str(n): os._exit(3)
+                    os.unlink(f"brief{n}")
+            threading.Thread(target=churn).start()
+            """);
+        for (int life = 0; life < 2; life++)
+        {
+            await script.Program.KillAsync();
+            Assert.Equal("", (await script.TryAsync()).Reason);
+            await script.Program.RestartAsync();
+            Assert.Equal("True", await script.AskAsync("threading.active_count() == 2"));
+            await script.Program.TakeAsync();
+        }
     }
 
     private static long PackedBytes(Scripted script)
@@ -180,8 +206,8 @@ public sealed class SelfContainedTests
         using Process self = Process.GetCurrentProcess();
         string app = Directory.CreateDirectory(script.PathOf("app")).FullName;
         File.Copy("/usr/bin/python3", app + "/python3");
-        File.Copy(
-            self.Modules.Cast<ProcessModule>().First(one => one.ModuleName == "libc.so.6").FileName, app + "/libc.so.6");
+        string libc = self.Modules.Cast<ProcessModule>().First(one => one.ModuleName == "libc.so.6").FileName;
+        File.Copy(libc, app + "/libc.so.6");
         File.WriteAllText(app + "/data.jar", "PK\u0003\u0004old");
         return app;
     }

@@ -25,6 +25,7 @@ public sealed class ArtemisOutputTests : IDisposable
         await Scenario.WaitForAsync("\"connections\": 0", Artemis("list", "--json"));
         await _scenario.ReadAsync("artemis list", Artemis("list"));
         await _scenario.ReadAsync("artemis verify", Artemis("verify", "idle"));
+        await _scenario.ReadAsync("artemis verify --restore", Artemis("verify", "idle", "--restore"));
         await _scenario.RunAsync("artemis remove, running", Artemis("remove", "idle"));
         Kill();
         _scenario.Seen.Add("artemis run, program killed", $"exit code {await run.ExitCodeAsync()}");

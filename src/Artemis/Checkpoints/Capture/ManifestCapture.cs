@@ -79,7 +79,7 @@ internal sealed class ManifestCapture(GroupStore store)
 
         packs.Flush();
         (_packed, _firstSeen) = (packed, seen);
-        store.KeepPinned(manifest.Packs);
+        store.PinOnly(manifest.Packs);
     }
 
     /// <summary>Data is left out if --files has it, or if it is large and another program keeps writing it.</summary>

@@ -8,6 +8,9 @@ internal sealed class HeadEditor(bool isTrial)
 {
     private const PrepareFlags PlanTrial = (PrepareFlags)0x100;
 
+    private static readonly string[] SandboxDevices =
+        ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom"];
+
     private readonly Dictionary<FileStamp, Target> _targets = [];
 
     /// <summary>Names the path of a file. The jacket compares that file's size and time when it maps it.</summary>
@@ -21,7 +24,7 @@ internal sealed class HeadEditor(bool isTrial)
     {
         if (ProcessResources.Of(original) is not { } process)
         {
-            return isTrial ? throw new InvalidDataException("A process of the checkpoint has an old jacket.") : original;
+            return isTrial ? throw new InvalidDataException("A process has an old jacket.") : original;
         }
 
         byte[] bytes = [.. original];
@@ -54,10 +57,10 @@ internal sealed class HeadEditor(bool isTrial)
         return [.. bytes, .. strings.ToArray()];
     }
 
-    /// <summary>A trial restore has no terminal. The other devices that a checkpoint may name have no state.</summary>
+    /// <summary>In a trial restore, a terminal of the sandbox stands in for those outside.</summary>
     private string? PathOf(SavedDescriptor descriptor) =>
         descriptor.IsReadOnlyFile ? _targets.GetValueOrDefault(descriptor.Stamp)?.Path
-        : isTrial && descriptor.IsDevice ? "/dev/null"
+        : isTrial && descriptor.IsDevice && !SandboxDevices.Contains(descriptor.Path) ? "/dev/ptmx"
         : null;
 
     private sealed record Target(string Path, FileState State);

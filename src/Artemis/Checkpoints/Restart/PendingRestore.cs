@@ -71,8 +71,9 @@ internal sealed class PendingRestore(GroupFolder folder, CheckpointImage image, 
             Frame answer = await member.NextAsync(cancellation).ConfigureAwait(false);
             return answer.Type == FrameType.Restored
                 ? Interlocked.Increment(ref _built) >= members.Count
-                : throw new InvalidDataException(
-                    $"The program answered its restore plan with {answer.Type}. {answer.ProgressText}");
+                : throw new InvalidDataException(answer.Type == FrameType.Failed
+                    ? answer.ProgressText
+                    : $"It answered its restore plan with {answer.Type}.");
         }
         catch (IOException) when (IsGroup)
         {

@@ -221,8 +221,8 @@ internal sealed class ProgramRestart(
     private void KeepAppended(CheckpointImage image, byte[] head, DisplacedFiles displaced)
     {
         List<ProcessResources> processes = ProcessResources.AllOf(head);
-        HashSet<FileKey> logs =
-            [.. processes.SelectMany(one => one.Descriptors).Where(one => one.IsAppendedTo).Select(one => one.Stamp.Key)];
+        HashSet<FileKey> logs = [.. processes.SelectMany(one => one.Descriptors).Where(one => one.IsAppendedTo)
+            .Select(one => one.Stamp.Key)];
         foreach (FileImage file in image.Files.Values.Where(
             file => file.IsOrdinary && !file.Version.Flags.HasFlag(CaptureFlags.Unlinked)))
         {

@@ -28,6 +28,12 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
     internal static async Task<TrialReport> RunAsync(
         GroupFolder folder, TimeProvider time, CancellationToken cancellation)
     {
+        if (OperatingSystem.IsLinux() && FileStat.Behind(folder.Root)?.Owner is { } owner && owner != Libc.geteuid())
+        {
+            return new TrialRestore(folder, time).Report(
+                TrialState.Pending, $"The group belongs to the user with ID {owner}. Run the command as that user.");
+        }
+
         List<TrialReport> reports = [];
         foreach (GroupFolder one in folder.PartFolders.Prepend(folder))
         {
@@ -72,7 +78,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
         using SegmentStore segments = root.LinkLastCheckpoint(out _number);
         if (_number == 0)
         {
-            return Report(TrialState.Pending, TrialScheduler.NoCheckpoint);
+            return Report(TrialState.Pending, "No checkpoint has committed yet.");
         }
 
         CheckpointImage image = segments.ImageOf(_number);

@@ -65,22 +65,19 @@ internal sealed class TrialRoot : IDisposable
         HeadEditor editor = new(isTrial: true);
         foreach (PackedFile file in manifest.Files)
         {
-            cancellation.ThrowIfCancellationRequested();
-
             // Two processes may use two versions of one path.
             string path = FileState.Under(Outside(file.Path)) is null ? file.Path : $"/.jacket/{Guid.NewGuid():N}";
-            Write(FilePacks.ImageOf(file, segments), segments, path, isCode: file.Use.HasFlag(FileUse.Executed));
+            Write(FilePacks.ImageOf(file, segments), segments, path, file.Use.HasFlag(FileUse.Executed), cancellation);
             editor.Redirect(file.Stamp, path, Root);
         }
 
         Dictionary<int, string> captures = [];
         foreach (FileImage file in image.Files.Values.Where(file => file.IsLibrary || file.Version.Capture > 0))
         {
-            cancellation.ThrowIfCancellationRequested();
             string path = file.IsLibrary
                 ? Library
                 : captures[file.Version.Capture] = FileRestore.PathOf(file.Version, _folder.Unlinked);
-            Write(file, segments, path, isCode: file.IsLibrary);
+            Write(file, segments, path, isCode: file.IsLibrary, cancellation);
         }
 
         AddStandIns(named);
@@ -120,16 +117,17 @@ internal sealed class TrialRoot : IDisposable
         }
     }
 
-    private void Write(FileImage file, SegmentStore segments, string path, bool isCode)
+    private void Write(FileImage file, SegmentStore segments, string path, bool isCode, CancellationToken cancellation)
     {
         long bytes = file.Blocks.InOrder().Length * (long)JacketProtocol.PageBytes;
         bool hasContent = isCode || _dataBytes + bytes <= DataBytesMax;
         _dataBytes += hasContent && !isCode ? bytes : 0;
         if (hasContent && FileSystems.FreeBytes(Root) - bytes < DiskReserve)
         {
-            throw new TrialPostponedException($"It would leave less than 256 MiB free on the disk of '{_folder.Root}'.");
+            throw new TrialPostponedException("It would leave less than 256 MiB free on the group's disk.");
         }
 
-        FileRestore.Anew(hasContent ? file : file with { Blocks = new PageMap() }, segments, Outside(path));
+        FileRestore.Anew(
+            hasContent ? file : file with { Blocks = new PageMap() }, segments, Outside(path), null, cancellation);
     }
 }

@@ -8,14 +8,13 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed partial class TrialScheduler : IAsyncDisposable
 {
-    internal const string NoCheckpoint = "No checkpoint has committed yet.";
-
     /// <summary>A trial is followed by a rest of this many times its duration.</summary>
     private const int RestFactor = 20;
 
     /// <summary>So much of the rests may be skipped, since a program that starts acquires many resources.</summary>
     private static readonly TimeSpan Burst = TimeSpan.FromSeconds(60);
 
+    private static readonly TimeSpan RestMax = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMinutes(15);
@@ -75,7 +74,8 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     private static partial void LogPassed(ILogger logger, long number);
 
     private TrialReport Pending() => new(
-        TrialState.Pending, "No trial restore has finished yet.", 0, _options.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        TrialState.Pending, "No trial restore has finished yet.", 0,
+        _options.Time.GetUtcNow().ToUnixTimeMilliseconds());
 
     private async Task RunAsync()
     {
@@ -106,10 +106,11 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
             return number != 0;
         }
 
-        bool isRested = Now + Burst >= _restedAt;
-        return last.State is TrialState.Failed or TrialState.Postponed
-            ? isRested && Now - _endedAt >= RetryInterval
-            : HasMachineChanged() || (isRested && (Now - _endedAt >= RepeatInterval || HoldsNewKinds(number)));
+        TimeSpan rest = Now - _endedAt;
+        bool isRested = Now + Burst >= _restedAt || rest >= RestMax;
+        bool needsRetry = last.State is TrialState.Failed or TrialState.Postponed;
+        return HasMachineChanged()
+            || (isRested && (needsRetry ? rest >= RetryInterval : rest >= RepeatInterval || HoldsNewKinds(number)));
     }
 
     private bool HasMachineChanged()

@@ -62,13 +62,15 @@ internal static class FileRestore
     }
 
     /// <summary>Writes a file anew, and gives it its name when it is whole.</summary>
-    internal static void Anew(FileImage image, SegmentStore segments, string path, long? writtenNs = null)
+    internal static void Anew(
+        FileImage image, SegmentStore segments, string path, long? writtenNs = null,
+        CancellationToken cancellation = default)
     {
         string fresh = Path.Combine(SystemPaths.ParentOf(path), $"{Guid.NewGuid():N}.fresh");
         NamedFiles.MakeFolders(SystemPaths.ParentOf(path));
         try
         {
-            One(image, segments, fresh, writtenNs);
+            One(image, segments, fresh, writtenNs, cancellation);
             if (!NamedFiles.TryRename(fresh, path))
             {
                 throw Libc.Error($"'{path}' cannot be restored", Libc.LastError);
@@ -82,7 +84,8 @@ internal static class FileRestore
     }
 
     /// <summary>Rewrites the blocks that differ, and sets the length; holes stay holes.</summary>
-    private static void One(FileImage image, SegmentStore segments, string path, long? writtenNs)
+    private static void One(
+        FileImage image, SegmentStore segments, string path, long? writtenNs, CancellationToken cancellation = default)
     {
         FileVersion version = image.Version;
         using SafeFileHandle file = Open(path, version.Mode);
@@ -94,6 +97,7 @@ internal static class FileRestore
         byte[] then = new byte[Page];
         foreach (PageEntry body in bodies)
         {
+            cancellation.ThrowIfCancellationRequested();
             long offset = (long)body.Address;
             int length = (int)Math.Min(Page, version.Size - offset);
             now.AsSpan(FileRanges.Fill(file, now.AsSpan(0, length), offset)).Clear();

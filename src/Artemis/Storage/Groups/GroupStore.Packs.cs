@@ -28,12 +28,13 @@ internal sealed partial class GroupStore
         }
     }
 
-    /// <summary>Unpins all others.</summary>
-    internal void KeepPinned(long[] packs)
+    /// <summary>The segments need not have arrived yet.</summary>
+    internal void PinOnly(IEnumerable<long> segments)
     {
         lock (_writing)
         {
-            _pinned.IntersectWith(packs);
+            _pinned.Clear();
+            _pinned.UnionWith(segments);
         }
     }
 }
