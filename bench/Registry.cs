@@ -41,6 +41,7 @@ internal static class Registry
         new PauseBenchmark(),
         new RuntimeBenchmark(),
         new BackupBenchmark(),
+        new ReleaseBenchmark(),
         new TakeOverBenchmark(),
         new LargeFileBenchmark(),
         new GroupBenchmark(),

@@ -186,10 +186,16 @@ internal static class ArtemisCommands
     private static Command Verify(ArtemisOptions options)
     {
         Argument<string> name = ArtemisOptions.GroupArgument();
-        Command command = new("verify", "Checks every hash of a group's checkpoints, end to end") { name };
+        Option<bool> restore = ArtemisTrialRestore.Flag();
+        Command command = new("verify", "Checks every hash of a group's checkpoints, end to end") { name, restore };
         command.SetAction(async (parse, cancellation) =>
         {
             GroupFolder folder = options.ExistingOf(parse, parse.GetRequiredValue(name));
+            if (parse.GetValue(restore))
+            {
+                return await ArtemisTrialRestore.RunAsync(options, parse, folder, cancellation);
+            }
+
             long all = ReadGroup(folder).Octets;
             VerifyReport report = await ArtemisProgress.ShowAsync(
                 options, parse, "checking", () => all,

@@ -16,6 +16,8 @@ public sealed class TrialRestoreTests
         os.mkfifo("fifo"); fifo = os.open("fifo", os.O_RDWR); os.write(fifo, b"once")
         unix = socket.socket(socket.AF_UNIX); unix.bind(os.path.abspath("socket")); unix.listen()
         abstract = socket.socket(socket.AF_UNIX); abstract.bind("\0" + os.getcwd())
+        gone = open("gone", "w"); libc = ctypes.CDLL(None)
+        libc.inotify_add_watch(libc.inotify_init(), b"gone", 2); os.unlink("gone")
         tcp = socket.create_server(("127.0.0.1", 0))
         """;
 

@@ -182,6 +182,7 @@ internal sealed class BackupHandler(
         }
         else if (begun is null)
         {
+            store.PinOnly(wanted.Segments.Select(name => name.Number)); // the transfer may take several attempts
             RequestNext();
         }
     }

@@ -108,7 +108,7 @@ internal sealed class ProcessResources
         return [words[0], .. words.Skip(3)];
     }
 
-    /// <summary>The paths that inotify watches.</summary>
+    /// <summary>The paths that inotify watches. An open file is left out: it may have no name.</summary>
     internal List<string> Watched()
     {
         List<string> paths = [];
@@ -121,7 +121,7 @@ internal sealed class ProcessResources
             }
         }
 
-        return paths;
+        return paths.Count == 0 ? paths : [.. paths.Except(Descriptors.Select(one => one.Path))];
     }
 
     private string TextAt(ReadOnlySpan<byte> section, int at) => View.Text(BitConverter.ToUInt32(section[at..]));

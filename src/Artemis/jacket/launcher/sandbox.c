@@ -110,7 +110,8 @@ void enter_sandbox(struct options *options)
     require(syscall(SYS_capget, &header, capabilities) == 0, "capget");
     require(close_range(STDERR_FILENO + 1, ~0U, 0) == 0 && setsid() >= 0, "a session");
     put_text("/proc/self/oom_score_adj", "1000");
-    setpriority(PRIO_PROCESS, 0, NICENESS);
+    if (prctl(PR_GET_SECCOMP) == 0) /* a unit's filter may kill for it */
+        setpriority(PRIO_PROCESS, 0, NICENESS);
     (void)signal(SIGCHLD, SIG_DFL);
 
     bool has_gained_capabilities = separate();
