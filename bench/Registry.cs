@@ -43,6 +43,7 @@ internal static class Registry
         new BackupBenchmark(),
         new ReleaseBenchmark(),
         new TakeOverBenchmark(),
+        new SwitchoverBenchmark(),
         new LargeFileBenchmark(),
         new GroupBenchmark(),
         new RateBenchmark(),

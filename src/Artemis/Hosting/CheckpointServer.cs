@@ -24,6 +24,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     private readonly BackupBranch? _backup;
     private readonly DoorSupervisor? _doors;
     private readonly CcrServer _server;
+    private readonly TrialScheduler? _trials;
     private readonly StatusPublisher _status;
     private readonly GroupControl? _control;
     private readonly CancellationTokenSource _stopping = new();
@@ -58,8 +59,9 @@ public sealed class CheckpointServer : IAsyncDisposable
         _status = new StatusPublisher(options, isPart ? "part" : _backup is null ? "single" : "primary");
         _server = GroupServer.Start(
             options, store, "artemis", _home?.Addresses ?? [], branches, isPart ? null : _status);
+        _trials = options.Settings.Backup is null ? new TrialScheduler(options, store) : null;
         PrimaryChecks checks = new(this, scheduler, _pipeline, _backup, wanted);
-        _status.Start(empty => checks.Run(empty, null), own => _backup?.WithBackup(own) ?? own);
+        _status.Start(empty => checks.Run(empty, _trials?.Report), own => _backup?.WithBackup(own) ?? own);
         _jackets.ReconnectSurvivor();
         _scheduling = Task.Run(() => scheduler.RunAsync(_stopping.Token));
         _backup?.StartHeartbeats(
@@ -199,6 +201,7 @@ public sealed class CheckpointServer : IAsyncDisposable
 
         await (_control?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         await _status.DisposeAsync().ConfigureAwait(false);
+        await (_trials?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _scheduling.ConfigureAwait(false);
         await _closingDoors.ConfigureAwait(false);

@@ -18,6 +18,11 @@ internal enum ServiceStep
 /// <param name="Settings">With the other node of the pair as the backup.</param>
 internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
 {
+    private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Set if this node is the backup only because the other one seems to have the program.</summary>
+    private CheckpointServerOptions? Provisional { get; init; }
+
     /// <param name="folder">The group.</param>
     /// <param name="settings">From the command line, which names the same first backup on both nodes.</param>
     /// <param name="tell">Receives what the call waits for.</param>
@@ -47,21 +52,41 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
             LocationSocket = layout.LocationSocket,
         };
         bool isNamedBackup = settings.Backup == options.Node;
-        return Pairing.Read(folder) switch
+        if (Pairing.Read(folder) is { } pairing)
         {
-            { Role: PairingRole.Backup or PairingRole.Outdated } => new(ServiceStep.Backup, settings),
-            { } pairing => new(step, isNamedBackup ? settings with { Backup = pairing.Partner } : settings),
-            null when isNamedBackup && canResume => throw new IOException(
-                $"This node has checkpoints of '{folder.Name}' from outside a pairing. To resume them, name the other "
-                + $"node in --backup. To discard them, run 'ccrctl artemis remove {folder.InShell}'."),
-            null when canResume => new(step, settings),
+            return pairing.Role is PairingRole.Backup or PairingRole.Outdated
+                ? new ServicePlan(ServiceStep.Backup, settings)
+                : new ServicePlan(step, isNamedBackup ? settings with { Backup = pairing.Partner } : settings);
+        }
 
-            // An empty directory may be a replaced disk, so the program starts only if the other node has nothing.
-            null => isNamedBackup
-                || await PartnerQuery.HasProgramAsync(options, tell, cancellation).ConfigureAwait(false)
-                ? new(ServiceStep.Backup, settings)
-                : new(ServiceStep.Run, settings),
-        };
+        // Without a pairing, the witness cannot decide. This disk may be a replacement, so the other node comes first.
+        if (!isNamedBackup && !await PartnerQuery.HasProgramAsync(options, tell, cancellation).ConfigureAwait(false))
+        {
+            return new ServicePlan(step, settings);
+        }
+
+        ServicePlan backup = new(ServiceStep.Backup, settings) { Provisional = isNamedBackup ? null : options };
+        return !canResume ? backup : throw new IOException(
+            $"This node has checkpoints of '{folder.Name}' from outside a pairing, and cannot tell whether they are "
+            + "the newest. To resume them, remove the group on the other node, and name that node in --backup on "
+            + $"both. To discard them, run 'ccrctl artemis remove {folder.InShell}'.");
+    }
+
+    /// <summary>
+    /// Cancels the step if the other node turns out to have nothing, so that the two do not both stay backups. Its
+    /// group may have been removed, and the registration of a killed server outlives it.
+    /// </summary>
+    internal async Task ReviewAsync(CancellationTokenSource step)
+    {
+        while (Provisional is { } options && !File.Exists(options.Folder.PairingFile))
+        {
+            await Task.Delay(ReviewInterval, options.Time, step.Token).ConfigureAwait(false);
+            if (!await PartnerQuery.HasProgramAsync(options, static _ => { }, step.Token).ConfigureAwait(false)
+                && !File.Exists(options.Folder.PairingFile))
+            {
+                await step.CancelAsync().ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>Behind a door, a program whose server was killed has done nothing that clients have seen.</summary>

@@ -92,13 +92,13 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         {
             ServicePlan plan = await ServicePlan.MakeAsync(folder, settings, Tell, service.Cancellation);
             plan = anew && plan.Step == ServiceStep.Restart ? plan with { Step = ServiceStep.Run } : plan;
-            int exitCode = await DoAsync(parse, plan, backup, service.Cancellation);
+            int? result = await DoAsync(parse, plan, backup, service.Cancellation);
             if (await service.EndStepAsync())
             {
                 return ExitCodes.Done;
             }
 
-            if (IsOutdated(folder) || folder.LastEnd == ProgramEnd.SwitchedOver)
+            if (result is not { } exitCode || IsOutdated(folder) || folder.LastEnd == ProgramEnd.SwitchedOver)
             {
                 continue;
             }
@@ -114,7 +114,8 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         }
     }
 
-    private async Task<int> DoAsync(
+    /// <summary>Returns the exit code, or null if the role has changed before any program ran.</summary>
+    private async Task<int?> DoAsync(
         ParseResult parse, ServicePlan plan, ArtemisBackupCommand.Backup backup, CancellationToken cancellation)
     {
         GroupFolder folder = backup.Folder;
@@ -123,7 +124,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             switch (plan.Step)
             {
                 case ServiceStep.Backup:
-                    return await ArtemisBackupCommand.RunAsync(options, parse, backup, cancellation);
+                    return await KeepBackupAsync(parse, plan, backup, cancellation);
                 case ServiceStep.Restart:
                     RequireSameNetwork(ArtemisRunCommands.SettingsOf(folder), plan.Settings);
                     return await ArtemisRunCommands.GoOnAsync(
@@ -138,7 +139,24 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         catch (CommandFailedException) when (plan is { Step: not ServiceStep.Backup, Settings.Backup: not null }
             && IsOutdated(folder))
         {
-            return ExitCodes.Refused; // the witness has named the other node, so the next step is the backup's
+            return null; // the witness has named the other node, so the next step is the backup's
+        }
+    }
+
+    private async Task<int?> KeepBackupAsync(
+        ParseResult parse, ServicePlan plan, ArtemisBackupCommand.Backup backup, CancellationToken cancellation)
+    {
+        using CancellationTokenSource step = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        Task reviewing = plan.ReviewAsync(step);
+        try
+        {
+            int exitCode = await ArtemisBackupCommand.RunAsync(options, parse, backup, step.Token);
+            return step.IsCancellationRequested ? null : exitCode;
+        }
+        finally
+        {
+            await step.CancelAsync();
+            await reviewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

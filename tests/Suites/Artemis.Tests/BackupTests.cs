@@ -220,6 +220,27 @@ public sealed class BackupTests
     }
 
     [Fact]
+    public async Task The_backup_follows_a_new_run_of_its_own_primary()
+    {
+        await using BackupBench bench = await BackupBench.StartAsync();
+        using (FakeJacket first = await bench.ProgramAsync())
+        {
+            await bench.TakeAsync(first);
+        }
+
+        await bench.Server.DisposeAsync();
+        bench.Folder.ForgetCheckpoints();
+        bench.Folder.ForgetCheckpoints(); // the first attempt to start the new version has failed
+        await bench.StartServerAsync();
+        using FakeJacket second = await bench.ProgramAsync();
+
+        CcrOutcome outcome = await bench.TakeAsync(second);
+
+        Assert.True(outcome.IsCommitted, outcome.Refusal?.Text);
+        second.IsHeldBy(bench.Backup.Store, second.LastNumber);
+    }
+
+    [Fact]
     public async Task The_checkpoints_of_another_run_are_not_mixed_with_these()
     {
         await using BackupBench bench = await BackupBench.StartAsync();

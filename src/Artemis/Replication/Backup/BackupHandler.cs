@@ -285,7 +285,7 @@ internal sealed class BackupHandler(
             _monitor.Ended(ended.ExitCode);
         }
 
-        if (restartFiles.Settings is { Doors.Count: > 0 } && DoorSupervisor.IsNormalExit(ended.ExitCode))
+        if (GroupSettings.Read(options.Folder) is { Doors.Count: > 0 } && DoorSupervisor.IsNormalExit(ended.ExitCode))
         {
             options.Folder.NoteEnded(true);
             Say(connection, ended);

@@ -13,6 +13,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     private readonly OpenedGroup _group;
     private readonly CheckpointLock _checkpointLock;
     private CcrServer? _server;
+    private TrialScheduler? _trials;
     private Task _compacting = Task.CompletedTask;
 
     /// <summary>Opens the directory.</summary>
@@ -26,7 +27,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
 
         // Nothing is compacted here: that would give segments numbers that the other node gives too.
         _group = OpenedGroup.Open(options.Folder, options.Settings with { ChainMax = int.MaxValue });
-        RestartFilesWriter restartFiles = new(options, Store, PartHistory);
+        RestartFilesWriter restartFiles = new(options, Store, PartHistory) { Paired = () => _trials?.Reset() };
         Handler = new BackupHandler(options, Store, _checkpointLock, restartFiles);
     }
 
@@ -49,7 +50,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
 
     /// <summary>What keeps this replica from committing checkpoints, or from restoring them.</summary>
     internal IEnumerable<StatusProblem> Problems() =>
-        StatusProblem.OfNode(Store, _server!.Manager is not null, null);
+        StatusProblem.OfNode(Store, _server!.Manager is not null, _trials!.Report);
 
     /// <param name="address">Where checkpoints are brought to.</param>
     /// <param name="status">Null for the replica of a part.</param>
@@ -57,6 +58,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     {
         _server = GroupServer.Start(
             _options, Store, BackupServer.Kind, [address], new GroupBranches(Store, _checkpointLock, this, []), status);
+        _trials = new TrialScheduler(_options, Store);
     }
 
     /// <summary>It takes part in nothing any more; what is on its way may still arrive.</summary>
@@ -65,6 +67,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await StopAsync().ConfigureAwait(false);
+        await (_trials?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         await _compacting.ConfigureAwait(false);
         Close();
     }

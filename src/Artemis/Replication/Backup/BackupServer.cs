@@ -83,12 +83,22 @@ public sealed class BackupServer : IAsyncDisposable
     /// <summary>Prepares a fast failover as soon as the primary has sent the group's settings.</summary>
     /// <param name="doorCommand">See <see cref="CheckpointServerOptions.DoorCommand"/>.</param>
     /// <param name="learnt">Receives the group's settings.</param>
-    public void StandBy(IReadOnlyList<string> doorCommand, Action<GroupSettings> learnt) =>
+    public void StandBy(IReadOnlyList<string> doorCommand, Action<GroupSettings> learnt)
+    {
+        if (HasWitness && GroupSettings.Read(_options.Folder) is { } stored)
+        {
+            Prepare(stored); // an idle primary sends no settings
+        }
+
         _handler.Learnt = settings =>
         {
             learnt(settings);
-            _preparing = PrepareAsync(_preparing, _options with { Settings = settings, DoorCommand = doorCommand });
+            Prepare(settings);
         };
+
+        void Prepare(GroupSettings settings) =>
+            _preparing = PrepareAsync(_preparing, _options with { Settings = settings, DoorCommand = doorCommand });
+    }
 
     /// <summary>Starts the backup of a group.</summary>
     /// <param name="options">The group, and the backup's node.</param>
@@ -150,7 +160,8 @@ public sealed class BackupServer : IAsyncDisposable
             pairing.Lacks(Store) is { } lack ? new(StatusProblem.Starting, lack) : null,
             _failover.WitnessProblem(pairing),
         ];
-        bool isAutomatic = _handler.Learnt is not null && (pairing is not null || HasFence);
+        bool isAutomatic = _handler.Learnt is not null
+            && (pairing is not null || HasFence || !Store.Read(state => state.Candidates.Any()));
         return empty with
         {
             Problems = [.. _dispatcher.Problems(), .. ofPairing.OfType<StatusProblem>(), .. CheckSettings()],

@@ -43,6 +43,7 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
 
         folder.Claim().Dispose();
         await DoorSupervisor.RemoveLeftoversAsync(options, cancellation).ConfigureAwait(false);
+        folder.RemoveJournal(); // first, so that a crash never leaves checkpoints without their pairing
         folder.Remove();
         options.Events.OutdatedCheckpointsRemoved(pairing.Partner);
     }

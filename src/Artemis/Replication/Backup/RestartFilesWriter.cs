@@ -11,7 +11,7 @@ internal sealed class RestartFilesWriter(CheckpointServerOptions options, GroupS
     private byte[] _written = [];
 
     /// <summary>How the group is kept; null: no checkpoint has come yet.</summary>
-    internal GroupSettings? Settings { get; private set; }
+    private GroupSettings? Settings { get; set; }
 
     /// <summary>Called for the first checkpoint of each pairing.</summary>
     internal Action? Paired { get; init; }

@@ -47,6 +47,13 @@ public sealed partial class GroupFolder
         private set => DurableFile.Replace(In("last-segment"), Encoding.ASCII.GetBytes($"{value}\n"));
     }
 
+    /// <summary>Durably discards all checkpoints, including those in doubt.</summary>
+    internal void RemoveJournal()
+    {
+        File.Delete(In("journal"));
+        Folder.Force(Root);
+    }
+
     private string? TextOf(string name)
     {
         try

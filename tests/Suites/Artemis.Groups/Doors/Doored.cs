@@ -56,6 +56,8 @@ internal sealed class Doored : IAsyncDisposable
 
     internal void Run(params string[] words) => Serving = CcrctlAsync(["run", "--group", "p", .. words]);
 
+    internal void Up(params string[] words) => Serving = CcrctlAsync(["up", "--group", "p", .. words]);
+
     /// <summary>kill -9 of the program.</summary>
     internal async Task KillAsync()
     {

@@ -40,6 +40,7 @@ boot() {
   for group in "${groups[@]}"; do mkdir "$group" && echo $BASHPID >"$group/cgroup.procs"; done
   SYSTEMD_NSPAWN_TMPFS_TMP=0 exec systemd-nspawn --quiet --directory "$tree" --machine "ccr-$$" \
     --hostname Tokyo.example.com --private-network --register=no --keep-unit --link-journal=no --resolv-conf=off \
+    --system-call-filter=pidfd_getfd \
     --timezone=off --console=read-only --kill-signal=SIGKILL --boot systemd.unit=multi-user.target systemd.firstboot=off
 }
 
