@@ -13,6 +13,8 @@ internal sealed class GroupControl : IAsyncDisposable
     internal const string Terminate = "1 terminate";
     internal const string Switchover = "1 switchover";
 
+    private static readonly TimeSpan AcceptAgain = TimeSpan.FromMilliseconds(100);
+
     private readonly GroupLifecycle _lifecycle;
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stopping = new();
@@ -67,8 +69,16 @@ internal sealed class GroupControl : IAsyncDisposable
         {
             while (true)
             {
-                Socket socket = await _listener.AcceptAsync(_stopping.Token).ConfigureAwait(false);
-                responding = Task.WhenAll(responding, RespondAsync(socket));
+                try
+                {
+                    Socket socket = await _listener.AcceptAsync(_stopping.Token).ConfigureAwait(false);
+                    responding = Task.WhenAll(responding, RespondAsync(socket));
+                }
+                catch (SocketException)
+                {
+                    // Out of descriptors: the request stays in the queue.
+                    await Task.Delay(AcceptAgain, TimeProvider.System, _stopping.Token).ConfigureAwait(false);
+                }
             }
         }
         finally

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
 using Ccr.Artemis;
 using Ccr.Client;
 
@@ -74,6 +76,8 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             throw new CommandFailedException(ExitCodes.Usage, wrong);
         }
 
+        byte[] words = Encoding.UTF8.GetBytes(string.Join('\0', parse.GetRequiredValue(_program.Program)));
+        typed = typed with { CommandHash = Convert.ToHexString(SHA256.HashData(words)) };
         GroupSettings settings = parse.GetValue(_parts) ? typed : typed with { Listen = null, ListenHost = null };
         return (
             settings is { EveryMs: 0, Doors.Count: 0 } ? settings with { EveryMs = EveryMsWithoutDoor } : settings,
@@ -126,9 +130,8 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                 case ServiceStep.Backup:
                     return await KeepBackupAsync(parse, plan, backup, cancellation);
                 case ServiceStep.Restart:
-                    RequireSameNetwork(ArtemisRunCommands.SettingsOf(folder), plan.Settings);
                     return await ArtemisRunCommands.GoOnAsync(
-                        options, parse, folder, plan.Settings, (null, false), cancellation);
+                        options, parse, folder, ForRestart(folder, plan.Settings), (null, false), cancellation);
                 default:
                     await ResolveInDoubtAsync(folder, plan.Settings, cancellation);
                     ArtemisRunCommands.RefuseOccupied(folder, anew: true);
@@ -174,8 +177,9 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
 
     private static bool IsOutdated(GroupFolder folder) => Pairing.Read(folder) is { Role: PairingRole.Outdated };
 
-    private static void RequireSameNetwork(GroupSettings before, GroupSettings now)
+    private GroupSettings ForRestart(GroupFolder folder, GroupSettings now)
     {
+        GroupSettings before = ArtemisRunCommands.SettingsOf(folder);
         if ((before.Doors.Count > 0, before.OwnHost) != (now.Doors.Count > 0, now.OwnHost))
         {
             throw new CommandFailedException(
@@ -183,6 +187,15 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                 "A program cannot be resumed with a private network added or removed (--door, --parts). Use the "
                 + "previous options, or start it from the beginning with --anew.");
         }
+
+        if (before.CommandHash is { } started && started != now.CommandHash)
+        {
+            Tell(
+                "The command has changed, but the checkpoint resumes the previous one. To start the new one, run "
+                + $"'ccrctl artemis stop {folder.InShell} --terminate', and then 'up' again.");
+        }
+
+        return now with { CommandHash = before.CommandHash };
     }
 
     private void Tell(string line) => options.Terminal.Error.WriteLine($"ccrctl: {line}");

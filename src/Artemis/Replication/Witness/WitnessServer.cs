@@ -137,12 +137,12 @@ public sealed class WitnessServer : IAsyncDisposable
             string path = Path.Combine(folder, "identity");
             lock (_lock)
             {
-                if (!File.Exists(path))
+                if (ValueFile.Read(path) is not { } identity)
                 {
-                    DurableFile.Replace(path, Encoding.UTF8.GetBytes($"{Pairing.NewId():x32}\n"));
+                    ValueFile.Write(path, identity = $"{Pairing.NewId():x32}");
                 }
 
-                return UInt128.Parse(File.ReadAllText(path), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+                return UInt128.Parse(identity, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
             }
         }
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 
 namespace Ccr.Artemis;
 
@@ -26,7 +25,7 @@ public sealed partial class GroupFolder
     /// <summary>Null while the program runs, and after a crash.</summary>
     internal ProgramEnd? LastEnd
     {
-        get => Enum.TryParse(TextOf("last-end"), out ProgramEnd end) ? end : null;
+        get => Enum.TryParse(ValueFile.Read(In("last-end")), out ProgramEnd end) ? end : null;
         set
         {
             if (value is null)
@@ -35,7 +34,7 @@ public sealed partial class GroupFolder
             }
             else
             {
-                DurableFile.Replace(In("last-end"), Encoding.ASCII.GetBytes($"{value}\n"));
+                ValueFile.Write(In("last-end"), $"{value}");
             }
         }
     }
@@ -43,8 +42,8 @@ public sealed partial class GroupFolder
     /// <summary>The highest segment number of earlier runs. The backup may still have their segments.</summary>
     internal long LastEarlierSegment
     {
-        get => long.TryParse(TextOf("last-segment"), CultureInfo.InvariantCulture, out long id) ? id : 0;
-        private set => DurableFile.Replace(In("last-segment"), Encoding.ASCII.GetBytes($"{value}\n"));
+        get => long.TryParse(ValueFile.Read(In("last-segment")), CultureInfo.InvariantCulture, out long id) ? id : 0;
+        private set => ValueFile.Write(In("last-segment"), $"{value}");
     }
 
     /// <summary>Durably discards all checkpoints, including those in doubt.</summary>
@@ -52,17 +51,5 @@ public sealed partial class GroupFolder
     {
         File.Delete(In("journal"));
         Folder.Force(Root);
-    }
-
-    private string? TextOf(string name)
-    {
-        try
-        {
-            return File.Exists(In(name)) ? File.ReadAllText(In(name)) : null;
-        }
-        catch (FileNotFoundException)
-        {
-            return null;
-        }
     }
 }

@@ -66,6 +66,11 @@ public sealed record GroupSettings
     /// <summary>Distinguishes that part from earlier ones with the same address.</summary>
     public int PartTag { get; init; }
 
+    /// <summary>A hash of the command with which 'artemis up' started the program, or null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? CommandHash { get; init; }
+
     /// <summary>Null: this is no part.</summary>
     internal PartName? Part => Home is null ? null : new PartName(PartHost, PartTag);
 

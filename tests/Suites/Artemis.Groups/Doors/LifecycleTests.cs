@@ -77,8 +77,9 @@ public sealed class LifecycleTests
 
             _ = Signals.Send(group.Group.Server!.Value, Signals.Terminate);
             Assert.Equal(0, await group.Serving.WaitAsync(Doored.Patience));
-            group.Up(words);
+            group.Up([.. words, "--new-option"]);
             await RespondsAsync();
+            Assert.Contains("The command has changed", group.Said, StringComparison.Ordinal);
             Assert.Empty(await customers.SettleAsync(CancellationToken.None));
         }
         finally

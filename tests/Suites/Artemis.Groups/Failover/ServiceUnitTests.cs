@@ -116,5 +116,5 @@ public sealed class ServiceUnitTests(Site site) : IClassFixture<Site>
     }
 
     private Task<string> EmptyWitnessAsync() =>
-        site.Kyoto.RunAsync($"cd {site.Kyoto.Data}/artemis-witness; rm *; soon test -e identity; cat identity");
+        site.Kyoto.RunAsync($"cd {site.Kyoto.Data}/artemis-witness; rm *; soon test -e identity; cut -c4- identity");
 }

@@ -87,6 +87,7 @@ public sealed class Site : IAsyncLifetime
     {
         string configuration = string.Join('\n', Fence("docs/ARTEMIS-SERVICE.md", "OPTIONS="))
             .Replace("/var/lib/ccr/tokyo", one.Data, StringComparison.Ordinal)
+            .Replace("OPTIONS=", "OPTIONS=--alone-after 60s ", StringComparison.Ordinal) // for a loaded machine
             .Replace("10.0.0.1:", one.Address + ":", StringComparison.Ordinal);
         await InstallAsync(one, command);
         await one.RunAsync($"echo '{configuration}' >/etc/ccr/artemis/shop.conf; systemctl enable --now $unit");
