@@ -124,7 +124,8 @@ public sealed class CheckpointServer : IAsyncDisposable
         {
             NoCheckpoint, ReplicationLog.WithoutBackup, ReplicationLog.NoWitness, ReplicationLog.NeedsUpgrade,
             MultiNodeLog.StopsWithPart, MultiNodeLog.WaitsForPart,
-        }.Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal));
+        }.Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal))
+        || line.Split(' ') is ["The", "trial", "restore", "of", "checkpoint", _, "failed:", ..];
 
     /// <summary>
     /// Asks the witness, and opens the doors. Call it before a program is started from its beginning.

@@ -15,13 +15,13 @@ public sealed class LogTests
         .Where(method => method.IsDefined(typeof(LoggerMessageAttribute)))];
 
     [Fact]
-    public void Ids_are_unique_and_the_errors_are_those_that_ccrctl_has_always_printed()
+    public void Ids_are_unique_and_the_errors_are_those_of_the_manual()
     {
         LoggerMessageAttribute[] all = [.. Events.Select(one => one.GetCustomAttribute<LoggerMessageAttribute>()!)];
 
         Assert.Distinct(all.Select(one => one.EventId));
         Assert.Equal(
-            [100, 300, 301, 302, 303, 400, 401],
+            [100, 120, 300, 301, 302, 303, 400, 401],
             all.Where(one => one.Level >= LogLevel.Error).Select(one => one.EventId).Order());
     }
 
