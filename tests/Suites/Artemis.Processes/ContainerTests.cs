@@ -38,6 +38,7 @@ public sealed class ContainerTests
     [InlineData("'{filtered}' kill 438 0 '{filtered}' kill 165 0", "SystemCallFilter=mount pidfd_getfd\n")]
     [InlineData("'{filtered}' fail 41 16", "RestrictAddressFamilies=AF_NETLINK\n")]
     [InlineData("'{filtered}' fail 272 0x80", "(time). In a systemd unit, set RestrictNamespaces=no")]
+    [InlineData("'{filtered}' fail 135 0", "LockPersonality=no")]
     [InlineData("prlimit --nofile=1024", "LimitNOFILE")]
     [InlineData("prlimit --as=8000000000", "LimitAS")]
     public Task A_units_setting_that_would_stop_responses_is_named(string place, string setting) => IsNotStartedAsync(

@@ -28,7 +28,7 @@ public sealed class HoldsTests
         "addresses freebind", "addresses freebind-cleared", "addresses reuseport", "addresses shut", "addresses closed",
         "addresses reset", "addresses portless", "addresses datagram", "addresses mutual", "addresses own-peer",
         "addresses peer-gone", "addresses waiting", "attributes mapped-lock", "attributes released-lock",
-        "attributes lock-owner", "attributes memfd", "attributes pipe", "attributes deleted-watch",
+        "attributes lock-owner", "attributes memfd", "attributes time", "attributes pipe", "attributes deleted-watch",
         "attributes hints", "service no-forks", "service full", "service few", "service pidfd", "service async-io",
     ];
 

@@ -10,10 +10,16 @@ internal static class CcrGuard
         "Restoring it would take Ccr's transaction log back, so a transaction could commit in one database and roll "
         + "back in another. Nothing was modified.";
 
+    /// <summary>Why none of the group's checkpoints may be restored, or null.</summary>
+    internal static string? Problem(GroupFolder folder) => IsMarked(folder, "ccr-outside")
+        ? "The program uses Ccr, and has connected outside its group without a door. Its earlier checkpoints are "
+            + "invalid. Reach its databases through an outbound door."
+        : null;
+
     /// <exception cref="CheckpointFailedException">The checkpoint must not be restored.</exception>
     internal static void Check(CheckpointServerOptions options, GroupStore store, long number)
     {
-        if (IsMarked("ccr-outside"))
+        if (Problem(options.Folder) is not null)
         {
             throw new CheckpointFailedException(
                 $"The program uses Ccr, and connected outside its group without a door after checkpoint {number}. "
@@ -22,13 +28,14 @@ internal static class CcrGuard
 
         bool isCurrent =
             !options.Folder.HasEnded && number == store.Read(state => state.Candidates.LastOrDefault()?.Number);
-        if (!isCurrent && IsMarked("ccr") && options.Settings.Doors.Any(door => !door.LeadsIn))
+        if (!isCurrent && IsMarked(options.Folder, "ccr") && options.Settings.Doors.Any(door => !door.LeadsIn))
         {
             throw new CheckpointFailedException(
                 $"The program uses Ccr, and its outbound doors have released output since checkpoint {number}. {Risk} "
                 + "Restart it without --at, or start it with 'run --anew'.");
         }
-
-        bool IsMarked(string name) => File.Exists(Path.Combine(options.Folder.Root, "before", name));
     }
+
+    private static bool IsMarked(GroupFolder folder, string name) =>
+        File.Exists(Path.Combine(folder.Root, "before", name));
 }

@@ -38,10 +38,11 @@ static const struct probe {
     long number, argument;
 } probes[] = {
     {"SystemCallFilter", "unshare", ALWAYS, SYS_unshare, 1},
-    CALL(mount, ALWAYS), CALL(kcmp, ALWAYS), CALL(capset, ALWAYS), CALL(personality, ALWAYS), CALL(mincore, ALWAYS),
+    CALL(mount, ALWAYS), CALL(kcmp, ALWAYS), CALL(capset, ALWAYS), CALL(mincore, ALWAYS),
     CALL(tee, ALWAYS), CALL(close_range, ALWAYS), CALL(signalfd4, ALWAYS), CALL(getitimer, ALWAYS),
     CALL(pidfd_open, FOR_SEVERAL), CALL(pidfd_getfd, FOR_SEVERAL), CALL(userfaultfd, MAY_FAIL),
     CALL(ioprio_get, MAY_FAIL), CALL(mq_getsetattr, MAY_FAIL), CALL(pkey_alloc, WITH_KEYS), CALL(pkey_free, WITH_KEYS),
+    CALL(personality, MAY_FAIL), /* fix_addresses reports a failure, which comes from LockPersonality */
     FAMILY(AF_UNIX, ALWAYS), FAMILY(AF_NETLINK, ALWAYS), FAMILY(AF_INET, FOR_NETWORK),
     NAMESPACE("mnt", CLONE_NEWNS, ALWAYS), NAMESPACE("pid", CLONE_NEWPID, ALWAYS),
     NAMESPACE("time", CLONE_NEWTIME, ALWAYS), NAMESPACE("net", CLONE_NEWNET, FOR_NETWORK),

@@ -70,11 +70,8 @@ static void probe_mounts(const struct options *options)
 {
     struct statvfs mount;
     if (statvfs(options->library, &mount) == 0 && (mount.f_flag & ST_NOEXEC))
-        fail(EXIT_KERNEL, "%s is on a noexec mount. Choose another --dir. In a systemd unit with NoExecPaths, add the "
+        fail(EXIT_KERNEL, "%s is on a noexec mount. In a systemd unit with NoExecPaths, add the "
              "directory to ExecPaths.", options->library);
-    if (access("/dev/shm", W_OK) != 0 || (statvfs("/dev/shm", &mount) == 0 && (mount.f_flag & ST_RDONLY)))
-        fail(EXIT_KERNEL, "checkpoints need a writable /dev/shm. In a systemd unit, take it out of InaccessiblePaths "
-             "and ReadOnlyPaths.");
 }
 
 void probe_restrictions(const struct launch *launch, const struct options *options)

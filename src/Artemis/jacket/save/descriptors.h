@@ -100,7 +100,7 @@ struct watch {
     uint32_t events;
     uint32_t path;   /* inotify: in SECTION_STRINGS */
     int64_t through; /* epoll: a descriptor of the watched file, where the target is none any more; else -1.
-                        inotify: a descriptor of the watched file, or -1 */
+                        inotify: a descriptor of the watched file, if that has no name; else -1 */
     uint64_t added_by; /* epoll, in a cut: the member that has to add it itself, or 0 */
 };
 

@@ -6,6 +6,7 @@
 #include "arena.h"
 #include "descriptor_kinds.h"
 #include "holdings.h"
+#include "names.h"
 #include "syscalls.h"
 #include "text.h"
 #include "watched.h"
@@ -165,8 +166,9 @@ static bool inotify_resolve(struct watch *watch)
     const struct descriptor *all = TABLE_AT(SECTION_DESCRIPTORS, struct descriptor);
     for (uint64_t k = 0; k < TABLE_COUNT_OF(SECTION_DESCRIPTORS, struct descriptor); k++)
         if (all[k].inode == watch->data && all[k].device == watch->device) {
-            watch->path = all[k].path;
-            watch->through = all[k].fd; /* it may have no name */
+            bool has_name = leads_to(string_at(all[k].path), all[k].device, all[k].inode);
+            watch->path = has_name ? all[k].path : 0;
+            watch->through = has_name ? -1 : all[k].fd;
             return true;
         }
     watch->path = watched_name(watch->device, watch->data);

@@ -10,7 +10,7 @@ namespace Ccr.Artemis.Groups.Doors;
 [Needs("postgres")]
 public sealed class CcrApplicationTests
 {
-    private const string InDirectory = "--Ccr:LogFolder=log";
+    private const string InDirectory = "--Ccr:LogFolder=state/log";
     private const string InDatabase = "--Ccr:LogDatabase=a";
     private const string Rows = "SELECT count(*) || ' ' || count(DISTINCT id) || ' ' || max(id) FROM t";
 
@@ -27,8 +27,12 @@ public sealed class CcrApplicationTests
         doored.Work.Write("go", "");
         await MoreRowsAsync(doored, cluster);
 
+        await Until.TrueAsync(
+            async () => await doored.CcrctlAsync("status", "p") != 0
+                && doored.Said.Contains("earlier checkpoints are invalid", StringComparison.Ordinal),
+            "the status gives the reason", 90_000);
         Assert.NotEqual(0, await doored.CcrctlAsync("checkpoint", "p"));
-        Assert.Contains("has connected outside its group", doored.Said, StringComparison.Ordinal);
+        Assert.Contains("would take Ccr's transaction log back", doored.Said, StringComparison.Ordinal);
         await doored.KillAsync();
         Assert.NotEqual(0, await doored.CcrctlAsync("restart", "p").WaitAsync(Doored.Patience));
         Assert.Contains("Ccr recovers from its log", doored.Said, StringComparison.Ordinal);
@@ -41,14 +45,22 @@ public sealed class CcrApplicationTests
     {
         await using PostgreSqlCluster cluster = await StartDatabasesAsync();
         await using Doored doored = new();
+        string state = Directory.CreateDirectory(Path.Combine(doored.Work.Folder, "state")).FullName;
+        NamedFiles.SetRights(state, 0x1FF);
         doored.Work.Write("go", "");
         Run(
             doored, log, name => cluster.TcpConnectionString(name, "Timeout=120;Command Timeout=120"),
-            "--door", $"p:{cluster.Port}=127.0.0.1:{cluster.Port}");
+            "--door", $"p:{cluster.Port}=127.0.0.1:{cluster.Port}", "--files", "state");
         for (int kill = 0; kill < 2; kill++)
         {
             await MoreRowsAsync(doored, cluster);
             await doored.KillAsync();
+            if (kill == 1 && log == InDirectory)
+            {
+                await RejectsOlderCheckpointAsync(doored);
+                Directory.Delete(state, recursive: true); // as on another machine
+            }
+
             await doored.RestartAsync();
         }
 
@@ -60,10 +72,6 @@ public sealed class CcrApplicationTests
         Assert.Single(rows.Split(' ').Distinct());
         Assert.Equal(rows, await cluster.ScalarAsync(Rows, "b"));
         Assert.Equal("0", await cluster.ScalarAsync("SELECT count(*) FROM pg_prepared_xacts"));
-        long older = GroupReport.Read(doored.Group).Checkpoints
-            .Last(one => one is { Status: CheckpointStatus.Committed, IsNext: false }).Number;
-        Assert.NotEqual(0, await doored.CcrctlAsync("restart", "p", "--at", $"{older}"));
-        Assert.Contains("have released output since", doored.Said, StringComparison.Ordinal);
     }
 
     /// <summary>The script makes the call that Ccr's libraries make.</summary>
@@ -112,6 +120,14 @@ public sealed class CcrApplicationTests
         }
 
         Assert.DoesNotContain("uses Ccr", doored.Said, StringComparison.Ordinal);
+    }
+
+    private static async Task RejectsOlderCheckpointAsync(Doored doored)
+    {
+        long older = GroupReport.Read(doored.Group).Checkpoints
+            .Last(one => one is { Status: CheckpointStatus.Committed, IsNext: false }).Number;
+        Assert.NotEqual(0, await doored.CcrctlAsync("restart", "p", "--at", $"{older}"));
+        Assert.Contains("have released output since", doored.Said, StringComparison.Ordinal);
     }
 
     private static async Task<PostgreSqlCluster> StartDatabasesAsync()
