@@ -77,6 +77,7 @@ public sealed class GroupHost : IAsyncDisposable
             throw new IOException(contradiction);
         }
 
+        HostCheck.Run();
         using (folder.Claim())
         {
             if (settings.Witness is null && Pairing.Read(folder) is { Role: not PairingRole.Alone } pairing)

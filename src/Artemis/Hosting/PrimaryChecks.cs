@@ -46,7 +46,7 @@ internal sealed class PrimaryChecks(
     {
         long takenAtMs = server.Store.Read(state => state.Candidates.LastOrDefault()?.Figures.TakenAtMs ?? 0);
         TimeSpan age = server.Options.Time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(takenAtMs);
-        if ((scheduler.Failure ?? pipeline.Failure) is { } why)
+        if ((scheduler.Failure ?? pipeline.Failure ?? CcrGuard.Problem(server.Options.Folder)) is { } why)
         {
             yield return new(StatusProblem.Checkpoints, $"Checkpoints fail: {why}");
         }

@@ -1,11 +1,11 @@
 #define _GNU_SOURCE
 #include "ccr_guard.h"
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include "common.h"
-#include "endpoints.h"
 #include "presence.h"
 #include "spare.h"
 
@@ -13,6 +13,11 @@
 #define OUTSIDE_MARKER "before/ccr-outside"
 #define ADVICE "Reach databases over TCP through an outbound door (--door GROUP:5432=HOST:5432), or run them in the " \
                "group."
+
+union address {
+    struct sockaddr_in6 six;
+    struct sockaddr_in four;
+};
 
 /* Of this process. They are part of its checkpoints. */
 static bool is_ccr, is_saved, has_outside_socket;
@@ -68,16 +73,25 @@ void jacket_note_ccr(void)
 
 void ccr_guard_listening(int fd)
 {
-    union ip_address own = {0};
+    union address own = {0};
     RAW(SYS_getsockname, fd, &own, &(socklen_t){sizeof own});
     if (own.four.sin_family == AF_INET || own.four.sin_family == AF_INET6)
         COMMON->listens_on[own.four.sin_port] = 1;
 }
 
+/* The kernel connects to a local address from that same address, or within 127.0.0.0/8. */
+static bool is_local(const union address *own, const union address *peer)
+{
+    if (peer->four.sin_family == AF_INET)
+        return own->four.sin_addr.s_addr == peer->four.sin_addr.s_addr || (peer->four.sin_addr.s_addr & 0xff) == 127;
+    const struct in6_addr *host = &peer->six.sin6_addr;
+    return IN6_ARE_ADDR_EQUAL(&own->six.sin6_addr, host) || (IN6_IS_ADDR_V4MAPPED(host) && host->s6_addr[12] == 127);
+}
+
 static bool tcp_leaves(int fd)
 {
     uint8_t state = TCP_CLOSE; /* the first byte of struct tcp_info */
-    union ip_address own = {0}, peer = {0};
+    union address own = {0}, peer = {0};
     socklen_t length = sizeof own;
     if (COMMON->has_own_network)
         return false;
@@ -86,7 +100,7 @@ static bool tcp_leaves(int fd)
         return false;
     RAW(SYS_getsockname, fd, &own, &length);
     RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_PEERNAME, &peer, &length);
-    return !COMMON->listens_on[peer.four.sin_port] || !is_within_machine(endpoint_of(&own), endpoint_of(&peer));
+    return !COMMON->listens_on[peer.four.sin_port] || !is_local(&own, &peer);
 }
 
 /* Name resolution, logging and D-Bus take part in no transaction. */

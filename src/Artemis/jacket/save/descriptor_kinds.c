@@ -187,11 +187,6 @@ bool is_of_process(const char *link)
     return text_starts(link, "/proc/") && link[6] >= '0' && link[6] <= '9';
 }
 
-bool is_pidfd(const char *link)
-{
-    return text_equal(link, "anon_inode:[pidfd]") || text_starts(link, "pidfd:[");
-}
-
 /* fdinfo shows -1 for a process that was reaped, and 0 for one in another namespace. */
 static bool pidfd_save(struct descriptor *descriptor, const char *info)
 {

@@ -3,6 +3,7 @@
 #define CCR_JACKET_DESCRIPTOR_KINDS_H
 
 #include "descriptors.h"
+#include "text.h"
 
 const char *descriptor_info(int fd);
 /* Sets the type and what goes with it; fails in words for what cannot be saved. link: what /proc/self/fd shows. */
@@ -11,7 +12,12 @@ bool descriptor_classify(struct descriptor *descriptor, const char *link, const 
 bool descriptor_group(struct descriptor *first, uint64_t count);
 /* A file about one process. link: as above. */
 bool is_of_process(const char *link);
-bool is_pidfd(const char *link);
+
+static inline bool is_pidfd(const char *link)
+{
+    return text_equal(link, "anon_inode:[pidfd]") || text_starts(link, "pidfd:[");
+}
+
 bool locks_save(const struct descriptor *descriptor, const char *info);
 bool epoll_save(const struct descriptor *descriptor, const char *info);
 bool inotify_save(const struct descriptor *descriptor, const char *info);
