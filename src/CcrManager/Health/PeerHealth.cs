@@ -34,7 +34,11 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
         return Task.CompletedTask;
     }
 
-    /// <summary>Replicas come and go. They also replace their application's former directory slots.</summary>
-    private static bool MayGoAway(NodeName node, NodeName[] known) => SlotNames.IsShared(node)
+    /// <summary>
+    /// Replicas come and go, and replace their application's former directory slots. The callers of a service come and
+    /// go too, so an application only expects the peers in its settings.
+    /// </summary>
+    private bool MayGoAway(NodeName node, NodeName[] known) => SlotNames.IsShared(node)
+        || (options.Network is not null && !options.PeerAddresses().ContainsKey(node))
         || known.Any(other => SlotNames.IsShared(other) && SlotNames.AreOfOneApplication(node, other));
 }

@@ -186,8 +186,10 @@ internal static class DatabaseCommands
         return ExitCodes.Done;
     }
 
-    /// <summary>An older manager names a failure only in a note, so there any note may hide branches.</summary>
-    private static bool IsComplete(Orphans orphans) => (orphans.Unanswered ?? orphans.Notes).Count == 0;
+    /// <summary>An older manager names a failure only in a note, beside those about manual decisions.</summary>
+    private static bool IsComplete(Orphans orphans) => orphans.Unanswered is { } unanswered
+        ? unanswered.Count == 0
+        : orphans.Notes.All(note => note.Contains(". Its manager has not ", StringComparison.Ordinal));
 
     private static void Print(Terminal terminal, Orphans orphans, bool isComplete)
     {

@@ -36,6 +36,11 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         if (parts.Replica?.WhyDown is { } down)
         {
             findings.Add(SqlSlotStore.Unreachable(parts.Replica.Database ?? "", down));
+            if (parts.Replica.Current?.Health is { } health)
+            {
+                findings.Include(await health.RefreshAsync(cancellation).ConfigureAwait(false));
+            }
+
             return;
         }
 

@@ -29,6 +29,7 @@ internal sealed class CcrHealthCheck(CcrRuntime runtime) : IHealthCheck
         return new HealthCheckResult(
             report.Problems.Any(IsFatal) ? HealthStatus.Unhealthy : HealthStatus.Degraded,
             string.Join(' ', report.Problems.OrderByDescending(IsFatal)
+                .ThenByDescending(one => one.Kind == ProblemKinds.StoreUnreachable)
                 .Select(one => one.Command.Length == 0 ? one.Cause : $"{one.Cause} See '{one.Command}'.")),
             data: report.Problems.GroupBy(one => one.Kind)
                 .ToDictionary(kind => kind.Key, kind => (object)kind.Sum(one => one.Count)));
