@@ -6,14 +6,18 @@ namespace Ccr.CcrManager;
 internal static partial class ManagerLog
 {
     [LoggerMessage(
-        1, LogLevel.Information, "{Self} is up: peers reach it at {Address}, its own at {Socket}. {Lanes} lanes.")]
+        1, LogLevel.Information, "{Self} is up: peers reach it at {Address}, its own at {Socket}. {Lanes} lanes.",
+        EventName = "ManagerStarted")]
     public static partial void Started(ILogger logger, string self, string address, string socket, int lanes);
 
     [LoggerMessage(
-        2, LogLevel.Information, "{Live} log records were live at startup; {Held} transactions are quarantined.")]
+        2, LogLevel.Information, "{Live} log records were live at startup; {Held} transactions are quarantined.",
+        EventName = "LogRecovered")]
     public static partial void Recovered(ILogger logger, int live, int held);
 
-    [LoggerMessage(3, LogLevel.Information, "{Node} has stopped; {Unfinished} transactions were still in progress.")]
+    [LoggerMessage(
+        3, LogLevel.Information, "{Node} has stopped; {Unfinished} transactions were still in progress.",
+        EventName = "ManagerStopped")]
     public static partial void Stopped(ILogger logger, string node, int unfinished);
 
     [LoggerMessage(
@@ -35,10 +39,14 @@ internal static partial class ManagerLog
     [LoggerMessage(7, LogLevel.Critical, "{Reason}")]
     public static partial void LogFailed(ILogger logger, string reason);
 
-    [LoggerMessage(8, LogLevel.Critical, "The quarantine of transaction {Action} could not be saved: {Why}")]
+    [LoggerMessage(
+        8, LogLevel.Critical, "The quarantine of transaction {Action} could not be saved: {Why}",
+        EventName = "QuarantineNotSaved")]
     public static partial void HeldNotSaved(ILogger logger, string action, string why);
 
-    [LoggerMessage(9, LogLevel.Warning, "Transaction {Action} was released from quarantine by {Operator}.")]
+    [LoggerMessage(
+        9, LogLevel.Warning, "Transaction {Action} was released from quarantine by {Operator}.",
+        EventName = "QuarantineEnded")]
     public static partial void HeldReleased(ILogger logger, string action, string @operator);
 
     [LoggerMessage(15, LogLevel.Warning, "{Notice}")]
@@ -91,35 +99,36 @@ internal static partial class ManagerLog
     [LoggerMessage(31, LogLevel.Warning, "Events are no longer recorded for sequence charts: {Why}")]
     public static partial void TraceOff(ILogger logger, string why);
 
-    [LoggerMessage(32, LogLevel.Warning, "{Line}")]
+    [LoggerMessage(32, LogLevel.Warning, "{Line}", EventName = "ListenerWarning")]
     public static partial void Listener(ILogger logger, string line);
 
     [LoggerMessage(
         33, LogLevel.Warning,
         "These nodes did not answer at startup: {Nodes}. If this log is an old copy, they may be the only ones that "
-        + "can detect it.")]
+        + "can detect it.", EventName = "PeersSilentAtStart")]
     public static partial void NotAllHeard(ILogger logger, string nodes);
 
     [LoggerMessage(
         40, LogLevel.Warning, "Adopted: {Self}, whose process has ended. It runs here until its transactions are "
-            + "finished; {Socket}.")]
+            + "finished; {Socket}.", EventName = "LogTakenOver")]
     public static partial void Adopted(ILogger logger, string self, string socket);
 
-    [LoggerMessage(41, LogLevel.Information, "Released the adopted node {Node}.")]
+    [LoggerMessage(41, LogLevel.Information, "Released the adopted node {Node}.", EventName = "LogReleased")]
     public static partial void GivenUp(ILogger logger, string node);
 
     [LoggerMessage(
-        42, LogLevel.Error, "{Node}, whose process has ended, cannot be adopted; retrying in {RetryMs} ms. {Why}")]
+        42, LogLevel.Error, "{Node}, whose process has ended, cannot be adopted; retrying in {RetryMs} ms. {Why}",
+        EventName = "TakeoverFailed")]
     public static partial void NotAdopted(ILogger logger, string node, int retryMs, string why);
 
-    [LoggerMessage(43, LogLevel.Error, "The slot {Node} is skipped. {Why}")]
+    [LoggerMessage(43, LogLevel.Error, "The slot {Node} is skipped. {Why}", EventName = "SlotSkipped")]
     public static partial void SlotPassedOver(ILogger logger, string node, string why);
 
     [LoggerMessage(
         44, LogLevel.Warning,
         "The log in {Root} is {Where}. If it is lost in the middle of a commit, rows stay locked until an operator "
         + "resolves them. Mount a persistent volume at that directory (docker run -v NAME:FOLDER; in Kubernetes a "
-        + "StatefulSet's volumeClaimTemplate).")]
+        + "StatefulSet's volumeClaimTemplate).", EventName = "LogNotPersistent")]
     public static partial void LogVanishes(ILogger logger, string root, string where);
 
     [LoggerMessage(34, LogLevel.Warning, "{Line}")]

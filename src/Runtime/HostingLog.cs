@@ -5,10 +5,14 @@ namespace Ccr;
 /// <summary>What the operator is told.</summary>
 internal static partial class HostingLog
 {
-    [LoggerMessage(1201, LogLevel.Warning, "Recovery is not finished, and continues while the program runs. {Left}")]
+    [LoggerMessage(
+        1201, LogLevel.Warning, "Recovery is not finished, and continues while the program runs. {Left}",
+        EventName = "RecoveryContinues")]
     public static partial void NotRecovered(ILogger logger, string left);
 
-    [LoggerMessage(1202, LogLevel.Warning, "Rows may stay locked until the program runs again. {Left}")]
+    [LoggerMessage(
+        1202, LogLevel.Warning, "Rows may stay locked until the program runs again. {Left}",
+        EventName = "StoppedBeforeRecovery")]
     public static partial void LeftBehind(ILogger logger, string left);
 
     [LoggerMessage(
@@ -20,7 +24,9 @@ internal static partial class HostingLog
     [LoggerMessage(1204, LogLevel.Error, "{Reason}")]
     public static partial void RecoveryCannotConnect(ILogger logger, string reason);
 
-    [LoggerMessage(1210, LogLevel.Information, "The log of {Application} is kept in {Store}, because {Reason}.")]
+    [LoggerMessage(
+        1210, LogLevel.Information, "The log of {Application} is kept in {Store}, because {Reason}.",
+        EventName = "LogPlaceChosen")]
     public static partial void Store(ILogger logger, string application, string store, string reason);
 
     [LoggerMessage(

@@ -79,8 +79,8 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
                 // The checks must not join the caller's TransactionScope or trace.
                 using (ExecutionContext.SuppressFlow())
                 {
-                    IHealthSource[] sources = _sources;
-                    _run = new Run(time.GetTimestamp(), Task.Run(() => CheckAllAsync(sources)));
+                    (HealthFindings findings, IHealthSource[] sources) = (begin(), _sources);
+                    _run = new Run(time.GetTimestamp(), Task.Run(() => CheckAllAsync(findings, sources)));
                 }
             }
 
@@ -88,9 +88,8 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
         }
     }
 
-    private async Task<NodeHealth> CheckAllAsync(IHealthSource[] sources)
+    private async Task<NodeHealth> CheckAllAsync(HealthFindings findings, IHealthSource[] sources)
     {
-        HealthFindings findings = begin();
         using CancellationTokenSource late = new(Timeout, time);
         lock (_lock)
         {

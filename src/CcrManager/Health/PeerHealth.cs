@@ -12,6 +12,16 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
 
     public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
+        if (options.Peers.Count + links.Book.Known.Count > 0)
+        {
+            Check(findings);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private void Check(HealthFindings findings)
+    {
         HashSet<NodeName> linked =
             [.. links.All.Where(one => one is { Phase: LinkPhase.Up, OpenedHere: true }).Select(one => one.Peer!.Node)];
         NodeName[] wanted = dialer.Wanted();
@@ -30,8 +40,6 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
                     $"The node {node} cannot be reached. {why}", findings.Ccrctl("status")));
             }
         }
-
-        return Task.CompletedTask;
     }
 
     /// <summary>

@@ -12,38 +12,46 @@ internal sealed class ServerHealth(ServerRegistry servers) : IHealthSource
 
     public string Subject => "the Servers";
 
-    public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
-    {
-        await Task.WhenAll(servers.Reporting().Select(one => AskAsync(findings, one.Name, one.Health, cancellation)))
-            .ConfigureAwait(false);
-        foreach ((string name, string kind, long ageMs) in servers.Lost())
-        {
-            if (kind == "files" || ageMs < MissedForMs)
-            {
-                findings.Add(new HealthProblem(
-                    ProblemKinds.ServerLost, HealthLevel.Critical, name,
-                    $"The Server {name} ({kind}) ended unexpectedly {HealthLimits.Age(ageMs)} ago.",
-                    findings.Ccrctl("status"))
-                {
-                    AgeMs = ageMs,
-                });
-            }
-        }
-    }
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation) =>
+        Task.WhenAll(servers.Watched().Select(one => CheckAsync(findings, one, cancellation)));
 
-    private static async Task AskAsync(
-        HealthFindings findings, string name, SessionHealth server, CancellationToken cancellation)
+    private static async Task CheckAsync(HealthFindings findings, WatchedServer server, CancellationToken cancellation)
     {
         try
         {
-            if (await server.AskAsync(cancellation).ConfigureAwait(false) is { } report)
+            if (server.Health is null)
+            {
+                AddLost(findings, server, Environment.TickCount64 - server.LostAtMs);
+            }
+            else if (await server.Health.AskAsync(cancellation).ConfigureAwait(false) is { } report)
             {
                 findings.Include(report);
+            }
+            else if (!server.Health.IsLeaving)
+            {
+                AddLost(findings, server, 0);
             }
         }
         catch (TimeoutException)
         {
-            findings.Failed(name, $"The Server {name} is connected, but does not answer.");
+            findings.Failed(server.Name, $"The Server {server.Name} is connected, but does not answer.");
+        }
+    }
+
+    private static void AddLost(HealthFindings findings, WatchedServer server, long ageMs)
+    {
+        if (server.Kind == "files" || ageMs < MissedForMs)
+        {
+            findings.Add(new HealthProblem(
+                ProblemKinds.ServerLost, HealthLevel.Critical, server.Name,
+                $"The Server {server.Name} ({server.Kind}) ended unexpectedly {HealthLimits.Age(ageMs)} ago.",
+                findings.Ccrctl("status"))
+            {
+                AgeMs = ageMs,
+            });
         }
     }
 }
+
+/// <summary>A Server that can be asked, or else the tick count at which it was lost.</summary>
+internal sealed record WatchedServer(string Name, string Kind, SessionHealth? Health, long LostAtMs);

@@ -42,9 +42,10 @@ internal sealed class TransactionHealth(LaneSet lanes, ManagerFailure failure, P
 
     private void Report(HealthFindings findings, Answer[] answers)
     {
-        ILookup<bool, ActionStatus> stuck = answers.SelectMany(one => one.Stuck).ToLookup(AwaitsRetiredPeer);
-        findings.Read(ReadingNames.Open, "", answers.Sum(one => one.Open) - stuck[true].Count());
-        findings.AddTransactions([.. answers.SelectMany(one => one.Held)], [.. stuck[false]]);
+        ActionStatus[] held = [.. answers.SelectMany(one => one.Held)], all = [.. answers.SelectMany(one => one.Stuck)];
+        ActionStatus[] stuck = Array.FindAll(all, one => !AwaitsRetiredPeer(one));
+        findings.Read(ReadingNames.Open, "", answers.Sum(one => one.Open) - (all.Length - stuck.Length));
+        findings.AddTransactions(held, stuck);
     }
 
     /// <summary>It is decided here, and the operator has said that the confirmation will never come.</summary>

@@ -27,7 +27,16 @@ internal sealed partial class ManagerRuntime
         : _drain.IsOn ? LeasePool.Drained(Self.Node)
         : null;
 
-    private HealthFindings NewFindings() => new(Self.Node.Value, _shared is { HasSocket: false } ? null : _layout.Root);
+    private HealthFindings NewFindings()
+    {
+        HealthFindings findings = new(Self.Node.Value, _shared is { HasSocket: false } ? null : _layout.Root);
+        if (_sessionReceiver.AreClientsWaiting)
+        {
+            findings.Failed("", "The manager is still starting, so its databases were not checked.");
+        }
+
+        return findings;
+    }
 
     /// <summary>Before the first session.</summary>
     private void StartHealth()

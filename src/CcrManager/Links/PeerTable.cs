@@ -67,7 +67,8 @@ public sealed class PeerTable
     public IReadOnlyList<Announcement> ToSave => [.. _known.Values, .. _setAside.Values.SelectMany(list => list)];
 
     /// <summary>The nodes that an operator has retired.</summary>
-    internal NodeName[] Retired => [.. _setAside.Keys.Where(node => !_known.ContainsKey(node))];
+    internal NodeName[] Retired =>
+        _setAside.Count == 0 ? [] : [.. _setAside.Keys.Where(node => !_known.ContainsKey(node))];
 
     /// <summary>What is known of a node, or null.</summary>
     public Announcement? Find(NodeName node) => _known.GetValueOrDefault(node);

@@ -98,24 +98,22 @@ internal sealed class ServerRegistry
         }
     }
 
-    /// <summary>The connected Servers that report their health.</summary>
-    public (string Name, SessionHealth Health)[] Reporting()
+    /// <summary>The Servers that report their health, and those of them that have ended unexpectedly.</summary>
+    public List<WatchedServer> Watched()
     {
+        List<WatchedServer> all = [];
         lock (_lock)
         {
-            return [.. _servers.Where(one => one.Value.Session?.Health is not null)
-                .Select(one => (one.Key, one.Value.Session!.Health!))];
+            foreach ((string name, Entry entry) in _servers)
+            {
+                if (entry.Session?.Health is not null || entry.LostAtMs is not null)
+                {
+                    all.Add(new WatchedServer(name, entry.Kind, entry.Session?.Health, entry.LostAtMs ?? 0));
+                }
+            }
         }
-    }
 
-    /// <summary>Those of them that have ended unexpectedly.</summary>
-    public (string Name, string Kind, long AgeMs)[] Lost()
-    {
-        lock (_lock)
-        {
-            return [.. _servers.Where(one => one.Value.LostAtMs is not null)
-                .Select(one => (one.Key, one.Value.Kind, Environment.TickCount64 - one.Value.LostAtMs!.Value))];
-        }
+        return all;
     }
 
     /// <summary>For an operator, by name.</summary>

@@ -25,6 +25,8 @@ internal sealed class SessionHandshake(
         set => Volatile.Write(ref _notAdmitted, value);
     }
 
+    public bool AreClientsWaiting => Volatile.Read(ref _clients) is not null;
+
     /// <summary>Clients wait for their welcome until <see cref="LetClientsIn"/>.</summary>
     public void KeepClientsWaiting() => _clients = [];
 

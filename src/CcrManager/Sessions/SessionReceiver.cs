@@ -22,6 +22,9 @@ internal sealed class SessionReceiver(
     private readonly SessionHandshake _greeting = new(sessions, handlers, rights, time, logger);
     private readonly StuckWatch _stuck = new(lanes, time, logger);
 
+    /// <summary>True until the manager's companions have started.</summary>
+    public bool AreClientsWaiting => _greeting.AreClientsWaiting;
+
     /// <summary>
     /// Before it listens: Clients wait for their welcome until <see cref="LetClientsIn"/>, so that whoever opens an
     /// action finds the Servers that start with the manager.

@@ -10,7 +10,7 @@ internal sealed class HealthFindings(string node, string? directory)
 {
     private readonly Lock _lock = new();
     private readonly List<HealthProblem> _problems = [];
-    private readonly Dictionary<(string Name, string Subject), long> _readings = [];
+    private readonly Dictionary<string, HealthReading> _readings = [];
 
     /// <summary>A complete command line for this node.</summary>
     public string Ccrctl(string arguments) =>
@@ -33,9 +33,10 @@ internal sealed class HealthFindings(string node, string? directory)
     {
         lock (_lock)
         {
-            _readings[(name, subject)] = _readings.TryGetValue((name, subject), out long other)
-                ? ReadingNames.Combine(name, other, value)
-                : value;
+            string key = $"{name} {subject}";
+            _readings[key] = new HealthReading(name, subject, _readings.TryGetValue(key, out HealthReading? other)
+                ? ReadingNames.Combine(name, other.Value, value)
+                : value);
         }
     }
 
@@ -57,20 +58,17 @@ internal sealed class HealthFindings(string node, string? directory)
     {
         lock (_lock)
         {
-            return new NodeHealth(
-                0, node,
-                [
-                    .. _problems.OrderBy(one => Rank(one.Level)).ThenBy(one => one.Kind, StringComparer.Ordinal)
-                        .ThenBy(one => one.Subject, StringComparer.Ordinal).ThenBy(one => one.Node != node)
-                        .DistinctBy(one => (one.Kind, one.Subject, ProblemKinds.IsShared(one.Kind) ? "" : one.Cause)),
-                ],
-                [
-                    .. _readings.Select(one => new HealthReading(one.Key.Name, one.Key.Subject, one.Value))
-                        .OrderBy(one => one.Name, StringComparer.Ordinal)
-                        .ThenBy(one => one.Subject, StringComparer.Ordinal),
-                ]);
+            HealthReading[] readings = [.. _readings.Keys.Order(StringComparer.Ordinal).Select(key => _readings[key])];
+            return new NodeHealth(0, node, _problems.Count == 0 ? [] : WorstFirst(), readings);
         }
     }
+
+    private HealthProblem[] WorstFirst() =>
+    [
+        .. _problems.OrderBy(one => Rank(one.Level)).ThenBy(one => one.Kind, StringComparer.Ordinal)
+            .ThenBy(one => one.Subject, StringComparer.Ordinal).ThenBy(one => one.Node != node)
+            .DistinctBy(one => (one.Kind, one.Subject, ProblemKinds.IsShared(one.Kind) ? "" : one.Cause)),
+    ];
 
     /// <summary>A check that could not run may hide something worse than a warning.</summary>
     private static int Rank(HealthLevel level) => level switch

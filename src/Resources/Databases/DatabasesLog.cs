@@ -5,30 +5,33 @@ namespace Ccr.Resources.Databases;
 /// <summary>What a node's databases say to people.</summary>
 internal static partial class DatabasesLog
 {
-    [LoggerMessage(1100, LogLevel.Warning, "Database {Name}: {Sentence}")]
+    [LoggerMessage(1100, LogLevel.Warning, "Database {Name}: {Sentence}", EventName = "DatabaseWarning")]
     public static partial void Failed(ILogger logger, string name, string sentence);
 
-    [LoggerMessage(1101, LogLevel.Information, "Database {Name} answers again.")]
+    [LoggerMessage(1101, LogLevel.Information, "Database {Name} answers again.", EventName = "DatabaseReachable")]
     public static partial void IsWell(ILogger logger, string name);
 
-    [LoggerMessage(1102, LogLevel.Information, "Database {Name} ({Kind}) is served.")]
+    [LoggerMessage(1102, LogLevel.Information, "Database {Name} ({Kind}) is served.", EventName = "DatabaseServed")]
     public static partial void Served(ILogger logger, string name, string kind);
 
-    [LoggerMessage(1103, LogLevel.Information, "{Sentence}")]
+    [LoggerMessage(1103, LogLevel.Information, "{Sentence}", EventName = "DatabaseRemoved")]
     public static partial void TakenOut(ILogger logger, string sentence);
 
-    [LoggerMessage(1104, LogLevel.Warning, "Database {Name}: no session with the manager: {Reason}")]
+    [LoggerMessage(
+        1104, LogLevel.Warning, "Database {Name}: no session with the manager: {Reason}",
+        EventName = "DatabaseSessionLost")]
     public static partial void NoSession(ILogger logger, string name, string reason);
 
     [LoggerMessage(
         1105, LogLevel.Warning,
         "Database {Name}: {Count} branches of another log have been prepared for more than {Seconds} s and "
             + "hold their locks, for example {Branch}. Only the manager of that log ends them (SEM-3): start it. If "
-            + "that log is lost, see 'ccrctl orphans' and 'ccrctl resolve-orphan'.")]
+            + "that log is lost, see 'ccrctl orphans' and 'ccrctl resolve-orphan'.", EventName = "OrphanedBranches")]
     public static partial void OldBranches(ILogger logger, string name, int count, int seconds, string branch);
 
     [LoggerMessage(
-        1106, LogLevel.Warning, "Database {Name}: {Operator} {Deed} the branch {Branch} manually.")]
+        1106, LogLevel.Warning, "Database {Name}: {Operator} {Deed} the branch {Branch} manually.",
+        EventName = "BranchResolvedManually")]
     public static partial void ByHand(ILogger logger, string name, string @operator, string deed, string branch);
 
     [LoggerMessage(1107, LogLevel.Warning, "Database {Name}: {Sentence}")]

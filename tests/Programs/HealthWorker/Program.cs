@@ -1,5 +1,5 @@
 // A web application with AddCcr that shows its health check, its metrics and its console. Its arguments are its
-// configuration. It stops when its standard input ends.
+// configuration. It also stops when its standard input ends.
 using System.Data.Common;
 using System.Diagnostics.Metrics;
 using System.Text;
@@ -9,6 +9,7 @@ using Ccr.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 
 ThreadPool.SetMinThreads(8, 8); // the end of a scope blocks its thread
 WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(
@@ -29,8 +30,12 @@ app.MapGet("/holding", () => holding.Task);
 app.MapGet("/release", released.SetResult);
 await app.StartAsync();
 Console.WriteLine($"ready {app.Urls.First()} {app.Services.GetRequiredService<CcrRuntime>().NodeFolder}");
-await Console.In.ReadToEndAsync();
-await app.StopAsync();
+_ = Task.Run(async () =>
+{
+    await Console.In.ReadToEndAsync();
+    app.Lifetime.StopApplication();
+});
+await app.WaitForShutdownAsync();
 
 // The gauge of problems, as a Prometheus exporter would print it.
 static string Metrics()

@@ -9,9 +9,10 @@ public sealed class DatabaseTests(ITestOutputHelper output) : HealthTest(output)
     public async Task A_database_that_does_not_answer_is_never_reported_as_empty()
     {
         await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
-        Running node = await StartNodeAsync("tokyo");
-        await node.CcrctlAsync(
-            0, "databases", "add", "orders", "--connection", server.TcpConnectionString() + ";Password=hunter2");
+        Running node = await StartNodeAsync(
+            "tokyo", null, "CCR_MANAGER__DATABASES__orders__KIND=postgresql",
+            $"CCR_MANAGER__DATABASES__orders__CONNECTION={server.TcpConnectionString()}Password=hunter2");
+        await node.PrintsAsync("orders\t.*\tanswers", "databases");
         Views views = await WatchNodeAsync(node);
         await views.HealthyAsync();
 

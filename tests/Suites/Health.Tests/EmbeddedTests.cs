@@ -35,6 +35,8 @@ public sealed class EmbeddedTests(ITestOutputHelper output) : HealthTest(output)
             () => "the deciding commit waits");
         await shop.KillAsync();
         await Assert.ThrowsAsync<HttpRequestException>(() => writing);
+        await server.ExecuteAsync("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE NOT granted");
+        await server.ExecuteAsync("ALTER TABLE ccr.decisions ADD CONSTRAINT broken CHECK (false) NOT VALID", "orders");
         shop = await StartApplicationAsync(settings);
         Views views = WatchApplication(shop);
 
@@ -44,7 +46,7 @@ public sealed class EmbeddedTests(ITestOutputHelper output) : HealthTest(output)
         Assert.Contains("prepared in the database stock", held);
         Assert.Contains("\"count\": 1", await shop.CcrctlAsync(0, "status", "--json"));
 
-        await server.ExecuteAsync("ROLLBACK PREPARED 'foreign'", "orders");
+        await server.ExecuteAsync("ALTER TABLE ccr.decisions DROP CONSTRAINT broken", "orders");
         await views.HealthyAsync();
         await server.StopAsync();
         await views.ShowAsync("Unhealthy", "database-unreachable");

@@ -34,6 +34,6 @@ public sealed class RetirementTests(ITestOutputHelper output) : HealthTest(outpu
         await osaka.PrintsAsync("osaka was retired at tokyo", "check");
         await tokyo.PrintsAsync("kyoto\t.*\tconnected", "status");
         Assert.DoesNotContain("osaka", await tokyo.CcrctlAsync(0, "status"));
-        Assert.Equal("OK tokyo: no problems\n", await tokyo.CcrctlAsync(0, "check"));
+        await tokyo.PrintsAsync("^OK tokyo: no problems\n$", "check");
     }
 }

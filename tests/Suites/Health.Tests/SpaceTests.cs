@@ -66,6 +66,7 @@ public sealed class SpaceTests(ITestOutputHelper output) : HealthTest(output)
         {
             for (int count = 1; count % 20 != 0 || !(await node.TryAsync(["check"])).Text.Contains(kind); count++)
             {
+                Assert.InRange(count, 1, 1_000);
                 await using AtomicAction action = await client.TransOpenAsync(servers);
                 Assert.True((await action.TransCloseAsync(CloseAnswer.Decided)).IsCommitted);
             }

@@ -53,17 +53,23 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
             return;
         }
 
-        var all = server.Worker.Ages.Look(shown, parts.NowMs);
-        ILookup<bool, (string, long, string)> old = all.Where(one => one.AgeMs >= HealthLimits.PreparedMs)
-            .ToLookup(one => one.IsOwn, one => (one.Branch.NativeName, one.AgeMs, Why(one.Branch, one.IsOwn)));
+        Report(findings, name, server.Worker.Ages.Look(shown, parts.NowMs));
+    }
+
+    private void Report(HealthFindings findings, string name, List<AgedBranch> all)
+    {
+        // The process's own manager reports the branches of others.
+        List<AgedBranch> old = all.FindAll(one => one.AgeMs >= HealthLimits.PreparedMs && (one.IsOwn || !isAdopted));
         findings.Read(ReadingNames.DatabaseUp, name, 1);
         findings.Read(ReadingNames.Prepared, name, all.Count(one => one.IsOwn));
-        findings.Read(ReadingNames.PreparedAgeMs, name, all.Select(one => one.AgeMs).DefaultIfEmpty().Max());
-        findings.AddBranches(ProblemKinds.PreparedBranches, name, [.. old[true]]);
-        if (!isAdopted) // the process's own manager reports the branches of others
+        findings.Read(ReadingNames.PreparedAgeMs, name, all.Count == 0 ? 0 : all.Max(one => one.AgeMs));
+        findings.Read(ReadingNames.Orphaned, name, old.Count(one => !one.IsOwn));
+        foreach (IGrouping<string, AgedBranch> kind in
+            old.GroupBy(one => one.IsOwn ? ProblemKinds.PreparedBranches : ProblemKinds.OrphanedBranches))
         {
-            findings.Read(ReadingNames.Orphaned, name, old[false].Count());
-            findings.AddBranches(ProblemKinds.OrphanedBranches, name, [.. old[false]]);
+            findings.AddBranches(
+                kind.Key, name,
+                [.. kind.Select(one => (one.Branch.NativeName, one.AgeMs, Why(one.Branch, one.IsOwn)))]);
         }
     }
 

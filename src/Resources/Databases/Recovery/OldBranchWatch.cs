@@ -19,9 +19,9 @@ internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILog
     private Dictionary<string, (long SinceMs, bool IsReported)> _seen = [];
 
     /// <summary>Takes the result of a scan, and returns Ccr's branches in it.</summary>
-    public List<(PreparedBranch Branch, long AgeMs, bool IsOwn)> Look(IReadOnlyList<PreparedBranch> shown, long nowMs)
+    public List<AgedBranch> Look(IReadOnlyList<PreparedBranch> shown, long nowMs)
     {
-        List<(PreparedBranch, long, bool)> all = [];
+        List<AgedBranch> all = [];
         List<PreparedBranch> old = [];
         lock (_lock)
         {
@@ -33,7 +33,7 @@ internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILog
                     one.NativeName, (nowMs - (long)(one.Age?.TotalMilliseconds ?? 0), false));
                 bool isOld = nowMs - sinceMs >= OldMs, isOwn = IsOwn(one);
                 seen[one.NativeName] = (sinceMs, isOld);
-                all.Add((one, Math.Max(0, nowMs - sinceMs), isOwn));
+                all.Add(new AgedBranch(one, Math.Max(0, nowMs - sinceMs), isOwn));
                 if (isOld && !isReported && !isOwn)
                 {
                     old.Add(one);
@@ -54,3 +54,6 @@ internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILog
     private bool IsOwn(PreparedBranch found) => Claim.Of(found, self, database)?.Promised is { } promised
         && promised.Log == self.Log && promised.Epoch <= self.Epoch;
 }
+
+/// <summary>A prepared branch, its age as far as that is known, and whether this manager has to finish it.</summary>
+internal sealed record AgedBranch(PreparedBranch Branch, long AgeMs, bool IsOwn);

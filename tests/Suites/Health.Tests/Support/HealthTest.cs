@@ -19,6 +19,7 @@ public abstract class HealthTest(ITestOutputHelper output) : IDisposable
     {
         foreach (Running program in _programs)
         {
+            program.Kill();
             program.Process.Dispose();
             output.WriteLine($"--- {program.Data}\n{string.Join('\n', program.Output.Split('\n').TakeLast(15))}");
         }
@@ -60,13 +61,17 @@ public abstract class HealthTest(ITestOutputHelper output) : IDisposable
 
     private protected async Task<Running> StartNodeAsync(string name, string? peer = null, params string[] variables)
     {
-        string http = AddressOf($"{name} http");
-        string[] peers = peer is null ? [] : ["--peer", $"{peer}={AddressOf(peer)}"];
-        Running node = Start(
-            "ccr-node", ["--node", name, "--data", PathOf(name), "--listen", AddressOf(name), "--http", http, .. peers],
-            variables);
+        string http = AddressOf($"{name} http"), file = PathOf($"{name}.json");
+        await File.WriteAllTextAsync(file, $$"""
+            {
+              "Node": "{{name}}", "Data": "{{PathOf(name)}}", "Http": "{{http}}",
+              "Manager": { "Listen": "{{AddressOf(name)}}" }
+            }
+            """);
+        string[] peers = peer is null ? [] : [$"CCR_MANAGER__PEERS__{peer}={AddressOf(peer)}"];
+        Running node = Start("ccr-node", ["--config", file], [.. peers, .. variables]);
         (node.Data, node.Url) = (PathOf(name), $"http://{http}");
-        await node.PrintsAsync("\"connected\": true", "status", "--json");
+        await node.PrintsAsync($"{name}.files\t.*\tconnected", "status");
         return node;
     }
 

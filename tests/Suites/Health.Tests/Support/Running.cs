@@ -47,7 +47,9 @@ internal sealed class Running(ServiceProcess process, string log)
     {
         string text = "";
         await WaitAsync(
-            async () => Regex.IsMatch(text = (await TryAsync(arguments)).Text, pattern), () => $"{pattern} in {text}");
+            async () => Regex.IsMatch(text = (await TryAsync(arguments)).Text, pattern) || process.HasExited,
+            () => $"{pattern} in {text}");
+        Assert.Matches(pattern, text);
         return Regex.Match(text, pattern);
     }
 
@@ -66,15 +68,25 @@ internal sealed class Running(ServiceProcess process, string log)
         return response.StatusCode;
     }
 
-    public Task StopAsync()
+    public async Task StopAsync()
     {
-        process.Input.Close();
-        return process.Exited.WaitAsync(Limit);
+        using var kill = System.Diagnostics.Process.Start("sh", ["-c", $"kill -TERM {process.Id}"]);
+        await process.Exited.WaitAsync(Limit);
+    }
+
+    /// <summary>Also its children: the program of an ARTEMIS group would survive ccrctl.</summary>
+    public void Kill()
+    {
+        if (!process.HasExited)
+        {
+            using var root = System.Diagnostics.Process.GetProcessById(process.Id);
+            root.Kill(entireProcessTree: true);
+        }
     }
 
     public Task KillAsync()
     {
-        process.Kill();
-        return process.Exited;
+        Kill();
+        return process.Exited.WaitAsync(Limit);
     }
 }

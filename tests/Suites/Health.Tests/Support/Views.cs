@@ -22,7 +22,9 @@ internal sealed class Views(Running manager, Running application, ITestOutputHel
             {
                 (int code, seen) = await manager.TryAsync(["check", "--json"]);
                 Assert.Equal(Levels[code], (string?)JsonNode.Parse(seen)!["level"]);
-                return KindsOf(seen) == wanted && (seen = await OthersAsync())
+                bool isInCheck = KindsOf(seen) == wanted;
+                seen = JsonNode.Parse(seen)!["problems"]!.ToJsonString();
+                return isInCheck && (seen = await OthersAsync())
                     == $"metrics: {wanted}; page: {wanted}; health check: {status} {wanted}";
             },
             () => $"{status} {wanted}, but {seen}");
