@@ -39,7 +39,7 @@ public static class CommandLine
             }
 
             terminal.Error.WriteLine($"See {InvokedAs} {PathOf(parse.CommandResult.Command)}--help.");
-            return words is [CheckCommand.Name, ..] ? (int)HealthLevel.Unknown : ExitCodes.Usage;
+            return words is ["check", ..] ? (int)HealthLevel.Unknown : ExitCodes.Usage;
         }
 
         try
@@ -141,7 +141,7 @@ public static class CommandLine
             bool isLauncher = IsLauncher(parseResult.CommandResult.Command);
             output.Write(command == "run" && !isLauncher ? FileStep.Grammar : "");
             output.Write(isLauncher ? "" : Examples.Of(command, InvokedAs));
-            bool isCheck = PathOf(parseResult.CommandResult.Command).TrimEnd() == CheckCommand.Name;
+            bool isCheck = PathOf(parseResult.CommandResult.Command).TrimEnd() == "check";
             output.Write(isCheck ? CheckCommand.ExitCodeHelp : ExitCodes.Help);
             return code;
         }

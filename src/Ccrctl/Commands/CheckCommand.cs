@@ -10,8 +10,6 @@ namespace Ccr.Ccrctl.Commands;
 /// <summary>ccrctl check. Its first line and its exit codes are those of a Nagios or Icinga plugin.</summary>
 internal static class CheckCommand
 {
-    public const string Name = "check";
-
     public const string ExitCodeHelp = """
         Exit codes:
           0  no problem
@@ -23,7 +21,7 @@ internal static class CheckCommand
 
     public static Command Create(CommandContext context)
     {
-        Command command = new(Name, "List each problem with its cause and the first command to run");
+        Command command = new("check", "List each problem with its cause and the first command to run");
         StoreOptions store = new(context);
         store.AddTo(command, hasSlot: false);
         command.SetAction(async (parse, cancellation) =>

@@ -80,7 +80,9 @@ internal static class TransactionProblems
         action is { Outcome: Outcome.InDoubt, State: not (WirePhrases.HeldState or WirePhrases.DamagedState) };
 
     private static ActionStatus[] Select(IReadOnlyList<ActionStatus> all, Func<ActionStatus, bool> condition) =>
-        all.Count == 0 ? [] : [.. all.Where(condition).OrderByDescending(one => one.AgeMs).DistinctBy(one => one.Action)];
+        all.Count == 0
+            ? []
+            : [.. all.Where(condition).OrderByDescending(one => one.AgeMs).DistinctBy(one => one.Action)];
 
     private static string Name(ActionStatus action) =>
         action.AgeMs < 0 ? $"{action.Action}" : $"{action.Action} ({HealthLimits.Age(action.AgeMs)} old)";

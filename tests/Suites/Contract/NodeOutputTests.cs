@@ -25,11 +25,15 @@ public sealed class NodeOutputTests : IDisposable
         await interrupt.CancelAsync();
         _scenario.Seen.Add("run, outcome unknown", $"exit code {(await run).Code}");
         await _scenario.ReadAsync("status, node down", Tokyo("status"));
+        await _scenario.RunAsync("check, node down", Tokyo("check"));
         await Scenario.WaitForAsync("in doubt", Osaka("list", "--held"));
         await _scenario.ReadAsync("list", Osaka("list"));
         string action = (string)JsonNode.Parse(await _scenario.RunAsync("list", Osaka("list", "--held", "--json")))!
             ["actions"]![0]!["action"]!;
         await _scenario.ReadAsync("show", Osaka("show", action));
+        await _scenario.RunAsync("drain, in doubt", Osaka("drain", "--timeout", "1ms", "--json"));
+        await _scenario.RunAsync("drain --cancel", Osaka("drain", "--cancel"));
+        await _scenario.RunAsync("peer retire, in doubt", Osaka("peer", "retire", "tokyo"));
         await _scenario.ReadAsync("recover", Osaka("recover"));
         await _scenario.RunAsync("node promises, node running", Osaka("node", "promises"));
         await osaka.StopAsync();
@@ -42,6 +46,7 @@ public sealed class NodeOutputTests : IDisposable
         await Scenario.WaitForAsync("\"taken\"", Tokyo("list", "--held", "--json"));
         await _scenario.ReadAsync("list", Tokyo("list", "--held"));
         _scenario.Seen.Add("show, damaged", $"exit code {(await Scenario.CcrctlAsync(Tokyo("show", action))).Code}");
+        await _scenario.ReadAsync("check, damaged", Tokyo("check"));
         await _scenario.RunAsync("forget", Tokyo(["forget", action, "--json", .. Confirmed]));
         await tokyo.StopAsync();
         await _scenario.RunAsync("node reset", Osaka(["node", "reset", "tokyo", "--json", .. Confirmed]));

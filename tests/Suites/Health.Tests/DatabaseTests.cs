@@ -10,8 +10,8 @@ public sealed class DatabaseTests(ITestOutputHelper output) : HealthTest(output)
     {
         await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
         Running node = await StartNodeAsync(
-            "tokyo", null, "CCR_MANAGER__DATABASES__orders__KIND=postgresql",
-            $"CCR_MANAGER__DATABASES__orders__CONNECTION={server.TcpConnectionString()}Password=hunter2");
+            "tokyo", null, "CCR_CCR__DATABASES__orders__KIND=postgresql",
+            $"CCR_CCR__DATABASES__orders__CONNECTION={server.TcpConnectionString()}Password=hunter2");
         await node.PrintsAsync("orders\t.*\tanswers", "databases");
         Views views = await WatchNodeAsync(node);
         await views.HealthyAsync();

@@ -20,7 +20,7 @@ public sealed partial class LogEventTests
         [
             .. from file in Product
                from found in Event().Matches(file.Text)
-               let row = RowOf(found)
+               let row = RowOf(found, file)
                where !recorded.Remove(row)
                select $"{file.Path}: {Page} needs the row | {row} | meaning | first step | what not to do |",
         ];
@@ -59,15 +59,18 @@ public sealed partial class LogEventTests
 
     private static string TextOf(string path) => Repository.Files.Single(file => file.Path == path).Text;
 
-    private static string RowOf(Match found)
+    private static string RowOf(Match found, SourceFile file)
     {
         string Part(string name, string otherwise) => found.Groups[name].Success ? found.Groups[name].Value : otherwise;
 
-        return $"{Part("id", "NO ID")} | {Part("name", found.Groups["method"].Value)} | {Part("level", "Varies")}";
+        string id = Part("id", "NO ID");
+        Match constant = Regex.Match(file.Text, $@"\b{id} = (\d+)");
+        id = constant.Success ? constant.Groups[1].Value : id;
+        return $"{id} | {Part("name", found.Groups["method"].Value)} | {Part("level", "Varies")}";
     }
 
     [GeneratedRegex(
-        """\[LoggerMessage\(\s*((EventId = )?(?<id>\d+),\s*)?((Level = )?LogLevel\.(?<level>\w+))?"""
+        """\[LoggerMessage\(\s*((EventId = )?(?<id>\w+),\s*)?((Level = )?LogLevel\.(?<level>\w+))?"""
         + """(EventName = "(?<name>\w+)"|.)*?partial void (?<method>\w+)""",
         RegexOptions.Singleline | RegexOptions.ExplicitCapture)]
     private static partial Regex Event();

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Health.Tests;
 
-/// <summary>The four views of one manager: ccrctl check, the metrics, the console's data and the health check.</summary>
+/// <summary>The four views of a manager: ccrctl check, the metrics, the console's data and the health check.</summary>
 internal sealed class Views(Running manager, Running application, ITestOutputHelper output)
 {
     private static readonly string[] Levels = ["ok", "warning", "critical", "unknown"];
