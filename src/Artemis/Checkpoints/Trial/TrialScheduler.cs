@@ -64,13 +64,17 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(120, LogLevel.Error, "The trial restore of checkpoint {Number} failed: {Reason}")]
+    [LoggerMessage(
+        120, LogLevel.Error, "The trial restore of checkpoint {Number} failed: {Reason}",
+        EventName = "TrialRestoreFailed")]
     private static partial void LogFailed(ILogger logger, long number, string reason);
 
-    [LoggerMessage(121, LogLevel.Warning, "The trial restore did not run: {Reason}")]
+    [LoggerMessage(121, LogLevel.Warning, "The trial restore did not run: {Reason}", EventName = "TrialRestoreNotRun")]
     private static partial void LogNotRun(ILogger logger, string reason);
 
-    [LoggerMessage(122, LogLevel.Information, "The trial restore of checkpoint {Number} passed.")]
+    [LoggerMessage(
+        122, LogLevel.Information, "The trial restore of checkpoint {Number} passed.",
+        EventName = "TrialRestorePassed")]
     private static partial void LogPassed(ILogger logger, long number);
 
     private TrialReport Pending() => new(
