@@ -1,0 +1,62 @@
+using Ccr.Client;
+using Ccr.Protocol.Names;
+using Ccr.Transport;
+
+namespace Ccr.CcrManager;
+
+/// <summary>A slot in a store that also knows all other nodes (ADR 0027).</summary>
+internal interface IClusterSlot : ISharedSlot
+{
+    /// <summary>Where the slot's manager listens. The other members find it there.</summary>
+    string Address { set; }
+
+    /// <summary>Null without node certificates.</summary>
+    NodeCredentials? Credentials { get; }
+
+    /// <summary>The connection strings of the node that this process is. Null in a replica.</summary>
+    string? DatabasesFile { get; }
+
+    /// <summary>Why no transaction should begin now, or null.</summary>
+    string? WhyUnavailable { get; }
+
+    /// <summary>Blocks. Null for a node that is no member.</summary>
+    /// <exception cref="IOException">The store does not answer.</exception>
+    ClusterPeer? Find(NodeName node);
+}
+
+/// <param name="Identity">The last start of a member's log.</param>
+/// <param name="Holder">The node that runs it.</param>
+/// <param name="Address">Where; empty while nobody does.</param>
+/// <param name="IsFree">It gets an owner only on request.</param>
+internal sealed record ClusterPeer(ManagerIdentity Identity, string Holder, string Address, bool IsFree);
+
+/// <summary>Starts the managers of a node whose log is not in its directory.</summary>
+internal interface IManagerRunner : IAsyncDisposable
+{
+    /// <summary>The node's own manager. It is another one after each fence, and null in between.</summary>
+    ManagerRuntime? Runtime { get; }
+
+    Task StartAsync(ManagerStart start, CancellationToken cancellation);
+
+    Task StopAsync(CancellationToken hurry);
+}
+
+/// <summary>The file that marks the directory of a cluster's member.</summary>
+internal static class ClusterMark
+{
+    public static string PathOf(NodeLayout layout) => Path.Combine(layout.Root, "cluster.json");
+
+    public static void Write(NodeLayout layout, byte[] content) =>
+        DurableFile.Replace(PathOf(layout), content, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+
+    /// <exception cref="IOException">The node's log is in a cluster.</exception>
+    public static void RequireNone(NodeLayout layout)
+    {
+        if (File.Exists(PathOf(layout)))
+        {
+            throw new IOException(
+                $"The log of the node in {layout.Root} is in a cluster. Start it with --cluster or the section Cluster, "
+                + "or move the log back with 'ccrctl cluster leave'.");
+        }
+    }
+}

@@ -1,0 +1,141 @@
+using System.ComponentModel;
+using System.Globalization;
+using Ccr.Client.Settings;
+using Ccr.Protocol;
+using Ccr.Protocol.Names;
+using Microsoft.Extensions.Configuration;
+
+namespace Ccr.Cluster;
+
+/// <summary>How to reach a cluster's etcd: the configuration section "Cluster".</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ClusterOptions
+{
+    internal const string Section = "Cluster";
+
+    /// <summary>With its default election timeout, etcd grants no shorter lease.</summary>
+    private const int LeaseMsMin = 2_000, LeaseMsMax = 600_000;
+
+    private const int EtcdPort = 2379;
+
+    /// <summary>The client URLs of etcd's members.</summary>
+    public IList<string> Etcd { get; set; } = [];
+
+    /// <summary>The cluster's name. All its keys begin with /ccr/NAME/.</summary>
+    public string Name { get; set; } = "default";
+
+    /// <summary>A PEM file with the authorities of etcd's certificates. By default, those of the system.</summary>
+    public string? CaFile { get; set; }
+
+    /// <summary>A PEM file with the client certificate. It is read again for each connection.</summary>
+    public string? CertificateFile { get; set; }
+
+    /// <summary>A PEM file with the certificate's key. By default, the certificate's own file.</summary>
+    public string? KeyFile { get; set; }
+
+    /// <summary>The etcd user.</summary>
+    public string? User { get; set; }
+
+    /// <summary>The password of that user.</summary>
+    public string? Password { get; set; }
+
+    /// <summary>How long a node may be silent before another one takes it over. It is rounded up to seconds.</summary>
+    public int LeaseMs { get; set; } = 5_000;
+
+    /// <summary>The ports for the managers of lost nodes, such as "7410-7419". By default, any free port.</summary>
+    public string? TakeoverPorts { get; set; }
+
+    /// <summary>Null when the section is empty. <see cref="Check"/> has to follow.</summary>
+    /// <exception cref="ArgumentException">It has an unknown setting.</exception>
+    internal static ClusterOptions? Read(IConfigurationSection section)
+    {
+        if (section.AsEnumerable().All(one => string.IsNullOrWhiteSpace(one.Value)))
+        {
+            return null;
+        }
+
+        SettingShape shape = SettingShape.Of(typeof(ClusterOptions)).With(SettingShape.Any, nameof(Etcd));
+        SettingsReader reader = new(
+            section.AsEnumerable(makePathsRelative: true)
+                .Select(one => KeyValuePair.Create($"{Section}:{one.Key}", one.Value)),
+            SettingShape.Section().With(shape, Section));
+        reader.Report(wrong =>
+            throw new ArgumentException(wrong.Replace(", so it is ignored", "", StringComparison.Ordinal)));
+
+        // A single value comes from an argument or a variable, and so replaces the list of a file.
+        string? urls = string.IsNullOrWhiteSpace(section.Value) ? Value(nameof(Etcd)) : section.Value;
+        ClusterOptions read = new()
+        {
+            Etcd = urls is null ? [.. section.GetSection(nameof(Etcd)).GetChildren().Select(one => one.Value ?? "")]
+                : [urls],
+            CaFile = Value(nameof(CaFile)),
+            CertificateFile = Value(nameof(CertificateFile)),
+            KeyFile = Value(nameof(KeyFile)),
+            User = Value(nameof(User)),
+            Password = Value(nameof(Password)),
+            TakeoverPorts = Value(nameof(TakeoverPorts)),
+        };
+        read.Name = Value(nameof(Name)) ?? read.Name;
+        read.LeaseMs = Value(nameof(LeaseMs)) is { } ms ? int.Parse(ms, CultureInfo.InvariantCulture) : read.LeaseMs;
+        return read;
+
+        string? Value(string key) => reader.Values.GetValueOrDefault($"{Section}:{key}") is [_, ..] text ? text : null;
+    }
+
+    /// <summary>Makes URLs and paths complete. A URL's path is the cluster's name.</summary>
+    /// <exception cref="ArgumentException">A setting is wrong; the message says which.</exception>
+    internal ClusterOptions Check()
+    {
+        (CaFile, CertificateFile, KeyFile) = (FileOf(CaFile), FileOf(CertificateFile), FileOf(KeyFile));
+        Uri[] urls = [.. Etcd.SelectMany(one => one.Split([',', ' ', '\t', '\r', '\n']))
+            .Where(one => one.Length > 0).Select(UrlOf)];
+        string[] names = [.. urls.Select(url => url.AbsolutePath.Trim('/')).Append(Name.Trim())
+            .Where(name => name is not ("" or "default")).Distinct()];
+        Etcd = [.. urls.Select(url => $"{url.Scheme}://{url.Host}:{url.Port}").Distinct()];
+        Name = names.FirstOrDefault() ?? "default";
+        _ = PortRange();
+        string? wrong =
+            urls.Length == 0 ? "The cluster has no etcd: set Cluster:Etcd to URLs such as https://etcd1:2379."
+            : names.Length > 1 ? $"The cluster has two names, '{names[0]}' and '{names[1]}': remove one."
+            : !NodeName.TryParse(Name, out _)
+                ? $"'{Name}' is not a cluster name: use 1 to 24 characters of a-z, 0-9 and '-'."
+            : LeaseMs is < LeaseMsMin or > LeaseMsMax ? $"Cluster:LeaseMs is {LeaseMs}: use 2s to 10min."
+            : (User is null) != (Password is null) ? "Set both Cluster:User and Cluster:Password, or neither."
+            : KeyFile is not null && CertificateFile is null ? "Cluster:KeyFile needs Cluster:CertificateFile."
+            : (CaFile ?? CertificateFile) is not null && urls.Any(url => url.Scheme == "http")
+                ? "The cluster has certificates, and an etcd URL begins with http: write https."
+            : null;
+        return wrong is null ? this : throw new ArgumentException(Printable.Of(wrong));
+    }
+
+    internal IEnumerable<int> PortRange()
+    {
+        string[] ends = (TakeoverPorts ?? "0").Split('-');
+        return ends.Length <= 2 && ushort.TryParse(ends[0], out ushort first)
+            && ushort.TryParse(ends[^1], out ushort last) && first <= last
+                ? Enumerable.Range(first, last - first + 1)
+                : throw new ArgumentException("Cluster:TakeoverPorts must be a range such as 7410-7419.");
+    }
+
+    private static string? FileOf(string? path) => string.IsNullOrWhiteSpace(path) ? null
+        : Path.GetFullPath(TypedPath.Expand(path.Trim())) is var full && File.Exists(full) ? full
+        : throw new ArgumentException($"The cluster's file '{Printable.Of(path)}' does not exist.");
+
+    private Uri UrlOf(string text)
+    {
+        if (text.Contains('@', StringComparison.Ordinal))
+        {
+            throw new ArgumentException("An etcd URL cannot have a user: set Cluster:User and Cluster:Password.");
+        }
+
+        string whole = text.Contains("://", StringComparison.Ordinal) ? text
+            : $"{((CaFile ?? CertificateFile) is null ? "http" : "https")}://{text}";
+        if (!Uri.TryCreate(whole, UriKind.Absolute, out Uri? url) || url is not { Scheme: "http" or "https", Query: "" })
+        {
+            throw new ArgumentException($"'{Printable.Of(text)}' is not an etcd URL: write https://HOST:2379.");
+        }
+
+        bool hasPort = !url.IsDefaultPort || whole.Split('/')[2].EndsWith($":{url.Port}", StringComparison.Ordinal);
+        return hasPort ? url : new UriBuilder(url) { Port = EtcdPort }.Uri;
+    }
+}

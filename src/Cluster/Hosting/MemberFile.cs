@@ -1,0 +1,21 @@
+using System.Text.Json;
+using Ccr.CcrManager;
+using Ccr.Client;
+
+namespace Ccr.Cluster;
+
+/// <summary>
+/// The file in a node's directory that says where its log is. It keeps the node from starting on another log, and tells
+/// ccrctl how to reach etcd. Only the node's user can read it.
+/// </summary>
+internal sealed record MemberFile(
+    string Node, string Log, uint Epoch, ClusterOptions Cluster, int Format = Records.Format)
+{
+    /// <summary>Null for a node that is in no cluster.</summary>
+    public static MemberFile? Read(NodeLayout layout) => File.Exists(ClusterMark.PathOf(layout))
+        ? Records.Parse(File.ReadAllText(ClusterMark.PathOf(layout)), Records.Default.MemberFile)
+        : null;
+
+    public void Write(NodeLayout layout) =>
+        ClusterMark.Write(layout, JsonSerializer.SerializeToUtf8Bytes(this, Records.Default.MemberFile));
+}

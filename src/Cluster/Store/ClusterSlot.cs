@@ -1,0 +1,268 @@
+using System.Collections.Concurrent;
+using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Transport;
+using Etcdserverpb;
+
+namespace Ccr.Cluster;
+
+/// <summary>A slot in etcd that this process has taken: its log, its state and its lease.</summary>
+internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, INodeState
+{
+    /// <summary>A link must not wait for etcd. The peers are durable before the next batch, which is enough.</summary>
+    private const string WrittenBehind = "peers";
+
+    private readonly ClusterStore _store;
+    private readonly ClusterConnection _cluster;
+    private readonly ClusterKeys _keys;
+    private readonly SlotWriter _writer;
+    private readonly ConcurrentDictionary<string, byte[]> _state;
+    private readonly ConcurrentDictionary<string, bool> _unwritten = new(StringComparer.Ordinal);
+    private readonly Lock _writing = new(), _losing = new();
+    private readonly IDisposable? _directory;
+    private Action<string>? _stop;
+    private Task _rewriting = Task.CompletedTask;
+    private long _lease;
+    private volatile string? _whyLost;
+    private volatile bool _isClosing;
+    private bool _isSettled;
+    private int _isDisposed;
+
+    /// <exception cref="InvalidDataException">The log is damaged.</exception>
+    public ClusterSlot(ClusterStore store, TakenSlot taken, bool isOwn)
+    {
+        (_store, _cluster, _keys, IsOwn) = (store, store.Cluster, store.Cluster.Keys, isOwn);
+        (Node, _lease, _state) = (taken.Node, taken.Lease, new(taken.State));
+        _writer = new SlotWriter(_cluster, Node, taken.Record, taken.Head, () => _isClosing || store.IsClosing, Lose);
+        Log = new BatchLog(taken.Record.IdentityOf(Node), taken.Batches, this);
+        Missing = isOwn ? [] : store.Member.MissingDatabases(Read);
+        (Layout, HasSocket, _directory) = store.Member.DirectoryOf(Node, isOwn);
+    }
+
+    public string Node { get; }
+
+    public NodeLayout Layout { get; }
+
+    public BatchLog Log { get; }
+
+    public SlotRecord Record => _writer.Record;
+
+    /// <summary>False for a slot that was taken over.</summary>
+    public bool IsOwn { get; }
+
+    /// <summary>The databases in which this process cannot finish the slot's branches.</summary>
+    public string[] Missing { get; }
+
+    public bool HasLog => false; // a damaged one is found before the manager starts
+
+    public bool HasSocket { get; }
+
+    public bool IsLost => _whyLost is not null;
+
+    public INodeState State => this;
+
+    public NodeCredentials? Credentials { get; set; }
+
+    public string? DatabasesFile => _store.Member.DatabasesFile;
+
+    public string? WhyUnavailable => _store.Heartbeat.WhyDown;
+
+    /// <summary>Why a write is waiting, or null.</summary>
+    public IOException? WriteFailure => _writer.Failure;
+
+    public string Failure => _whyLost ?? _writer.Failure?.Message ?? $"The slot {Node} is closed.";
+
+    public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Shared = this };
+
+    public BatchFate Write(ReadOnlyMemory<byte> batch, bool replaces)
+    {
+        lock (_writing)
+        {
+            BatchFate fate = WriteState();
+            fate = fate != BatchFate.Written ? fate
+                : _writer.NeedsRewrite && !replaces ? BatchFate.NeedsSnapshot
+                : _writer.WriteBatch(batch.Span, replaces);
+            if (fate == BatchFate.Written && _writer.NeedsRewrite)
+            {
+                _state.Keys.ToList().ForEach(name => _unwritten[name] = true);
+                fate = WriteState();
+                fate = fate == BatchFate.Written ? _writer.EndRewrite() : fate;
+            }
+
+            return fate;
+        }
+    }
+
+    public byte[]? Read(string name) => _state.GetValueOrDefault(name);
+
+    public void Write(string name, ReadOnlySpan<byte> value)
+    {
+        _state[name] = value.ToArray();
+        bool isFirst = _unwritten.TryAdd(name, true);
+        if (name == WrittenBehind)
+        {
+            _ = isFirst && ThreadPool.UnsafeQueueUserWorkItem(_ => TryFlushState(), null);
+        }
+        else if (!TryFlushState())
+        {
+            throw new IOException(Failure);
+        }
+    }
+
+    public string PlaceOf(string name) => $"{_keys.State(Node, name)} in etcd";
+
+    /// <summary>The log has arrived from a directory.</summary>
+    public void EndMove()
+    {
+        lock (_writing)
+        {
+            if (WriteState() != BatchFate.Written
+                || _writer.WriteRecord(Record with { IsMoving = false }) != BatchFate.Written)
+            {
+                throw new IOException(Failure);
+            }
+        }
+    }
+
+    /// <summary>Renews the lease. It has nothing to do with the right to write.</summary>
+    public void KeepAlive() =>
+        _lease = _lease != 0 && _cluster.OnAnyMember(() => _cluster.Etcd.KeepAlive(_lease)) ? _lease : 0;
+
+    /// <summary>Finds out whether the slot was taken over, and otherwise keeps its lease key up to date.</summary>
+    public void Check(string origin)
+    {
+        SlotRecord record = Record;
+        TxnResponse read = _cluster.Read(Ops.Get(_keys.Head(Node)), Ops.Get(_keys.Lease(Node)));
+        bool isOurs = SlotHead.Parse(read.Text(0))?.Mark == _writer.Mark;
+        if ((!isOurs || origin != record.Origin) && _rewriting.IsCompleted)
+        {
+            _rewriting = Task.Run(TryWriteSnapshot); // the writer tells a takeover from an old copy
+        }
+
+        if (isOurs && record.Released is null && (read.Text(1) != Address || read.Rows(1)[0].Lease != _lease))
+        {
+            _lease = _lease != 0 ? _lease : _cluster.Etcd.Grant(_cluster.LeaseSeconds);
+            _cluster.Txn([Ops.Is(_keys.Slot(Node), record.ToString())], [Ops.Put(_keys.Lease(Node), Address, _lease)]);
+        }
+    }
+
+    public void OnLost(Action<string> stop)
+    {
+        lock (_losing)
+        {
+            _stop = stop;
+            if (_whyLost is null)
+            {
+                return;
+            }
+        }
+
+        stop(_whyLost);
+    }
+
+    /// <summary>Stops the slot's manager.</summary>
+    public void Lose(string why)
+    {
+        Action<string>? stop;
+        lock (_losing)
+        {
+            if (_whyLost is not null)
+            {
+                return;
+            }
+
+            (_whyLost, stop, _writer.MayRewrite) = (why, _stop, false);
+        }
+
+        ClusterLog.ClusterSlotLost(_cluster.Logger, why);
+        stop?.Invoke(why);
+    }
+
+    public Task ConfirmOwnerAsync(CancellationToken cancel) => Task.Run(
+        () => _ = IsOwner() && _cluster.Verify() == Record.Origin ? true
+            : throw new IOException($"The slot {Node} has another owner."),
+        cancel);
+
+    public void SawOtherOwner(string branch)
+    {
+        Lose($"This process no longer runs {Node}: the branch {branch} is from another start of its log.");
+        try
+        {
+            _cluster.Verify(IsOwner() ? Record.Origin : null, $"it does not know the start of the branch {branch}");
+        }
+        catch (IOException)
+        {
+            // The next owner sees the branch too.
+        }
+    }
+
+    public void BeginClose() => _isClosing = true;
+
+    public void MarkSettled() => _isSettled = true;
+
+    /// <summary>If etcd cannot be told, the lease expires.</summary>
+    public void Dispose()
+    {
+        if (Interlocked.Exchange(ref _isDisposed, 1) != 0)
+        {
+            return;
+        }
+
+        BeginClose();
+        lock (_writing)
+        {
+            string why = _isSettled ? "it was needed for recovery" : $"{Record.Holder} has left work unfinished";
+            if (WriteState() == BatchFate.Written)
+            {
+                _writer.WriteRecord(
+                    Record with { Released = why },
+                    _isSettled ? Ops.Put(_keys.Lease(Node), ClusterKeys.Free) : Ops.Delete(_keys.Lease(Node)));
+            }
+        }
+
+        _directory?.Dispose();
+        _store.Released(this);
+    }
+
+    private bool IsOwner() => SlotHead.Parse(_cluster.Read(Ops.Get(_keys.Head(Node))).Text(0))?.Mark == _writer.Mark;
+
+    private bool TryFlushState()
+    {
+        BatchFate fate;
+        lock (_writing)
+        {
+            fate = WriteState();
+        }
+
+        return fate == BatchFate.Written || (fate == BatchFate.NeedsSnapshot && TryWriteSnapshot());
+    }
+
+    private bool TryWriteSnapshot()
+    {
+        try
+        {
+            Log.WriteSnapshot();
+            return true;
+        }
+        catch (LogFailedException)
+        {
+            return false;
+        }
+    }
+
+    private BatchFate WriteState()
+    {
+        foreach ((string name, _) in _unwritten)
+        {
+            _unwritten.TryRemove(name, out _);
+            if (_writer.Write(Ops.Put(_keys.State(Node, name), _state[name])) is var fate and not BatchFate.Written)
+            {
+                _unwritten[name] = true;
+                return fate;
+            }
+        }
+
+        return BatchFate.Written;
+    }
+}

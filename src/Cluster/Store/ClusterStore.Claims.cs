@@ -1,0 +1,99 @@
+using Ccr.CcrManager;
+
+namespace Ccr.Cluster;
+
+/// <content>Takes the slot for the process's own transactions.</content>
+internal sealed partial class ClusterStore
+{
+    /// <summary>The reason of a change of the owner that is no takeover.</summary>
+    public const string Started = "it has started";
+
+    private const int ReplicasMax = 999;
+    private static readonly TimeSpan ClaimPause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>A node waits for the lease of its last run. etcd extends all leases after an election.</summary>
+    /// <inheritdoc/>
+    public async Task<ISlot> ClaimAsync(string? behind, CancellationToken cancel)
+    {
+        for (long since = Cluster.Time.GetTimestamp(); ;)
+        {
+            if (await Task.Run(() => Member.IsReplica ? TryClaimAny() : TryClaimName(), cancel).ConfigureAwait(false)
+                is { } slot)
+            {
+                return slot;
+            }
+
+            if (Cluster.Time.GetElapsedTime(since) > Cluster.Lease * 4)
+            {
+                throw new IOException(
+                    $"{Member.Name} is already running in the cluster {Cluster.Options.Name}. Stop that node, or give "
+                    + "this one another name.",
+                    new TimeoutException()); // that can pass, so the service is started again
+            }
+
+            await Task.Delay(ClaimPause, cancel).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A deputy has to give the name back at once. Null while another process is the node itself.</summary>
+    public ClusterSlot? TryClaimName()
+    {
+        string origin = Cluster.Verify();
+        SlotView view = Cluster.ReadSlot(Member.Name);
+        MemberFile? last = Member.HasDirectory ? MemberFile.Read(Member.Layout) : null;
+        if (last is not null && last.Log != view.Record?.Log)
+        {
+            throw new IOException(
+                $"The cluster {Cluster.Options.Name} does not have the log that {Member.Name} has used (cluster "
+                + $"{last.Cluster.Name} at {string.Join(',', last.Cluster.Etcd)}). Check the names and the URLs. If "
+                + "that log is lost, run 'ccrctl node new-log'.");
+        }
+
+        if (view.Record is not { } record)
+        {
+            uint epoch = Member.HasDirectory ? PreviousLog.FirstEpoch(Member.Layout, Cluster.Time) : 1;
+            return TryTake(view, NewRecord(origin) with { Epoch = epoch - 1 }, Started, isOwn: true);
+        }
+
+        if (last?.Epoch > record.Epoch)
+        {
+            origin = Cluster.Verify(record.Origin, $"it does not know epoch {last.Epoch} of {Member.Name}");
+        }
+
+        RequireUsable(view, origin);
+        return view.HasOwner && record.Holder == Member.Name ? null : TryTake(view, record, Started, isOwn: true);
+    }
+
+    public static SlotRecord NewRecord(string origin) => new(Records.NewId(32), 0, origin, "", "", []);
+
+    /// <summary>The lowest slot without an owner that this replica can recover.</summary>
+    private ClusterSlot? TryClaimAny()
+    {
+        string origin = Cluster.Verify();
+        IEnumerable<string> taken = ReadSiblings().Where(one => one.HasOwner).Select(one => one.Node)
+            .Concat(Held.Select(one => one.Node));
+        foreach (string node in Enumerable.Range(1, ReplicasMax).Select(one => $"{Member.Name}-r{one}").Except(taken))
+        {
+            try
+            {
+                SlotView view = Cluster.ReadSlot(node);
+                if (view.Record is not null)
+                {
+                    RequireUsable(view, origin);
+                }
+
+                if (!view.HasOwner && Member.MissingDatabases(view.State.GetValueOrDefault).Length == 0
+                    && TryTake(view, view.Record ?? NewRecord(origin), Started, isOwn: true) is { } slot)
+                {
+                    return slot;
+                }
+            }
+            catch (IOException e) when (e is not EtcdException)
+            {
+                // The slot is reported when it needs a takeover.
+            }
+        }
+
+        throw new IOException($"All {ReplicasMax} slots of {Member.Name} are in use, or wait for recovery.");
+    }
+}

@@ -1,0 +1,240 @@
+using System.Collections.Concurrent;
+using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager;
+using Ccr.Protocol.Names;
+using Ccr.Transport;
+using Etcdserverpb;
+
+namespace Ccr.Cluster;
+
+/// <summary>The slots of a cluster in etcd (ADR 0027), as one process uses them.</summary>
+internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
+{
+    /// <summary>A node that lacks a database of the lost one leaves the others this much time.</summary>
+    private static readonly TimeSpan OthersFirst = TimeSpan.FromMilliseconds(500);
+
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2), FirstTurn = TimeSpan.FromSeconds(5);
+
+    private readonly ConcurrentDictionary<ClusterSlot, long> _held = [];
+    private readonly ConcurrentDictionary<string, bool> _wanted = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (string Origin, string Why)> _damaged = new(StringComparer.Ordinal);
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _watching = Task.CompletedTask;
+    private volatile bool _isClosing;
+
+    /// <summary>It does nothing by itself before <see cref="Start"/>. It disposes of the connection.</summary>
+    public ClusterStore(ClusterConnection cluster, ClusterMember member)
+    {
+        (Cluster, Member) = (cluster, member);
+        Heartbeat = new ClusterHeartbeat(cluster, Beat);
+        Watch = new LeaseWatch(cluster, member);
+    }
+
+    public ClusterConnection Cluster { get; }
+
+    public ClusterMember Member { get; }
+
+    public ClusterHeartbeat Heartbeat { get; }
+
+    public LeaseWatch Watch { get; }
+
+    public IEnumerable<ClusterSlot> Held => _held.Select(one => one.Key);
+
+    /// <summary>The slots of a replica's application that had an owner at the last heartbeat.</summary>
+    public ManagerIdentity[] Siblings { get; private set; } = [];
+
+    public bool IsClosing => _isClosing;
+
+    public IEnumerable<string> Abandoned => Watch.Candidates
+        .Where(one => Heartbeat.Failure is null && Cluster.Time.GetElapsedTime(one.Value.Since) >= one.Value.Due)
+        .Select(one => one.Key).Order(StringComparer.Ordinal);
+
+    public ClusterStore Start()
+    {
+        foreach (string url in Cluster.Options.Etcd.Where(url => new Uri(url) is { Scheme: "http", IsLoopback: false }))
+        {
+            ClusterLog.EtcdWithoutTls(Cluster.Logger, url);
+        }
+
+        Heartbeat.Start();
+        _watching = Task.Run(() => Watch.RunAsync(_stopping.Token));
+        return this;
+    }
+
+    public Task<ISlot?> TryTakeOverAsync(string node, CancellationToken cancel) =>
+        Task.Run<ISlot?>(() => TryTakeOver(node), cancel);
+
+    /// <inheritdoc cref="ISlotStore.TryTakeOverAsync"/>
+    public ClusterSlot? TryTakeOver(string node)
+    {
+        Candidate candidate = Watch.Candidates.GetValueOrDefault(node) ?? new Candidate(Cluster.Time.GetTimestamp());
+        TimeSpan waited = Cluster.Time.GetElapsedTime(candidate.Since);
+        try
+        {
+            SlotView view = Cluster.ReadSlot(node);
+            if (view is not { Lease: null, Record: { } record })
+            {
+                Watch.Candidates.TryRemove(KeyValuePair.Create(node, candidate));
+                return null;
+            }
+
+            if (Held.Any(slot => slot.Node == node)
+                || (waited < OthersFirst && Member.MissingDatabases(view.State.GetValueOrDefault).Length > 0))
+            {
+                candidate.Due = waited + OthersFirst;
+                return null;
+            }
+
+            RequireUsable(view, Cluster.Verify());
+            NodeCredentials? credentials = Member.CredentialsFor(view);
+            string reason = record.Released ?? $"the lease of {record.Holder} has expired";
+            ClusterSlot? slot = TryTake(view, record, reason, isOwn: false);
+            if (slot is not null)
+            {
+                slot.Credentials = credentials;
+                ClusterLog.NodeTakenOver(Cluster.Logger, Member.Name, node, slot.Record.Epoch, reason);
+            }
+
+            candidate.Objection = null;
+            return slot;
+        }
+        catch (IOException e) when (e is not EtcdException)
+        {
+            if (candidate.Objection != e.Message)
+            {
+                ClusterLog.ClusterSlotNotTaken(Cluster.Logger, e.Message);
+            }
+
+            (candidate.Objection, candidate.Due) = (e.Message, waited + RetryPause);
+            return null;
+        }
+    }
+
+    /// <summary>Fences the slot's owner, whether it is alive or not. Null when the slot has changed meanwhile.</summary>
+    public ClusterSlot? TryTake(SlotView view, SlotRecord record, string reason, bool isOwn)
+    {
+        record = record with { Holder = Member.Name, Tag = Member.Databases.SessionTag ?? "" };
+        if (SlotFence.TryTake(Cluster, view, record, reason, isDeputy: !isOwn && !Member.IsReplica) is not { } taken)
+        {
+            return null;
+        }
+
+        ClusterSlot? slot = null;
+        try
+        {
+            slot = new ClusterSlot(this, taken, isOwn);
+            _held[slot] = Cluster.Time.GetTimestamp();
+            slot.Log.WriteSnapshot();
+            return slot;
+        }
+        catch (InvalidDataException e)
+        {
+            string why = $"The log of {view.Node} in etcd is damaged: {e.Message}. Finish its prepared branches "
+                + $"manually, and run 'ccrctl cluster remove {view.Node}'.";
+            _damaged[record.Log] = (record.Origin, why);
+            throw new IOException(why);
+        }
+        catch (LogFailedException e)
+        {
+            slot?.Dispose();
+            throw new EtcdException(EtcdError.Unreachable, e.Message, e);
+        }
+    }
+
+    /// <inheritdoc cref="ClusterConnection.AskForOwner"/>
+    public void AskForOwner(string node)
+    {
+        if (_wanted.TryAdd(node, true))
+        {
+            Heartbeat.Hurry();
+        }
+    }
+
+    public void Released(ClusterSlot slot) => _held.TryRemove(slot, out _);
+
+    /// <summary>The process is ending, so writes no longer wait for etcd.</summary>
+    public void BeginClose() => _isClosing = true;
+
+    /// <summary>The leases of slots that were not released expire.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        BeginClose();
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        Task beating = Heartbeat.StopAsync();
+        Cluster.Dispose();
+        await Task.WhenAll(beating, _watching).ConfigureAwait(false);
+    }
+
+    /// <summary>Why no manager may run this log, or null.</summary>
+    public static string? ObjectionTo(string node, SlotRecord record, string origin) =>
+        record.IsMoving ? $"The log of {node} is being moved. Finish 'ccrctl cluster join' or 'leave' on its machine."
+        : record.Origin == origin ? null
+        : $"The log of {node} is not used, because etcd is an old copy, and commit records may be missing. If it has "
+            + $"lost nothing, run 'ccrctl cluster accept {node}'. Otherwise resolve its branches manually first.";
+
+    private void RequireUsable(SlotView view, string origin)
+    {
+        (string Origin, string Why) damage = _damaged.GetValueOrDefault(view.Record!.Log);
+        if ((damage.Origin == origin ? damage.Why : ObjectionTo(view.Node, view.Record, origin)) is { } why)
+        {
+            throw new IOException(why);
+        }
+    }
+
+    private void Beat()
+    {
+        ClusterSlot[] held = [.. Held];
+        Array.ForEach(held, slot => slot.KeepAlive());
+        string origin = Cluster.Verify();
+        Array.ForEach(held, slot => slot.Check(origin));
+        Array.ForEach(held, PassOnIfIncomplete);
+        foreach ((string node, _) in _wanted)
+        {
+            Cluster.AskForOwner(node);
+            _wanted.TryRemove(node, out _);
+        }
+
+        if (Member.IsReplica)
+        {
+            Siblings = [.. ReadSiblings().Where(one => one.HasOwner).Select(one => one.Record!.IdentityOf(one.Node))];
+        }
+
+        if (held.Select(slot => slot.WriteFailure).OfType<IOException>().FirstOrDefault() is { } failure)
+        {
+            throw new EtcdException((failure as EtcdException)?.Error ?? EtcdError.Rejected, failure.Message);
+        }
+    }
+
+    /// <summary>A deputy that lacks a database gives others a turn. Each turn is twice as long as the last.</summary>
+    private void PassOnIfIncomplete(ClusterSlot slot)
+    {
+        int turns = slot.Record.Takeovers.Reverse().Skip(1).TakeWhile(one => one.Reason != Started).Count();
+        if (!slot.IsOwn && _held.TryGetValue(slot, out long since)
+            && Cluster.Time.GetElapsedTime(since) > FirstTurn * (1 << turns) && slot.Missing is [string missing, ..])
+        {
+            slot.Lose($"{Member.Name} passes {slot.Node} on, because it lacks the database {missing}.");
+        }
+    }
+
+    /// <summary>Without their heads and their state. Slots of a later format are left out.</summary>
+    private List<SlotView> ReadSiblings()
+    {
+        string prefix = $"{Member.Name}-r";
+        TxnResponse read = Cluster.Read(Ops.GetAll(Cluster.Keys.Slot(prefix)), Ops.GetAll(Cluster.Keys.Lease(prefix)));
+        Dictionary<string, string> leases = read.Rows(1).ToDictionary(Ops.Name, row => row.Value.ToStringUtf8());
+        List<SlotView> slots = [];
+        foreach (Mvccpb.KeyValue row in read.Rows(0).Where(row => Member.MayTakeOver(row.Name())))
+        {
+            try
+            {
+                slots.Add(new(row.Name(), row.Value.ToStringUtf8(), null, leases.GetValueOrDefault(row.Name()), []));
+            }
+            catch (IOException)
+            {
+                // It is reported when it needs a takeover.
+            }
+        }
+
+        return slots;
+    }
+}
