@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 internal static partial class ClusterLog
 {

@@ -1,14 +1,12 @@
-using System.ComponentModel;
 using System.Globalization;
 using Ccr.Client.Settings;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Configuration;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>How to reach a cluster's etcd: the configuration section "Cluster".</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterOptions
 {
     internal const string Section = "Cluster";
@@ -130,7 +128,8 @@ public sealed class ClusterOptions
 
         string whole = text.Contains("://", StringComparison.Ordinal) ? text
             : $"{((CaFile ?? CertificateFile) is null ? "http" : "https")}://{text}";
-        if (!Uri.TryCreate(whole, UriKind.Absolute, out Uri? url) || url is not { Scheme: "http" or "https", Query: "" })
+        if (!Uri.TryCreate(whole, UriKind.Absolute, out Uri? url)
+            || url is not { Scheme: "http" or "https", Query: "" })
         {
             throw new ArgumentException($"'{Printable.Of(text)}' is not an etcd URL: write https://HOST:2379.");
         }

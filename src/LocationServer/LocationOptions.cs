@@ -50,6 +50,9 @@ public sealed class LocationOptions
     /// <summary>How long one look-up waits for the slowest peer.</summary>
     public int LookUpMs { get; set; } = 1_000;
 
+    /// <summary>For a node in a cluster. A field, because the binder takes a property for a setting.</summary>
+    internal PlaceDirectoryFactory? Cluster;
+
     /// <summary>What is wrong with these options, in a sentence that says what to do; null when nothing is.</summary>
     public string? Complaint()
     {

@@ -19,6 +19,7 @@ public sealed class LocationService : IAsyncDisposable
     private readonly FrameListener _peerListener;
     private readonly PeerSet _peers;
     private readonly Task _managerSession;
+    private IPlaceDirectory? _cluster;
     private bool _disposed;
 
     private LocationService(
@@ -59,6 +60,7 @@ public sealed class LocationService : IAsyncDisposable
         FrameListener peerListener = FrameListener.Start(
             "tcp:" + options.Listen, new PeerSink(node, table, log),
             listening with { Credentials = credentials, Access = access, Host = options.Host });
+        lookUps.Cluster = options.Cluster?.Invoke(() => table.Use((known, nowMs) => known.List(nowMs)), log);
         try
         {
             FrameListener nodeListener = FrameListener.Start(
@@ -68,11 +70,15 @@ public sealed class LocationService : IAsyncDisposable
             NodeLayout.WriteAddress(layout.LocationAddressFile, address);
             ManagerConnection session = new(
                 node, layout.ManagerSocket, address, lookUps, peers, dialer, time, log);
-            return new LocationService(nodeListener, peerListener, peers, session.RunAsync);
+            return new LocationService(nodeListener, peerListener, peers, session.RunAsync)
+            {
+                _cluster = lookUps.Cluster,
+            };
         }
         catch
         {
             await peerListener.DisposeAsync().ConfigureAwait(false);
+            await (lookUps.Cluster?.DisposeAsync() ?? default).ConfigureAwait(false);
             throw;
         }
     }
@@ -91,6 +97,7 @@ public sealed class LocationService : IAsyncDisposable
         await _nodeListener.DisposeAsync().ConfigureAwait(false);
         await _peerListener.DisposeAsync().ConfigureAwait(false);
         await _peers.DisposeAsync().ConfigureAwait(false);
+        await (_cluster?.DisposeAsync() ?? default).ConfigureAwait(false);
         _stopping.Dispose();
     }
 

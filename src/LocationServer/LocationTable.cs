@@ -182,6 +182,14 @@ public sealed class LocationTable
         return [.. _own.Values.Select(known => known.Place).OrderBy(place => place.Server, StringComparer.Ordinal)];
     }
 
+    /// <summary>Replaces the remembered answer.</summary>
+    internal LocationAnswer Refuse(string server, Refusal why, long nowMs)
+    {
+        LocationAnswer answer = LocationAnswer.Refused(why);
+        _cache.Put(server, answer, nowMs, nowMs + _refusalCacheMs);
+        return answer;
+    }
+
     private Refusal? Contradiction(Place place, Place known)
     {
         if (place.Incarnation < known.Incarnation)

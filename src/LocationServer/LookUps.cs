@@ -11,6 +11,9 @@ internal sealed class LookUps(SharedTable table, PeerSet peers, TimeProvider tim
     private readonly Dictionary<string, Task<LocationAnswer>> _underWay = new(StringComparer.Ordinal);
     private int _outstanding;
 
+    /// <summary>Null outside a cluster. Set before the first lookup.</summary>
+    public IPlaceDirectory? Cluster { get; set; }
+
     /// <summary>
     /// Finds a Server. Those who ask for one name while it is being asked for share the answer, except fresh look-ups:
     /// they want one that is newer than their question.
@@ -43,11 +46,27 @@ internal sealed class LookUps(SharedTable table, PeerSet peers, TimeProvider tim
             }
 
             _outstanding++;
-            Task<LocationAnswer> asking = AskAsync(server);
+            Task<LocationAnswer> asking = Cluster is null ? AskAsync(server) : AskClusterAsync(Cluster, server);
             _underWay[server] = asking;
             _ = ForgetAsync(server, asking);
             return asking;
         }
+    }
+
+    /// <summary>Peers are asked only for a name that the cluster does not have: they may be no members.</summary>
+    private async Task<LocationAnswer> AskClusterAsync(IPlaceDirectory cluster, string server)
+    {
+        DirectoryAnswer listed = await cluster.FindAsync(server, limit).ConfigureAwait(false);
+        Place[] claims = [.. listed.Places.Where(place => PlaceRules.Check(place, place.Node) is null)];
+        if (claims.Length > 0)
+        {
+            LocationAnswer found = table.Use((known, nowMs) => known.Settle(server, claims, [], nowMs));
+            return listed.IsCached ? found.FromCache() : found;
+        }
+
+        LocationAnswer answer = await AskAsync(server).ConfigureAwait(false);
+        return answer.Place is not null || listed.Doubt is null ? answer : table.Use((known, nowMs) => known.Refuse(
+            server, new Refusal(RefusalCode.NodeUnreachable, $"No Server '{server}' is known. {listed.Doubt}"), nowMs));
     }
 
     private async Task<LocationAnswer> AskAsync(string server)

@@ -21,9 +21,11 @@ internal sealed class NodeSink(SharedTable table, LookUps lookUps, SocketAccess 
                 return null;
             case RegisterPlace asked:
                 Register(connection, asked);
+                lookUps.Cluster?.Changed();
                 return null;
             case Withdraw asked:
                 Withdraw(connection, asked);
+                lookUps.Cluster?.Changed();
                 return null;
             case LookUp { FromPeer: true } asked:
                 Tell(connection, asked.Reference, table.Use((t, nowMs) => t.AnswerPeer(asked.Server, nowMs)));

@@ -38,6 +38,9 @@ public sealed class CcrBuilder
     /// <summary>Why another part of the same host needs the log in a directory, or null.</summary>
     internal string? WhyDirectory { get; set; }
 
+    /// <summary>Set by UseCluster, which is in the package Ccr.Etcd.</summary>
+    internal Func<CcrSetup, ClusterSetup>? Cluster { get; set; }
+
     internal CcrTransactionsOptions Scopes { get; private set; } = new();
 
     /// <summary>Adds a PostgreSQL database. Its server needs max_prepared_transactions above 0.</summary>

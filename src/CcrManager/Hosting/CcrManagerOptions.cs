@@ -142,6 +142,17 @@ public sealed class CcrManagerOptions
     /// <summary>The manager runs a slot of an application.</summary>
     internal bool IsEmbedded;
 
+    /// <summary>For a node in a cluster.</summary>
+    internal Func<IManagerRunner>? Runner;
+
+    /// <summary>The same settings for another node's log.</summary>
+    internal CcrManagerOptions CopyFor(string node, string data)
+    {
+        CcrManagerOptions copy = (CcrManagerOptions)MemberwiseClone();
+        (copy.Node, copy.Data, copy.IsAdopted) = (node, data, true);
+        return copy;
+    }
+
     /// <summary>The configured peers by name; what is no peer is left out (validation has said so).</summary>
     internal Dictionary<NodeName, string> PeerAddresses()
     {

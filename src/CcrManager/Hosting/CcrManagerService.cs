@@ -18,6 +18,7 @@ public sealed class CcrManagerService : IHostedService, IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly IReadOnlyList<IManagerCompanionFactory> _companions;
     private HostedManager? _manager;
+    private IManagerRunner? _runner;
 
     /// <summary>Made by the container; see <see cref="CcrManagerServiceCollectionExtensions.AddCcrManager"/>.</summary>
     public CcrManagerService(
@@ -44,19 +45,27 @@ public sealed class CcrManagerService : IHostedService, IAsyncDisposable
     /// <summary>Why it could not go on, or null.</summary>
     public string? Failure => Runtime?.Failure;
 
-    internal ManagerRuntime? Runtime => _manager?.Runtime;
+    internal ManagerRuntime? Runtime => _manager?.Runtime ?? _runner?.Runtime;
 
     /// <inheritdoc/>
-    public async Task StartAsync(CancellationToken cancellationToken) =>
-        _manager = await HostedManager.StartAsync(
-            new ManagerStart(_options, _companions, _time, _logger, End), cancellationToken).ConfigureAwait(false);
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        ManagerStart start = new(_options, _companions, _time, _logger, End);
+        if ((_runner = _options.Runner?.Invoke()) is { } runner)
+        {
+            await runner.StartAsync(start, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        _manager = await HostedManager.StartAsync(start, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <inheritdoc/>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        if (_manager is { } manager)
+        if ((_manager?.StopAsync(cancellationToken) ?? _runner?.StopAsync(cancellationToken)) is { } stopping)
         {
-            await manager.StopAsync(cancellationToken).ConfigureAwait(false);
+            await stopping.ConfigureAwait(false);
             await DisposeAsync().ConfigureAwait(false);
         }
     }
@@ -64,7 +73,8 @@ public sealed class CcrManagerService : IHostedService, IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _manager, null) is { } manager)
+        IAsyncDisposable? runner = Interlocked.Exchange(ref _runner, null);
+        if ((Interlocked.Exchange(ref _manager, null) ?? runner) is { } manager)
         {
             await manager.DisposeAsync().ConfigureAwait(false);
         }

@@ -25,6 +25,7 @@ internal sealed record ManagerParts(
 
     private static FasterAtomicActionLog OpenRealLog(CcrManagerOptions options, NodeLayout layout, ILogger logger)
     {
+        ClusterMark.RequireNone(layout);
         FasterAtomicActionLog log = FasterAtomicActionLog.Open(new LogOptions
         {
             Directory = layout.LogDirectory,

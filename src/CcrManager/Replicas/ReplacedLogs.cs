@@ -48,7 +48,7 @@ internal sealed class ReplacedLogs(LinkTable links, LaneSet lanes)
     }
 
     /// <summary>The nodes of a quarantined transaction are not known.</summary>
-    private static bool Involves(ActionStatus action, NodeName node) =>
+    public static bool Involves(ActionStatus action, NodeName node) =>
         action.Superior == node || action.State == WirePhrases.HeldState
         || action.Branches.Any(one => one.To == WirePhrases.NodeLabel + node.Value);
 }

@@ -39,6 +39,7 @@ internal sealed class ReplicaLinks : IDisposable
     {
         (_links, _dialer, _location, _options, _store) = (links, dialer, location, options, store);
         ReplicaNetwork? network = options.Network;
+        Cluster = store is IClusterSlot member ? new ClusterLinks(member, location.Lanes!) : null;
         Own = network is null ? null : new OwnRoster(network, store, options.IsAdopted, links, registry);
         _discoveries = (network?.Services ?? []).ToDictionary(
             service => service, service => new ServiceDiscovery(service, network!, dialer, Update, _stopping.Token),
@@ -50,6 +51,9 @@ internal sealed class ReplicaLinks : IDisposable
 
     /// <summary>Null for a manager that is no part of an application.</summary>
     public OwnRoster? Own { get; }
+
+    /// <summary>Null outside a cluster.</summary>
+    public ClusterLinks? Cluster { get; }
 
     /// <summary>False where only rosters can say where a service is.</summary>
     public bool HasLocationServer { get; }
@@ -64,7 +68,12 @@ internal sealed class ReplicaLinks : IDisposable
     /// only a program with Peers needs to hear of replicas that it does not call.
     /// </summary>
     public bool TakesHearsayOf(ManagerIdentity node) =>
-        !HasCertificate && (!IsReplica(node) || _options.Network is null || _options.Peers.Count > 0);
+        Cluster is null && !HasCertificate
+            && (!IsReplica(node) || _options.Network is null || _options.Peers.Count > 0);
+
+    /// <summary>Why a node that presents a deputy's certificate is rejected for now, or null.</summary>
+    public Refusal? ObjectionTo(Link link, ManagerIdentity peer) =>
+        link.Connection!.Peer?.Deputy is { } deputy ? Cluster!.Objection(peer, deputy) : null;
 
     /// <summary>A transaction waits for a Server that no linked replica offers.</summary>
     public void Search(string server)
@@ -133,6 +142,7 @@ internal sealed class ReplicaLinks : IDisposable
     public void Tick()
     {
         Own?.Sync();
+        (_store as IClusterSlot)?.Address = _links.Address;
         NodeName[] wanted = _dialer.Wanted();
         Announcement[] toLink;
         lock (_lock)

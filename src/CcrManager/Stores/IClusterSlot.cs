@@ -55,7 +55,8 @@ internal static class ClusterMark
         if (File.Exists(PathOf(layout)))
         {
             throw new IOException(
-                $"The log of the node in {layout.Root} is in a cluster. Start it with --cluster or the section Cluster, "
+                $"The log of the node in {layout.Root} is in a cluster. Start it with --cluster or the "
+                + "section Cluster, "
                 + "or move the log back with 'ccrctl cluster leave'.");
         }
     }

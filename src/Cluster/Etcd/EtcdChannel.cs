@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Net.Client;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>Makes the connection to one member of etcd.</summary>
 internal static class EtcdChannel

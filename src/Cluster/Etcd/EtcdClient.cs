@@ -3,7 +3,7 @@ using Etcdserverpb;
 using Grpc.Core;
 using Grpc.Net.Client;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>
 /// Talks to one member of etcd, and turns to the next one after a failure. It uses only the generated stubs of

@@ -2,7 +2,7 @@ using System.Security.Authentication;
 using Ccr.Protocol;
 using Grpc.Core;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 internal enum EtcdError
 {

@@ -1,6 +1,6 @@
 using Etcdserverpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>
 /// The part of etcd's API that Ccr uses. Each call is one attempt, and blocks for a limited time. After an

@@ -2,7 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Mvccpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>The parts of an etcd transaction.</summary>
 internal static class Ops

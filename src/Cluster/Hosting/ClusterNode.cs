@@ -8,7 +8,7 @@ using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Transport;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>
 /// Runs the manager of a node whose log is in etcd, and those of the lost nodes that it takes over. When its own name
@@ -47,7 +47,8 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
         if (LogInspector.HasBegun(layout.LogDirectory))
         {
             throw new IOException(
-                $"{start.Options.Node} has its log in {layout.LogDirectory}. Move it with 'ccrctl cluster join' first.");
+                $"{start.Options.Node} has its log in {layout.LogDirectory}. Move it with 'ccrctl cluster "
+                + "join' first.");
         }
 
         ClusterMember member = new(start.Options.Node, layout) { Databases = databases };
@@ -55,7 +56,8 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
         _adoption = new Adoption(
             _store, Deputy, StartDeputyAsync, () => Runtime is { Failure: null }, start.Time, start.Logger);
         using CancellationTokenRegistration closing = cancellation.Register(_store.BeginClose);
-        await StartOwnAsync(e => e is EtcdException { Error: < EtcdError.TooLarge }, cancellation).ConfigureAwait(false);
+        await StartOwnAsync(e => e is EtcdException { Error: < EtcdError.TooLarge }, cancellation)
+            .ConfigureAwait(false);
         _adoption.Start();
         _running = Task.Run(RunAsync, CancellationToken.None);
     }

@@ -7,7 +7,7 @@ using Ccr.Protocol.Names;
 using Etcdserverpb;
 using Mvccpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>Publishes a node's Servers in etcd, and looks up those of the other nodes.</summary>
 internal sealed class ClusterPlaces : IPlaceDirectory

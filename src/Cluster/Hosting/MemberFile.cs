@@ -2,7 +2,7 @@ using System.Text.Json;
 using Ccr.CcrManager;
 using Ccr.Client;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>
 /// The file in a node's directory that says where its log is. It keeps the node from starting on another log, and tells

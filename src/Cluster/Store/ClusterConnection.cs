@@ -2,7 +2,7 @@ using System.Text.Json;
 using Etcdserverpb;
 using Microsoft.Extensions.Logging;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>One cluster in one etcd. It recognizes an etcd that is an old copy (SEM-6, ADR 0027).</summary>
 internal sealed class ClusterConnection(ClusterOptions options, IEtcd etcd, ILogger logger, TimeProvider time)
@@ -139,7 +139,8 @@ internal sealed class ClusterConnection(ClusterOptions options, IEtcd etcd, ILog
 }
 
 /// <summary>The values of a slot at one revision. Each is null if its key does not exist.</summary>
-internal sealed record SlotView(string Node, string? Text, string? Head, string? Lease, Dictionary<string, byte[]> State)
+internal sealed record SlotView(
+    string Node, string? Text, string? Head, string? Lease, Dictionary<string, byte[]> State)
 {
     public SlotRecord? Record { get; } = SlotRecord.Parse(Text);
 

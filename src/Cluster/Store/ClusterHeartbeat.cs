@@ -1,4 +1,4 @@
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>Runs a step at the cluster's interval on its own thread, and knows whether etcd is available.</summary>
 internal sealed class ClusterHeartbeat(ClusterConnection cluster, Action step)
@@ -96,7 +96,8 @@ internal sealed class ClusterHeartbeat(ClusterConnection cluster, Action step)
             done.SetResult();
             lock (_signal)
             {
-                _ = _isHurried || _isStopping || Monitor.Wait(_signal, _failure is null ? cluster.Interval : RetryPause);
+                _ = _isHurried || _isStopping
+                    || Monitor.Wait(_signal, _failure is null ? cluster.Interval : RetryPause);
             }
         }
 

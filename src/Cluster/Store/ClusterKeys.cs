@@ -1,4 +1,4 @@
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>The keys of a cluster (ADR 0027). With an empty name, each is the prefix of all of its kind.</summary>
 internal sealed class ClusterKeys(string cluster)

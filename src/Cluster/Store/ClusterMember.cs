@@ -4,7 +4,7 @@ using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Transport;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>What a process is in its cluster: a node, or a replica of an application.</summary>
 /// <param name="Name">The name of the node, or of the application.</param>

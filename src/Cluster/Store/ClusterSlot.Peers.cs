@@ -2,7 +2,7 @@ using Ccr.CcrManager;
 using Ccr.Protocol.Names;
 using Etcdserverpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <content>What the slot's manager knows of the other members, and they of it.</content>
 internal sealed partial class ClusterSlot

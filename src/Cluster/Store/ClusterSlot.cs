@@ -5,7 +5,7 @@ using Ccr.Client;
 using Ccr.Transport;
 using Etcdserverpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>A slot in etcd that this process has taken: its log, its state and its lease.</summary>
 internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, INodeState

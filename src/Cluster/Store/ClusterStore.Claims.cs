@@ -1,6 +1,6 @@
 using Ccr.CcrManager;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <content>Takes the slot for the process's own transactions.</content>
 internal sealed partial class ClusterStore

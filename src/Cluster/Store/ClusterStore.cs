@@ -5,7 +5,7 @@ using Ccr.Protocol.Names;
 using Ccr.Transport;
 using Etcdserverpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>The slots of a cluster in etcd (ADR 0027), as one process uses them.</summary>
 internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
@@ -110,7 +110,9 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
         }
     }
 
-    /// <summary>Fences the slot's owner, whether it is alive or not. Null when the slot has changed meanwhile.</summary>
+    /// <summary>
+    /// Fences the slot's owner, whether it is alive or not. Null when the slot has changed meanwhile.
+    /// </summary>
     public ClusterSlot? TryTake(SlotView view, SlotRecord record, string reason, bool isOwn)
     {
         record = record with { Holder = Member.Name, Tag = Member.Databases.SessionTag ?? "" };

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Etcdserverpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>A slot that may need a takeover.</summary>
 internal sealed class Candidate(long since)

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Ccr.Protocol.Names;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>Names one history of etcd. A restore begins another one.</summary>
 /// <param name="Id">Random.</param>

@@ -2,7 +2,7 @@ using System.Globalization;
 using Etcdserverpb;
 using Mvccpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>A slot as it was when its old owner could write no more.</summary>
 internal sealed record TakenSlot(
@@ -45,9 +45,10 @@ internal static class SlotFence
         };
         long lease = cluster.Etcd.Grant(cluster.LeaseSeconds);
         TxnResponse response = cluster.Txn(
-            [Ops.Is(keys.Head(node), view.Head), Ops.Is(keys.Slot(node), view.Text), Ops.Is(keys.Lease(node), view.Lease)],
+            [Ops.Is(keys.Head(node), view.Head), Ops.Is(keys.Slot(node), view.Text),
+                Ops.Is(keys.Lease(node), view.Lease)],
             [
-                Ops.Delete(keys.Batch(node, head.Position + 1), Ops.EndOf(keys.Log(node))), // parts of an unfinished one
+                Ops.Delete(keys.Batch(node, head.Position + 1), Ops.EndOf(keys.Log(node))), // an unfinished batch
                 Ops.GetAll(keys.Log(node)),
                 Ops.Put(keys.Head(node), head.ToString()),
                 Ops.Put(keys.Slot(node), next.ToString()),

@@ -1,7 +1,7 @@
 using Ccr.CcrManager;
 using Etcdserverpb;
 
-namespace Ccr.Cluster;
+namespace Ccr.Clustering;
 
 /// <summary>
 /// The writes of one owner of a slot. Each is one etcd transaction that compares the slot's head, and is repeated until
@@ -161,14 +161,17 @@ internal sealed class SlotWriter(
         SlotHead? found = NeedsRewrite ? null
             : stored?.Takeovers.Select(one => SlotHead.Parse(one.Found)).FirstOrDefault(one => one?.Mark == Mark);
         return End(
-            WhyLost(stored), found is null ? BatchFate.Unknown : found == next ? BatchFate.Written : BatchFate.Rejected);
+            WhyLost(stored),
+            found is null ? BatchFate.Unknown : found == next ? BatchFate.Written : BatchFate.Rejected);
     }
 
     private string WhyLost(SlotRecord? stored) => stored is { Takeovers: [.., { } last] }
         ? $"This process no longer runs {node}: {last.Holder} has it in epoch {last.Epoch}, because {last.Reason}."
         : $"This process no longer runs {node}: it was removed from the cluster.";
 
-    /// <summary>Takes the slot in an old copy, unless a later owner has. It stays untrusted until it is whole.</summary>
+    /// <summary>
+    /// Takes the slot in an old copy, unless a later owner has. It stays untrusted until it is whole.
+    /// </summary>
     private BatchFate Reclaim(string origin)
     {
         SlotView view = cluster.ReadSlot(node);

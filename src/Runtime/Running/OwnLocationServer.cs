@@ -16,7 +16,7 @@ internal sealed class OwnLocationServer(CcrSetup setup) : IManagerCompanion
         CcrManagerOptions manager = ServiceNetwork.ManagerOptionsOf(setup);
         if (surroundings.IsAdopted || setup.Network?.Certificate is not null
             || surroundings.Shared is { HasSocket: false }
-            || (manager.Peers.Count == 0 && setup.Settings is { ServeAs: null, Services.Count: 0 }))
+            || (manager.Peers.Count == 0 && setup is { Cluster: null, Settings: { ServeAs: null, Services.Count: 0 } }))
         {
             return;
         }
@@ -27,6 +27,7 @@ internal sealed class OwnLocationServer(CcrSetup setup) : IManagerCompanion
             Data = surroundings.Layout.Root,
             Access = manager.Access,
             Host = manager.Host,
+            Cluster = setup.Cluster?.Places,
             Listen = manager.Listen[..(manager.Listen.LastIndexOf(':') + 1)] + "0", // the manager announces the port
         };
         _service = await LocationService.StartAsync(

@@ -86,7 +86,9 @@ internal sealed class ReplicaHost(CcrSetup setup, IHostApplicationLifetime? life
     /// <exception cref="IOException">The store's tables may not be used.</exception>
     public async Task<string?> StartAsync(CancellationToken cancellation)
     {
-        StoreFinding finding = _finding = setup.Settings.LogDatabase is not { } named
+        StoreFinding finding = _finding = setup.Cluster is not null
+            ? new StoreFinding(StoreSearch.Found, "UseCluster names it", "etcd")
+            : setup.Settings.LogDatabase is not { } named
             ? await FindAsync(isNeeded: false, cancellation).ConfigureAwait(false)
             : new StoreFinding(
                 StoreSearch.Found,
@@ -237,8 +239,10 @@ internal sealed class ReplicaHost(CcrSetup setup, IHostApplicationLifetime? life
 
     private async Task UseDatabaseAsync(StoreFinding finding, CancellationToken cancellation)
     {
-        HostingLog.Store(setup.Logger, _options.Application, $"the database {finding.Database}", finding.Reason);
-        ReplicaManager replica = new(setup, _options, finding.Database, _directory.Borrow());
+        IReplicaStore store = setup.Cluster?.Open(_options.Application, _directory.Borrow())
+            ?? SqlReplicaStore.Open(setup, _options.Application, finding.Database, _directory.Borrow());
+        HostingLog.Store(setup.Logger, _options.Application, store.Place, finding.Reason);
+        ReplicaManager replica = new(setup, _options, finding.Database, store);
         try
         {
             await replica.StartAsync(cancellation).ConfigureAwait(false);

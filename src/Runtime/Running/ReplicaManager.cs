@@ -12,7 +12,7 @@ using Microsoft.Extensions.Hosting;
 namespace Ccr;
 
 /// <summary>
-/// The manager of a program that keeps its log in a database (ADR 0021). Whenever it has lost its slot, it starts
+/// The manager of a program that keeps its log in a shared store. Whenever it has lost its slot, it starts
 /// another <see cref="OwnManager"/> at the same socket. While the store is down it has none.
 /// </summary>
 internal sealed class ReplicaManager : IAsyncDisposable
@@ -31,7 +31,7 @@ internal sealed class ReplicaManager : IAsyncDisposable
 
     private readonly CcrSetup _setup;
     private readonly EmbeddedCcrManagerOptions _options;
-    private readonly SqlSlotStore _store;
+    private readonly IReplicaStore _store;
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _firstAttempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile OwnManager? _current;
@@ -43,13 +43,10 @@ internal sealed class ReplicaManager : IAsyncDisposable
     private volatile bool _wasMissing;
     private long _usedAt, _takenAt;
 
-    public ReplicaManager(CcrSetup setup, EmbeddedCcrManagerOptions options, string database, SocketDirectory directory)
+    public ReplicaManager(CcrSetup setup, EmbeddedCcrManagerOptions options, string database, IReplicaStore store)
     {
-        (_setup, _options, Database) = (setup, options, database);
-        _store = new SqlSlotStore(
-            setup.Recovery, database, options.Application, setup.Logger, directory,
-            isNamed: setup.Settings.LogDatabase is not null);
-        (_store.Heartbeat.IsUnused, _store.Heartbeat.AfterBeat) = (true, WatchOutage);
+        (_setup, _options, Database, _store) = (setup, options, database, store);
+        store.AfterEachBeat(WatchOutage);
     }
 
     public string Database { get; }
@@ -63,9 +60,9 @@ internal sealed class ReplicaManager : IAsyncDisposable
     public CancellationToken Outage => _outage.Token;
 
     public string? WhyUnavailable =>
-        _store.Heartbeat.IsDown && _store.WhyDown is { } why ? why
+        _store.IsDown && _store.WhyDown is { } why ? why
         : _current is { Failure: null } ? null
-        : $"This process has no slot in the log store of the database {Database} at the moment. {_whyNone}";
+        : $"This process has no slot in the log store of {_store.Place} at the moment. {_whyNone}";
 
     /// <summary>The same, from the first heartbeat that has failed.</summary>
     public string? WhyDown => _store.WhyDown ?? WhyUnavailable;
@@ -83,13 +80,13 @@ internal sealed class ReplicaManager : IAsyncDisposable
     public ValueTask PrepareAsync(bool isNeeded, CancellationToken cancellation)
     {
         long now = Stopwatch.GetTimestamp();
-        bool mayBeGone = Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt), now) > Idle
+        bool mayBeGone = _store.MayBeDropped && Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt), now) > Idle
             && Stopwatch.GetElapsedTime(Volatile.Read(ref _takenAt), now) < AsksFirstFor;
 
         // A store that has never answered may only be slow.
-        bool looks = _store.Heartbeat.Failure is not null
+        bool looks = _store.Failure is not null
             ? _wasMissing || _store.IsMissing || (isNeeded && Volatile.Read(ref _takenAt) == 0)
-            : mayBeGone || _store.Heartbeat.IsDown || _current is not { Failure: null };
+            : mayBeGone || _store.IsDown || _current is not { Failure: null };
         Task looking = _looking;
         if (looks && (looking.IsCompleted || (isNeeded && _store.IsMissing)))
         {
@@ -106,7 +103,7 @@ internal sealed class ReplicaManager : IAsyncDisposable
 
     /// <inheritdoc cref="XaDatabase.WhyFenced"/>
     public string? WhyFenced(ManagerIdentity manager) =>
-        _store.Heartbeat.IsDown || _store.Heartbeat.IsUnsure
+        _store.IsDown || _store.IsUnsure
         || _current is not { Failure: null } current || current.Identity != manager
             ? "This process was paused or cut off from the log store, so another replica may have taken over. The "
                 + "transaction is rolled back: try it again."
@@ -115,7 +112,7 @@ internal sealed class ReplicaManager : IAsyncDisposable
     /// <summary>A database could decide without the manager, but nobody would look after the branches.</summary>
     public void BeforeUse(XaDatabase database)
     {
-        if (_store.Heartbeat is { IsDown: true, Failure: null })
+        if (_store is { IsDown: true, Failure: null })
         {
             // This process may only have been paused, as by a debugger. The next heartbeat shows that.
             Blocking.Run(PrepareAsync(isNeeded: true, CancellationToken.None).AsTask());
@@ -129,7 +126,7 @@ internal sealed class ReplicaManager : IAsyncDisposable
 
         try
         {
-            _store.Heartbeat.IsUnused = false;
+            _store.MarkUsed();
             if (manager.IsUnused(database))
             {
                 // The first use is written to the store, which can go down just now.
@@ -152,17 +149,17 @@ internal sealed class ReplicaManager : IAsyncDisposable
     /// <exception cref="IOException">The store's tables may not be used.</exception>
     public async Task StartAsync(CancellationToken cancellation)
     {
-        await _store.Heartbeat.First.WaitAsync(cancellation).ConfigureAwait(false);
+        await _store.First.WaitAsync(cancellation).ConfigureAwait(false);
         _running = Task.Run(RunAsync, CancellationToken.None);
-        while (!_firstAttempt.Task.IsCompleted && _store.Heartbeat.Failure is null)
+        while (!_firstAttempt.Task.IsCompleted && _store.Failure is null)
         {
             await Task.WhenAny(_firstAttempt.Task, Task.Delay(RetryPause, cancellation)).ConfigureAwait(false);
             cancellation.ThrowIfCancellationRequested();
         }
 
-        if (_store.Heartbeat.Failure is { InnerException: StoreDeniedException denied })
+        if (_store.Denial is { } denial)
         {
-            throw new IOException($"The log cannot be kept in the database {Database}. {denied.Message}");
+            throw new IOException($"The log cannot be kept in {_store.Place}. {denial}");
         }
 
         await (_firstAttempt.Task.IsFaulted ? _firstAttempt.Task : Task.CompletedTask).ConfigureAwait(false);
@@ -171,7 +168,7 @@ internal sealed class ReplicaManager : IAsyncDisposable
     /// <summary>Finishes what the program has left to the manager, and releases its slots.</summary>
     public async Task StopAsync(CancellationToken hurry)
     {
-        _store.Heartbeat.BeginClose();
+        _store.BeginClose();
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
         try
@@ -200,14 +197,13 @@ internal sealed class ReplicaManager : IAsyncDisposable
     /// <summary>Asks the store, and waits for the next manager if the slot is gone.</summary>
     private async Task LookAsync(bool isNeeded)
     {
-        Heartbeat heartbeat = _store.Heartbeat;
         Task look = _store.LookAsync(isNeeded);
         await look.WaitAsync(LookTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         for (long since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < SlotTimeout;)
         {
             bool isComing = look.IsCompleted
-                ? heartbeat.Failure is null && _current is not { Failure: null } && _failures < AttemptsAtStart
-                : heartbeat.IsUnsure;
+                ? _store.Failure is null && _current is not { Failure: null } && _failures < AttemptsAtStart
+                : _store.IsUnsure;
             if (!isComing || _stopping.IsCancellationRequested)
             {
                 return;
@@ -223,13 +219,13 @@ internal sealed class ReplicaManager : IAsyncDisposable
         int timeoutMs = _setup.Settings.RecoveryTimeoutMs;
 
         // A connection that waits for a slow DROP DATABASE times out, and that is no outage.
-        _wasMissing = _store.Heartbeat.Failure is not null && (_wasMissing || _store.IsMissing);
-        if (_store.Heartbeat.Failure is null)
+        _wasMissing = _store.Failure is not null && (_wasMissing || _store.IsMissing);
+        if (_store.Failure is null)
         {
             _outage = _outage.IsCancellationRequested ? new CancellationTokenSource() : _outage;
         }
         else if (timeoutMs >= 0
-            && _store.Heartbeat.Silence > Heartbeat.DownAfter + TimeSpan.FromMilliseconds(timeoutMs))
+            && _store.Silence > Heartbeat.DownAfter + TimeSpan.FromMilliseconds(timeoutMs))
         {
             _ = _outage.CancelAsync();
         }
@@ -240,7 +236,7 @@ internal sealed class ReplicaManager : IAsyncDisposable
         while (!_stopping.IsCancellationRequested)
         {
             ManagerEnd end = new();
-            OwnManager manager = new(_setup, end, _options, _store);
+            OwnManager manager = new(_setup, end, _options, _store.Slots);
             Task pause = Task.Delay(RetryPause, _stopping.Token);
             try
             {
@@ -274,16 +270,16 @@ internal sealed class ReplicaManager : IAsyncDisposable
         {
             SocketErrorCode: SocketError.AddressAlreadyInUse or SocketError.AddressNotAvailable,
         };
-        if (!isPassing || (cannotListen && _store.Heartbeat.Failure is null))
+        if (!isPassing || (cannotListen && _store.Failure is null))
         {
             _firstAttempt.TrySetException(failure);
         }
-        else if (_store.Heartbeat.Failure is null && ++_failures == AttemptsAtStart)
+        else if (_store.Failure is null && ++_failures == AttemptsAtStart)
         {
             _firstAttempt.TrySetResult();
         }
 
-        if (failure.Message != _whyNone && _store.Heartbeat.Failure is null && !_stopping.IsCancellationRequested)
+        if (failure.Message != _whyNone && _store.Failure is null && !_stopping.IsCancellationRequested)
         {
             HostingLog.NoSlot(_setup.Logger, failure.Message);
         }

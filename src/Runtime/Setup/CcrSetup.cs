@@ -26,14 +26,16 @@ internal sealed class CcrSetup
         Settings = CcrSettings.Of(code, Configuration);
         Configuration.GetSection(Section).Bind(Recovery);
         MergeDatabases();
-        if (Complaints().Concat(DatabaseStore.Complaints(this)).ToArray() is [_, ..] complaints)
+        if (Complaints().Concat(DatabaseStore.Complaints(this)).Concat(ClusterComplaints()).ToArray()
+            is [_, ..] complaints)
         {
             throw Wrong(complaints);
         }
 
         Services = new ServiceAddresses(Settings.Services);
         Network = ServiceNetwork.Of(this);
-        WhyDirectory = StoreChoice.WhyDirectory(this);
+        Cluster = code.Cluster?.Invoke(this);
+        WhyDirectory = Cluster is null ? StoreChoice.WhyDirectory(this) : null;
         Recovery.SessionTag = WhyDirectory is null ? DatabaseStore.NewTag() : null;
         Databases = Recovery.Databases.ToDictionary(
             one => one.Key, one => Make(one.Key, one.Value), StringComparer.OrdinalIgnoreCase);
@@ -58,6 +60,9 @@ internal sealed class CcrSetup
 
     /// <summary>Why the log is in a directory; null where a database should hold it.</summary>
     public string? WhyDirectory { get; }
+
+    /// <summary>Null unless the log is in etcd.</summary>
+    public ClusterSetup? Cluster { get; }
 
     /// <summary>The databases as an embedded manager takes them.</summary>
     public DatabasesOptions Recovery { get; } = new() { AreOfProgram = true };
@@ -143,7 +148,7 @@ internal sealed class CcrSetup
 
         DatabasesOptionsValidator validator = new(Configuration)
         {
-            Others = [.. typeof(CcrSettings).GetProperties().Select(setting => setting.Name)],
+            Others = [.. typeof(CcrSettings).GetProperties().Select(setting => setting.Name), nameof(Cluster)],
         };
         foreach (string complaint in validator.Validate(null, Recovery).Failures ?? [])
         {
@@ -178,6 +183,25 @@ internal sealed class CcrSetup
         {
             yield return $"{Section}:RecoveryTimeoutMs is {Settings.RecoveryTimeoutMs}: write milliseconds, or -1 for "
                 + "no limit.";
+        }
+    }
+
+    private IEnumerable<string> ClusterComplaints()
+    {
+        if (Code.Cluster is null && Configuration.GetSection($"{Section}:{nameof(Cluster)}").Exists())
+        {
+            yield return $"{Section}:Cluster needs the package Ccr.Etcd, and a call of UseCluster in AddCcr.";
+        }
+
+        if (Code.Cluster is not null && (Settings.LogFolder ?? Settings.NodeFolder ?? Settings.LogDatabase) is not null)
+        {
+            yield return "UseCluster keeps the log in etcd, and a directory, a node or a database is named for it too: "
+                + "remove one.";
+        }
+
+        if (Code is { Cluster: not null, WhyDirectory: { } why })
+        {
+            yield return $"UseCluster cannot be used, because {why}. Run a node in the cluster, and call UseNode.";
         }
     }
 

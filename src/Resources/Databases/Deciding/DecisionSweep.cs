@@ -62,7 +62,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
     public async Task<int> SweepAsync(CancellationToken stop)
     {
         List<(IDecisions Decisions, string Clock)> deciding = await DecidingAsync(stop).ConfigureAwait(false);
-        if (deciding.Count == 0)
+        if (deciding.Count == 0 || databases.IsOfOtherNode)
         {
             return 0;
         }

@@ -1,0 +1,43 @@
+using Ccr.Clustering;
+
+namespace Ccr;
+
+/// <summary>Makes an application a member of a cluster on etcd.</summary>
+public static class CcrClusterExtensions
+{
+    /// <summary>
+    /// Keeps the embedded manager's log in etcd. Any replica of the application finishes the transactions of a lost
+    /// one. The settings come from the configuration section "Ccr:Cluster", and then from the arguments.
+    /// </summary>
+    /// <param name="builder">The builder of AddCcr.</param>
+    /// <param name="etcd">The URLs of etcd's members, with commas between them. A path is the cluster's name.</param>
+    /// <param name="configure">Sets certificates or the user, for example.</param>
+    public static CcrBuilder UseCluster(
+        this CcrBuilder builder, string? etcd = null, Action<ClusterOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Cluster = setup =>
+        {
+            ClusterOptions options = OptionsOf(setup, etcd, configure);
+            return new ClusterSetup(
+                (application, directory) => new EtcdReplicaStore(options, setup, application, directory),
+                ClusterPlaces.Factory(options));
+        };
+        return builder;
+    }
+
+    private static ClusterOptions OptionsOf(CcrSetup setup, string? etcd, Action<ClusterOptions>? configure)
+    {
+        try
+        {
+            ClusterOptions options = ClusterOptions.Read(setup.Configuration.GetSection("Ccr:Cluster")) ?? new();
+            options.Etcd = etcd is null ? options.Etcd : [etcd];
+            configure?.Invoke(options);
+            return options.Check();
+        }
+        catch (ArgumentException e)
+        {
+            throw CcrSetup.Wrong(e.Message.Replace("Cluster:", "Ccr:Cluster:", StringComparison.Ordinal));
+        }
+    }
+}
