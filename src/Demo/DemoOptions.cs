@@ -16,6 +16,9 @@ internal sealed record DemoOptions(bool Json, bool Keep)
     /// <summary>The replicas that are killed, paused and redeployed.</summary>
     public bool IsReplicas { get; init; }
 
+    /// <summary>The cluster on etcd that loses a coordinator.</summary>
+    public bool IsCluster { get; init; }
+
     /// <summary>Only their first two kills.</summary>
     public bool IsShort { get; init; }
 
@@ -32,6 +35,8 @@ internal sealed record DemoOptions(bool Json, bool Keep)
                 return options;
             case ["--osi"]:
                 return options with { IsOsi = true };
+            case ["--cluster" or "cluster"]:
+                return options with { IsCluster = true };
             case ["replicas"]:
                 return options with { IsReplicas = true };
             case ["replicas", "--short"]:
@@ -43,10 +48,11 @@ internal sealed record DemoOptions(bool Json, bool Keep)
                 return options with { IsArtemis = true, Losses = losses };
         }
 
-        error.WriteLine("./ccr demo [--osi | artemis [--losses N] | replicas [--short]] [--json] [--keep]");
+        error.WriteLine("./ccr demo [--osi | artemis [--losses N] | replicas [--short] | --cluster] [--json] [--keep]");
         error.WriteLine("  --osi    links the two nodes by RFC 1006, session, presentation and ACSE");
         error.WriteLine("  artemis  a shop of nginx, Python and PostgreSQL loses N machines (4), and no order");
         error.WriteLine("  replicas a shop and a service lose replicas, and no order; --short only kills two");
+        error.WriteLine("  --cluster three nodes on etcd lose a coordinator with its disk, and no transfer");
         error.WriteLine("  --json   ends with one JSON object; progress goes to the error stream");
         error.WriteLine("  --keep   leaves the nodes' directories, with their logs and what their services printed");
         return null;

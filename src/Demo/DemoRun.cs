@@ -31,6 +31,7 @@ internal static class DemoRun
         {
             return await (options.IsArtemis ? ShopDemo.RunAsync(scratch, options, cancellation)
                 : options.IsReplicas ? ReplicasDemo.RunAsync(scratch, options, cancellation)
+                : options.IsCluster ? EtcdDemo.RunAsync(scratch, options, cancellation)
                 : RunInAsync(scratch, options, cancellation)).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
@@ -139,7 +140,7 @@ internal static class DemoRun
         return verification.Findings.Count == 0 ? 0 : 1;
     }
 
-    private static void OpenAccounts(Bank bank, IReadOnlyList<NodeProcess> nodes)
+    public static void OpenAccounts(Bank bank, IReadOnlyList<NodeProcess> nodes)
     {
         foreach (Account account in bank.Accounts.Values)
         {

@@ -19,9 +19,11 @@ public static class CcrClusterExtensions
         builder.Cluster = setup =>
         {
             ClusterOptions options = OptionsOf(setup, etcd, configure);
+            EtcdReplicaStore? store = null;
             return new ClusterSetup(
-                (application, directory) => new EtcdReplicaStore(options, setup, application, directory),
-                ClusterPlaces.Factory(options));
+                (application, directory) => store = new EtcdReplicaStore(options, setup, application, directory),
+                ClusterPlaces.Factory(options),
+                ClusterHosting.SectionsOf(() => store?.Cluster));
         };
         return builder;
     }

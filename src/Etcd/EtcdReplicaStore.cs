@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using Ccr.CcrManager;
+using Ccr.CcrManager.Health;
+using Ccr.Client;
 using Ccr.Clustering;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -8,7 +10,7 @@ using Ccr.Resources.Databases;
 namespace Ccr;
 
 /// <summary>A cluster as the store of an application's replicas. It also ends the sessions of fenced ones.</summary>
-internal sealed class EtcdReplicaStore : IReplicaStore, ISlotStore
+internal sealed class EtcdReplicaStore : IReplicaStore, ISlotStore, IHealthSource
 {
     private const int EndedLogsKept = 8;
 
@@ -46,7 +48,9 @@ internal sealed class EtcdReplicaStore : IReplicaStore, ISlotStore
 
     public bool IsDown => Silence > _store.Cluster.Lease;
 
-    public IEnumerable<string> Problems => new ClusterHealth(_store, null).Known().Select(one => one.Cause);
+    public string? WhyDown => IsDown ? Failure?.Message ?? "etcd has not answered for a whole lease." : null;
+
+    public ClusterConnection Cluster => _store.Cluster;
 
     public IEnumerable<string> Abandoned => _store.Abandoned;
 
@@ -73,6 +77,9 @@ internal sealed class EtcdReplicaStore : IReplicaStore, ISlotStore
         _ = slot is ClusterSlot taken ? EndSessionsAsync(taken) : null;
         return slot;
     }
+
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation) =>
+        new ClusterHealth(_store).CheckAsync(findings, cancellation);
 
     public void BeginClose() => _store.BeginClose();
 

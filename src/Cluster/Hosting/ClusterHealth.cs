@@ -1,4 +1,3 @@
-using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -6,7 +5,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Clustering;
 
 /// <summary>The problems of a cluster, as one member sees them.</summary>
-internal sealed class ClusterHealth(ClusterStore store, Adoption? adoption) : IHealthSource
+internal sealed class ClusterHealth(ClusterStore store) : IHealthSource
 {
     private static readonly TimeSpan Slow = TimeSpan.FromSeconds(1);
 
@@ -30,7 +29,6 @@ internal sealed class ClusterHealth(ClusterStore store, Adoption? adoption) : IH
         IEnumerable<(string Node, string? Why)> failed =
         [
             .. store.Watch.Candidates.Select(one => (one.Key, one.Value.Objection)),
-            .. adoption?.Failing ?? [],
             .. store.Held.SelectMany(slot => slot.Missing.Select(database => (slot.Node,
                 $"{store.Member.Name} has taken over {slot.Node}, and has no connection string for its database "
                 + $"{database}. Add that database here, with the same address."))),
@@ -44,14 +42,10 @@ internal sealed class ClusterHealth(ClusterStore store, Adoption? adoption) : IH
     public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
         Known().ToList().ForEach(one => findings.Add(one with { Command = findings.Ccrctl(one.Command) }));
-        Task<NodeHealth>[] deputies =
-            [.. (adoption?.Adopted ?? []).Select(one => one.Runtime.Health.GetAsync(cancellation))];
-        if (store.Heartbeat.Failure is null)
+        if (store.Heartbeat.Failure is null && !store.Member.IsReplica)
         {
             await Task.Run(() => AddLost(findings), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
         }
-
-        Array.ForEach(await Task.WhenAll(deputies).ConfigureAwait(false), findings.Include);
     }
 
     private void AddLost(HealthFindings findings)

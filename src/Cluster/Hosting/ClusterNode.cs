@@ -3,7 +3,9 @@ using System.Net.Sockets;
 using System.Text;
 using Ccr.AtomicActionLog;
 using Ccr.CcrManager;
+using Ccr.CcrManager.Health;
 using Ccr.Client;
+using Ccr.Client.Settings;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Transport;
@@ -168,7 +170,8 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
 
         HostedManager hosted = await HostedManager.StartAsync(
             _start with { Parts = slot.PartsOf(_start.Parts), End = End }, cancel).ConfigureAwait(false);
-        hosted.Runtime.Health.Add(new ClusterHealth(Store, _adoption));
+        hosted.Runtime.Health.Add(new ClusterHealth(Store));
+        hosted.Runtime.Health.Add(new AdoptionHealth(_adoption!));
         _ended = ended.Task;
         return new SlotManager(slot, hosted, Own, _start.Time);
     }
@@ -177,7 +180,8 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
     {
         CcrManagerOptions manager = _start.Options.CopyFor(slot.Node, slot.Layout.Root);
         manager.Trace &= ((ClusterSlot)slot).HasSocket;
-        string host = manager.Listen[..manager.Listen.LastIndexOf(':')];
+        (string? tcp, string? osi) = ListenAddresses.Parse(manager.Listen);
+        string own = tcp ?? osi!, host = own[..own.LastIndexOf(':')];
         manager.Listen = options.PortRange().Select(port => $"{host}:{port}").FirstOrDefault(IsFree)
             ?? throw new IOException($"All ports of Cluster:TakeoverPorts ({options.TakeoverPorts}) are in use.");
         ManagerStart start = _start with

@@ -16,6 +16,17 @@ internal sealed record MemberFile(
         ? Records.Parse(File.ReadAllText(ClusterMark.PathOf(layout)), Records.Default.MemberFile)
         : null;
 
+    /// <summary>Keeps it as an old log is kept, so that a new log begins with a high epoch.</summary>
+    public static void MoveAside(NodeLayout layout)
+    {
+        if (File.Exists(ClusterMark.PathOf(layout)))
+        {
+            NodeLayout old = new($"{layout.LogDirectory}.old-{DateTime.UtcNow:yyyyMMdd-HHmmss-fff}");
+            old.CreateRoot();
+            File.Move(ClusterMark.PathOf(layout), ClusterMark.PathOf(old));
+        }
+    }
+
     public void Write(NodeLayout layout) =>
         ClusterMark.Write(layout, JsonSerializer.SerializeToUtf8Bytes(this, Records.Default.MemberFile));
 }

@@ -38,6 +38,9 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     /// <summary>Variables for its manager, as "NAME=VALUE".</summary>
     internal string[] ManagerVariables { get; set; } = [];
 
+    /// <summary>More arguments of its manager and its Location Server.</summary>
+    internal string[] Arguments { get; set; } = [];
+
     internal bool IsOn => _shell is not null;
 
     private string Log => Path.Combine(world.Folder, name + ".log");
@@ -121,6 +124,7 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
         [
             .. variables, .. ServiceProcess.CommandOf(kind), "--node", name, "--data", Mounted + "/node", "--listen",
             $"{Address}:{port}", .. peers.SelectMany(peer => new[] { "--peer", $"{peer.Name}={peer.Address}:{port}" }),
+            .. Arguments,
         ]);
 
     private Task<int> StartAsync(string what, string[] command)

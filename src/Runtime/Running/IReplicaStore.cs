@@ -38,8 +38,8 @@ internal interface IReplicaStore : IAsyncDisposable
     /// <inheritdoc cref="SqlSlotStore.IsMissing"/>
     bool IsMissing => false;
 
-    /// <summary>What needs an operator now.</summary>
-    IEnumerable<string> Problems { get; }
+    /// <summary>A sentence while the last heartbeat has failed or is overdue; else null.</summary>
+    string? WhyDown { get; }
 
     void AfterEachBeat(Action action);
 
@@ -60,7 +60,9 @@ internal interface IReplicaStore : IAsyncDisposable
 /// <summary>A cluster, as the package Ccr.Etcd sets it up.</summary>
 /// <param name="Open">Takes the application's name and the directory of its socket.</param>
 /// <param name="Places">For the program's Location Server.</param>
-internal sealed record ClusterSetup(Func<string, SocketDirectory, IReplicaStore> Open, PlaceDirectoryFactory Places);
+/// <param name="Sections">For the console.</param>
+internal sealed record ClusterSetup(
+    Func<string, SocketDirectory, IReplicaStore> Open, PlaceDirectoryFactory Places, IConsoleSection[] Sections);
 
 /// <summary>The store in one of the program's databases.</summary>
 internal sealed class SqlReplicaStore(SqlSlotStore store, string database) : IReplicaStore
@@ -85,7 +87,7 @@ internal sealed class SqlReplicaStore(SqlSlotStore store, string database) : IRe
 
     public bool IsMissing => store.IsMissing;
 
-    public IEnumerable<string> Problems => store.Problems;
+    public string? WhyDown => store.WhyDown;
 
     public static SqlReplicaStore Open(CcrSetup setup, string application, string database, SocketDirectory directory)
     {

@@ -51,7 +51,8 @@ internal sealed class ReplicaManager : IAsyncDisposable
 
     public string Database { get; }
 
-    public Heartbeat Heartbeat => _store.Heartbeat;
+    /// <summary>Null in a cluster.</summary>
+    public Heartbeat? Heartbeat => (_store.Slots as SqlSlotStore)?.Heartbeat;
 
     /// <summary>Null while this process has no slot.</summary>
     public OwnManager? Current => _current;

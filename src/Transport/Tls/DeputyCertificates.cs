@@ -14,6 +14,11 @@ public static class DeputyCertificates
 {
     private const string Unit = "OU=deputy";
 
+    /// <summary>
+    /// Its only purpose. Earlier releases reject it for that, and so never take it for an application.
+    /// </summary>
+    private const string Purpose = "2.25.230746138551703629463810479256118304217";
+
     /// <summary>A text that changes when the certificates have to be issued again.</summary>
     public static string StateOf(TlsFolder folder) => folder.Exists ? folder.State() : "";
 
@@ -37,6 +42,7 @@ public static class DeputyCertificates
             CertificateRequest request = new(subject, trusted.PublicKey, HashAlgorithmName.SHA256);
             request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForEndEntity(critical: true));
             request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
+            request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(Purpose, null)], false));
             using X509Certificate2 issued = request.Create(
                 own.SubjectName, signer, own.NotBefore, own.NotAfter, RandomNumberGenerator.GetBytes(16));
             return issued.ExportCertificatePem();
@@ -71,8 +77,10 @@ public static class DeputyCertificates
         }
     }
 
+    /// <summary>True for a deputy's certificate whose chain is valid in all but its purpose.</summary>
     internal static bool IsDeputy(X509Chain chain) =>
-        chain.ChainElements.Count > 1 && chain.ChainElements[0].Certificate.Subject.Split(", ").Contains(Unit);
+        chain is { ChainElements.Count: 2, ChainStatus: [{ Status: X509ChainStatusFlags.NotValidForUsage }] }
+        && chain.ChainElements[0].Certificate.Subject.Split(", ").Contains(Unit);
 
     /// <summary>The deputy's own certificate, if that is trusted and valid too.</summary>
     internal static X509Certificate2? OwnerOf(X509Chain chain) => chain.ChainPolicy.CustomTrustStore.FirstOrDefault(

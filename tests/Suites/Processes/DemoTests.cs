@@ -23,6 +23,19 @@ public sealed class DemoTests
     }
 
     [Fact]
+    [Needs("etcd")]
+    [Trait("Category", "Long")]
+    public async Task The_cluster_demo_commits_what_the_deleted_coordinator_had_decided()
+    {
+        Finished demo = await Programs.RunAsync("Demo", Programs.Root, "--cluster", "--json");
+
+        Assert.True(demo.ExitCode == 0, demo.ToString());
+        JsonNode report = JsonNode.Parse(demo.Output)!;
+        Assert.Equal(200, (int)report["committed"]!);
+        Assert.True((int)report["recovered"]! > 0, demo.Output);
+    }
+
+    [Fact]
     public async Task An_option_that_is_none_is_refused() =>
         Assert.Equal(2, (await Programs.RunAsync("Demo", Programs.Root, "--jsom")).ExitCode);
 }

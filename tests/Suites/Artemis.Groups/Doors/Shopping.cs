@@ -19,13 +19,16 @@ internal sealed class Shopping : IDisposable
     /// <param name="probeSeconds">For customers who find out by themselves that a machine was started anew.</param>
     /// <param name="hasPart">Its orders are kept on another node.</param>
     /// <param name="isSix">Its customers call an IPv6 address.</param>
-    internal static async Task<Shopping> OpenAsync(int probeSeconds = 0, bool hasPart = false, bool isSix = false)
+    /// <param name="prepare">Runs before the nodes start.</param>
+    internal static async Task<Shopping> OpenAsync(
+        int probeSeconds = 0, bool hasPart = false, bool isSix = false, Func<Cluster, Task>? prepare = null)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-w");
         NamedFiles.SetRights(folder.FullName, 0x1ED);
         Shopping shopping = new(folder, await Cluster.MakeAsync(folder.FullName, TimeSpan.FromSeconds(2), hasPart));
         try
         {
+            await (prepare?.Invoke(shopping.Cluster) ?? Task.CompletedTask);
             await (isSix ? UseSixAsync(shopping.Cluster) : Task.CompletedTask);
             await (hasPart
                 ? StartInPartsAsync(shopping.Cluster)

@@ -23,10 +23,10 @@ internal sealed class AttackNode : IDisposable
         Ports = ports;
         Layout = new NodeLayout(Path.Combine(folder, name));
         Layout.Prepare();
-        string[] common = ["--node", name, "--data", Layout.Root];
+        string[] common = ["--node", name, "--data", Layout.Root, .. settings.Cluster];
         List<string> knowsManagers = [];
         List<string> knowsLocations = [];
-        foreach ((string node, NodePorts peer) in peers)
+        foreach ((string node, NodePorts peer) in settings.Cluster is [] ? peers : [])
         {
             knowsManagers.AddRange(["--peer", $"{node}=127.0.0.1:{peer.Manager}"]);
             knowsLocations.AddRange(["--peer", $"{node}=127.0.0.1:{peer.Location}"]);

@@ -33,6 +33,9 @@ internal sealed record NodeSettings
     /// <summary>What every service runs through.</summary>
     public IReadOnlyList<string> Through { get; init; } = [];
 
+    /// <summary>Arguments of all services that put the node into a cluster. It then gets no peers.</summary>
+    public string[] Cluster { get; init; } = [];
+
     internal string[] Manager() =>
     [
         "--recoverbackoffmsmin", "50", "--recoverbackoffmsmax", "500", "--votetimeoutms", "2000",

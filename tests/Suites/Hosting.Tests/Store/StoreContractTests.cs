@@ -6,7 +6,7 @@ namespace Ccr.Hosting.Tests;
 /// <summary>What every store of slots promises. A new store gets a row in <see cref="Stores"/>.</summary>
 public sealed class StoreContractTests(Servers servers, ITestOutputHelper output) : StoreTest(servers, output)
 {
-    public static TheoryData<string> Stores => ["directory", "postgresql", "mariadb"];
+    public static TheoryData<string> Stores => ["directory", "postgresql", "mariadb", "etcd"];
 
     [Theory]
     [MemberData(nameof(Stores))]
@@ -61,6 +61,14 @@ public sealed class StoreContractTests(Servers servers, ITestOutputHelper output
         Assert.Equal(first.Log.Self with { Epoch = first.Log.Self.Epoch + 1 }, (await ClaimAsync(store)).Log.Self);
     }
 
-    private async Task<Db?> PlaceAsync(string kind) =>
-        kind == "directory" ? null : await DatabaseAsync("orders", kind == "mariadb");
+    private async Task<Db?> PlaceAsync(string kind)
+    {
+        if (kind == "etcd")
+        {
+            Prerequisites.Require("etcd");
+            await (Etcd = new(1) { Flags = ["--heartbeat-interval=20", "--election-timeout=100"] }).StartAsync();
+        }
+
+        return kind is "directory" or "etcd" ? null : await DatabaseAsync("orders", kind == "mariadb");
+    }
 }

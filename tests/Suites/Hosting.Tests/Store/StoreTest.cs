@@ -1,5 +1,6 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
+using Ccr.Clustering;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
@@ -14,18 +15,23 @@ namespace Ccr.Hosting.Tests;
 public abstract class StoreTest(Servers servers, ITestOutputHelper output)
     : HostingTest(servers, output), IAsyncLifetime
 {
-    private readonly List<SqlSlotStore> _stores = [];
+    private readonly List<IAsyncDisposable> _stores = [];
     private readonly List<Owner> _owners = [];
+
+    /// <summary>Takes the place of the directory.</summary>
+    internal Demo.LocalEtcd? Etcd { get; set; }
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
         _owners.ForEach(owner => owner.Dispose());
-        foreach (SqlSlotStore store in _stores)
+        foreach (IAsyncDisposable store in _stores)
         {
             await store.DisposeAsync();
         }
+
+        Etcd?.Dispose();
     }
 
     internal static string Slots(Db database) => database.IsMariaDb ? "ccr_slots" : "ccr.slots";
@@ -35,6 +41,13 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
     /// <summary>Null stands for the test's directory.</summary>
     internal ISlotStore StoreIn(Db? database)
     {
+        if (Etcd is not null)
+        {
+            ClusterConnection cluster = new(new() { Etcd = [Etcd.Urls], LeaseMs = 60_000 }, Seen.CreateLogger("store"));
+            _stores.Add(new ClusterStore(cluster, new ClusterMember("shop", new(Folder)) { IsReplica = true }).Start());
+            return (ISlotStore)_stores[^1];
+        }
+
         if (database is null)
         {
             return new SlotSet(new EmbeddedCcrManagerOptions { Root = Folder, Application = "shop" }, null);
@@ -46,7 +59,7 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
         options.Databases[database.Name] =
             new DatabaseOptions { Kind = database.IsMariaDb ? "mysql" : "postgresql", Connection = database.Text };
         _stores.Add(new SqlSlotStore(options, database.Name, "shop", Seen.CreateLogger("store")));
-        return _stores[^1];
+        return (ISlotStore)_stores[^1];
     }
 
     internal async Task<Owner> ClaimAsync(ISlotStore store) => Own(await store.ClaimAsync(null, Wait.Token()));

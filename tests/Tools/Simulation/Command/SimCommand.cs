@@ -25,9 +25,10 @@ internal static class SimCommand
         Option<bool> json = new("--json") { Description = "print one JSON object" };
         Option<bool> store = new("--store") { Description = "simulate replicas and their log store, not nodes" };
         Option<FenceFault> fault = new("--fault") { Description = "with --store: seed this fault into the fence" };
+        Option<bool> cluster = new("--cluster") { Description = "count the messages of up to 1,000 nodes on etcd" };
         RootCommand root = new("Runs simulated nodes under the faults that a seed draws.")
         {
-            seeds, jobs, minimise, untilFailure, coverage, json, store, fault,
+            seeds, jobs, minimise, untilFailure, coverage, json, store, fault, cluster,
         };
         seeds.Validators.Add(Check);
         jobs.Validators.Add(result =>
@@ -47,7 +48,8 @@ internal static class SimCommand
             }
 
             Console ui = new(output, parsed.GetValue(json), parsed.GetValue(coverage));
-            return parsed.GetValue(minimise) ? ui.Minimise(first)
+            return parsed.GetValue(cluster) ? ClusterWorld.Print(first, output, parsed.GetValue(json))
+                : parsed.GetValue(minimise) ? ui.Minimise(first)
                 : parsed.GetValue(untilFailure) ? ui.RunUntilFailure(first, last, parsed.GetValue(jobs))
                 : first == last ? ui.RunOne(first)
                 : ui.RunRange(first, last, parsed.GetValue(jobs));

@@ -1,0 +1,99 @@
+using System.Data.Common;
+using System.Transactions;
+using Ccr.Databases.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Ccr.Clustering.Tests;
+
+/// <summary>The branches in PostgreSQL of a lost node, and of a lost replica.</summary>
+[Needs("postgres")]
+public sealed class DatabaseTests(ITestOutputHelper output) : NodeTest(output)
+{
+    private static readonly string[] Names = ["orders", "stock"];
+
+    [Fact]
+    public async Task A_deputy_finishes_the_databases_that_it_has_and_never_takes_a_namesake_for_one()
+    {
+        await using PostgreSqlCluster server = await StartServersAsync();
+        ServiceProcess tokyo = Start("tokyo", AfterDecision);
+        Start(
+            "osaka", null, "--Ccr:Databases:orders:Connection", server.ConnectionString("orders"),
+            "--Ccr:Databases:stock:Connection", server.ConnectionString());
+        await AtAsync("tokyo", @"tokyo\.files", "status");
+        await using CcrRuntime shop = await StartAsync(server, ccr => ccr.UseNode(Layout("tokyo").Root));
+        Task commit = Task.Run(() => InsertAsync(shop, 1));
+        await tokyo.Exited.WaitAsync(Wait.Limit);
+
+        await RowsAsync(server, "orders", "1");
+        await AtAsync("osaka", "no connection string for its database stock", "check");
+        Assert.Equal("stock", await server.ScalarAsync("SELECT string_agg(database, ',') FROM pg_prepared_xacts"));
+        Assert.DoesNotContain("Username", Etcd.Ctl("get", "--prefix", "/"), StringComparison.OrdinalIgnoreCase);
+
+        await AtAsync("osaka", "lent", "databases", "add", "lent", "--connection", server.ConnectionString("stock"));
+        await RowsAsync(server, "stock", "1");
+        Start("tokyo");
+        Assert.IsNotType<TransactionAbortedException>(await Record.ExceptionAsync(() => commit));
+    }
+
+    [Fact]
+    public async Task A_replica_that_is_cut_off_is_taken_over_learns_its_outcome_and_continues()
+    {
+        await using PostgreSqlCluster server = await StartServersAsync();
+        string proxied = Proxy.Forward(Etcd);
+        await using CcrRuntime first = await StartAsync(server, ccr => ccr.UseCluster($"{proxied}/shop"));
+        await using CcrRuntime second = await StartAsync(server, ccr => ccr.UseCluster($"{Etcd.Urls}/shop"));
+        await ShownAsync(@"(?s)-r1\t.*running.*-r2\t.*running");
+        await InsertAsync(first, 1);
+
+        Task commit = Task.Run(() => InsertAsync(first, 2, () => Proxy.BlocksRequests = true));
+        await ShownAsync("the lease of .* has expired");
+        await InsertAsync(second, 2); // it needs the locks of the prepared branches
+        Proxy.Heal();
+
+        Assert.True(await Record.ExceptionAsync(() => commit) is TransactionException);
+        await Until.TrueAsync(async () => await Record.ExceptionAsync(() => InsertAsync(first, 3)) is null, "a slot");
+        await Task.WhenAll(Names.Select(name => RowsAsync(server, name, "3")));
+    }
+
+    private async Task<PostgreSqlCluster> StartServersAsync()
+    {
+        await NewEtcd().StartAsync();
+        PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
+        foreach (string name in Names)
+        {
+            await server.ExecuteAsync($"CREATE DATABASE {name}");
+            await server.ExecuteAsync("CREATE TABLE t (id int PRIMARY KEY)", name);
+        }
+
+        return server;
+    }
+
+    private static Task<CcrRuntime> StartAsync(PostgreSqlCluster server, Action<CcrBuilder> more) =>
+        CcrRuntime.StartAsync(ccr => more(Names
+            .Aggregate(ccr, (builder, name) => builder.AddPostgreSql(name, server.ConnectionString(name)))
+            .UseName("etcd-test").DecideInLog().UseLoggerFactory(NullLoggerFactory.Instance)));
+
+    private static async Task InsertAsync(CcrRuntime shop, int id, Action? beforeCommit = null)
+    {
+        using TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled);
+        foreach (string name in Names)
+        {
+            await using DbConnection connection = await shop.OpenAsync(name);
+            await using DbCommand command = connection.CreateCommand();
+            command.CommandText = $"INSERT INTO t VALUES ({id})";
+            await command.ExecuteNonQueryAsync();
+        }
+
+        beforeCommit?.Invoke();
+        scope.Complete();
+    }
+
+    private static Task RowsAsync(PostgreSqlCluster server, string database, string count) => Until.TrueAsync(
+        async () =>
+        {
+            await Until.PassedAsync(TimeSpan.FromMilliseconds(100)); // each query opens a connection
+            return await server.ScalarAsync("SELECT count(*) FROM t", database) == count;
+        },
+        $"{database} has {count} rows",
+        90_000);
+}

@@ -1,0 +1,111 @@
+using Ccr.AtomicActions.Contract;
+using Etcdserverpb;
+
+namespace Ccr.Clustering.Tests;
+
+/// <summary>The comparison alone decides which writes count.</summary>
+[Trait("Category", "Smoke")]
+public sealed class FenceTests(ITestOutputHelper output) : EtcdTest(output)
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_fenced_owner_learns_whether_its_last_batch_counts(bool arrivesFirst)
+    {
+        (ClusterSlot tokyo, SpyEtcd spy) = await StartAsync();
+        ClusterSlot? deputy = null;
+        await CommitAsync(tokyo, 1);
+        spy.LoseBatch(send =>
+        {
+            _ = arrivesFirst ? send() : null;
+            deputy = Fence("tokyo");
+        });
+
+        Exception? failure = await Record.ExceptionAsync(() => CommitAsync(tokyo, 2));
+
+        Assert.Equal(arrivesFirst, failure is null);
+        Assert.Equal(arrivesFirst ? [1, 2] : [1], DecisionsOf(deputy!));
+        failure = await Assert.ThrowsAsync<LogFailedException>(() => CommitAsync(tokyo, 3));
+        Assert.Contains("osaka has it in epoch", failure.Message);
+        Assert.Throws<IOException>(() => tokyo.Write("held", "late"u8));
+        tokyo.Log.Dispose();
+        Assert.Equal(arrivesFirst ? Outcome.Committed : Outcome.RolledBack, tokyo.Log.Commits.Of(ActionOf(tokyo, 2)));
+    }
+
+    [Fact]
+    public async Task Repeated_and_late_requests_store_nothing_twice_and_need_no_lease()
+    {
+        (ClusterSlot tokyo, SpyEtcd spy) = await StartAsync();
+        Etcd.Ctl("del", "/ccr/default/lease/tokyo");
+        Func<TxnResponse>? late = null;
+        spy.LoseBatch(send => send());
+        await CommitAsync(tokyo, 1);
+        spy.LoseBatch(send => late = send);
+        await CommitAsync(tokyo, 2);
+        await CommitAsync(tokyo, 3);
+
+        Assert.False((await EventuallyAsync(late!)).Succeeded);
+        Assert.Equal(Enumerable.Range(1, 3), await SurvivorsAsync(tokyo));
+    }
+
+    [Fact]
+    public async Task A_batch_over_the_limits_of_a_request_counts_as_a_whole_or_not_at_all()
+    {
+        (ClusterSlot tokyo, SpyEtcd spy) = await StartAsync("--max-request-bytes=16384", "--max-txn-ops=8");
+        ClusterSlot? deputy = null;
+        await CommitAsync(tokyo, Enumerable.Range(1, 1_000));
+        await LoggedAsync("exceeds etcd's request limit");
+        spy.LoseBatch(_ => deputy = Fence("tokyo"), after: 2);
+
+        await Assert.ThrowsAsync<LogFailedException>(() => CommitAsync(tokyo, Enumerable.Range(1_001, 1_000)));
+
+        Assert.Equal(Enumerable.Range(1, 1_000), await SurvivorsAsync(deputy!));
+    }
+
+    [Theory]
+    [InlineData("log/tokyo/0000000000000002.00000000", "", "is damaged")]
+    [InlineData("slot/tokyo", """{"Format":2}""", "newer version")]
+    public async Task A_slot_that_cannot_be_read_is_reported_and_not_run(string key, string value, string message)
+    {
+        (ClusterSlot tokyo, _) = await StartAsync();
+        await CommitAsync(tokyo, 1);
+        await CommitAsync(tokyo, 2);
+        tokyo.Dispose();
+        Etcd.Ctl("put", $"/ccr/default/{key}", value);
+
+        Assert.Null(Store("osaka").TryTakeOver("tokyo"));
+        await LoggedAsync(message);
+    }
+
+    [Fact]
+    public async Task A_loss_is_found_although_the_watched_revision_was_compacted()
+    {
+        (_, SpyEtcd spy) = await StartAsync();
+        spy.BeforeWatch = () =>
+        {
+            spy.BeforeWatch = null;
+            Etcd.Ctl("del", "/ccr/default/lease/tokyo");
+            Etcd.Ctl("put", "other", "1");
+            Etcd.Ctl("put", "other", "2");
+            Etcd.Ctl("compact", $"{spy.Status().Header.Revision}");
+        };
+
+        ClusterStore osaka = Store("osaka", etcd: spy).Start();
+
+        await LoggedAsync("has compacted the watched revision");
+        await Until.TrueAsync(() => osaka.Abandoned.Contains("tokyo"), "tokyo is abandoned");
+    }
+
+    private async Task<(ClusterSlot Slot, SpyEtcd Spy)> StartAsync(params string[] flags)
+    {
+        await NewEtcd(1, flags).StartAsync();
+        SpyEtcd spy = new(Options());
+        return (await ClaimAsync(Store("tokyo", etcd: spy)), spy);
+    }
+
+    private ClusterSlot Fence(string node)
+    {
+        Etcd.Ctl("del", $"/ccr/default/lease/{node}");
+        return TakeOverAsync(Store("osaka"), node).GetAwaiter().GetResult();
+    }
+}

@@ -1,0 +1,72 @@
+using Ccr.AtomicActions.Contract;
+
+namespace Ccr.Clustering.Tests;
+
+/// <summary>An etcd that was restored from a snapshot is an old copy (SEM-6).</summary>
+public sealed class RestoreTests(ITestOutputHelper output) : EtcdTest(output)
+{
+    private string Snapshot => Path.Combine(Etcd.Folder, "snapshot");
+
+    [Fact]
+    public async Task A_process_that_has_seen_nothing_uses_no_log_until_an_operator_accepts_it()
+    {
+        ClusterSlot tokyo = await CommitAroundSnapshotAsync(isRunning: false);
+        UInt128 register = ClusterRegister.Claim(Store("witness").Cluster, 7, "tokyo").History;
+        Etcd.Restore(Snapshot);
+        await Etcd.StartAsync();
+
+        ClusterStore osaka = Store("osaka").Start();
+        await Until.TrueAsync(() => osaka.Abandoned.Contains("tokyo"), "the restored lease expires");
+        Assert.Null(osaka.TryTakeOver("tokyo"));
+        await LoggedAsync("it was restored from a snapshot");
+        await LoggedAsync("ccrctl cluster accept tokyo");
+        Assert.Contains("old copy", Assert.Throws<IOException>(Store("tokyo").TryClaimName).Message);
+        Assert.NotEqual(register, ClusterRegister.Claim(osaka.Cluster, 7, null).History);
+        await CtlUntilAsync("tokyo.*old-copy", "cluster", "--cluster", Etcd.Urls);
+
+        await CtlUntilAsync("is accepted", "cluster", "accept", "tokyo", "--cluster", Etcd.Urls, "--yes", "--i-know");
+        ClusterSlot deputy = await TakeOverAsync(osaka, "tokyo");
+        Assert.Equal([1], DecisionsOf(deputy));
+        Assert.True(deputy.Record.Epoch > tokyo.Record.Epoch + 1_000);
+    }
+
+    [Fact]
+    public async Task A_running_owner_writes_its_log_and_its_state_again()
+    {
+        ClusterSlot tokyo = await CommitAroundSnapshotAsync(isRunning: true);
+        tokyo.Write("held", "new"u8);
+        string origin = tokyo.Record.Origin;
+        Etcd.Restore(Snapshot);
+        await Etcd.StartAsync();
+
+        await Until.TrueAsync(() => tokyo.Record.Origin != origin, "the log is whole again");
+        await CommitAsync(tokyo, 3);
+
+        Assert.Equal(Enumerable.Range(1, 3), await SurvivorsAsync(tokyo));
+        Assert.Equal("new"u8.ToArray(), Store("reader").Cluster.ReadSlot("tokyo").State["held"]);
+    }
+
+    [Fact]
+    public async Task A_takeover_that_the_restore_has_lost_still_fences()
+    {
+        ClusterSlot paused = await CommitAroundSnapshotAsync(isRunning: false);
+        ClusterSlot deputy = await TakeOverAsync(Store("osaka").Start(), "tokyo");
+        Etcd.Restore(Snapshot);
+        await Etcd.StartAsync();
+        await CommitAsync(deputy, 3);
+
+        await Assert.ThrowsAsync<LogFailedException>(() => CommitAsync(paused, 4));
+
+        Assert.Equal(Enumerable.Range(1, 3), await SurvivorsAsync(deputy));
+    }
+
+    private async Task<ClusterSlot> CommitAroundSnapshotAsync(bool isRunning)
+    {
+        await NewEtcd().StartAsync();
+        ClusterSlot tokyo = await ClaimAsync(isRunning ? Store("tokyo").Start() : Store("tokyo"));
+        await CommitAsync(tokyo, 1);
+        Etcd.Ctl("snapshot", "save", Snapshot);
+        await CommitAsync(tokyo, 2);
+        return tokyo;
+    }
+}
