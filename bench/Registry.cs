@@ -19,6 +19,7 @@ internal static class Registry
         new LogOpenBenchmark(),
         new TwoNodeBenchmark(),
         new TlsBenchmark(),
+        new ClusterBenchmark(),
         new OsiBenchmark(),
         new LogDoubtBenchmark(),
         new ModesBenchmark(),

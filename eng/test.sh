@@ -14,7 +14,7 @@ exclusive=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack Databa
 background=" Explorer.Tests Model Simulation.Tests Teeth.Tests "
 # Their long tests start Ccr's programs many times, so they get a copy that is compiled ahead of time.
 starting=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests "
-starting+="Embedded.Tests Health.Tests Hosting.Tests Http.Tests Services.Tests "
+starting+="Cluster.Tests Embedded.Tests Health.Tests Hosting.Tests Http.Tests Services.Tests "
 # The long run repeats their default tests with MySQL and another PostgreSQL, as GROUP@conda: see CondaServers.cs.
 repeated=" Hosting.Tests SystemTransactions.Tests Databases.Tests Xa.Tests "
 long='' only='' jobs=3 seed=${CCR_TEST_SEED:-0}

@@ -79,6 +79,7 @@ public static class CommandLine
     internal static RootCommand Create(Terminal terminal)
     {
         CommandContext context = new(terminal);
+        Artemis.Witnesses.OfCluster = ClusterWitness.Open;
         RootCommand root = new("Inspects and administers a Ccr node, and runs transactions from the shell.")
         {
             context.Data,
@@ -99,6 +100,7 @@ public static class CommandLine
             DrainCommand.Create(context),
             PeerCommands.Create(context),
             NodeCommands.Create(context),
+            new ClusterCommands(context).Create(),
             new ServiceCommands(context).Create(),
             DecodeCommand.Create(context),
             EncodeCommand.Create(context),

@@ -43,12 +43,18 @@ internal sealed class NodeProcess : IDisposable
     /// <summary>The manager's process of now.</summary>
     public ServiceProcess Manager => _manager ?? throw new InvalidOperationException($"{Name} was not started.");
 
+    /// <summary>More arguments of all three services.</summary>
+    public string[] Arguments { get; init; } = [];
+
+    /// <summary>The failpoint of the first manager.</summary>
+    public string? FirstFailpoint { get; init; }
+
     public void KnowPeer(NodeProcess peer) => _peers[peer.Name] = peer.Address;
 
     /// <summary>Starts the three services, and returns when the file Server is known to the manager.</summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
-        _manager = StartManager(null);
+        _manager = StartManager(FirstFailpoint);
         _location = Start("location", [], null);
         _files = Start("files", ["--waitlimitms", LockWaitMs], null);
         await UntilAnswersAsync(cancellation).ConfigureAwait(false);
@@ -94,6 +100,7 @@ internal sealed class NodeProcess : IDisposable
         _files?.Dispose();
         _location?.Dispose();
         _manager?.Dispose();
+        (_files, _location, _manager) = (null, null, null);
     }
 
     private async Task UntilAnswersAsync(CancellationToken cancellation)
@@ -147,7 +154,7 @@ internal sealed class NodeProcess : IDisposable
 
     private ServiceProcess Start(string service, IEnumerable<string> arguments, string? failpoint) =>
         ServiceProcess.Start(
-            service, ["--node", Name, "--data", Layout.Root, .. arguments], failpoint, LogPath(service));
+            service, ["--node", Name, "--data", Layout.Root, .. Arguments, .. arguments], failpoint, LogPath(service));
 
     private string LogPath(string service) => Path.Combine(Layout.Root, service + ".txt");
 }

@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Clustering;
 using Ccr.LocationServer;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
@@ -69,12 +70,14 @@ internal static class NodeRun
     private static IHost Build(NodeOptions options, NodeLayout layout, string listen)
     {
         HostApplicationBuilder builder = ServiceProgram.NewBuilder(LogLevel.Warning);
-        builder.Services.AddCcrLocationServer(location =>
+        ClusterOptions? cluster = options.Cluster is [] ? null : new ClusterOptions { Etcd = options.Cluster }.Check();
+        builder.Services.AddCluster(cluster).AddCcrLocationServer(location =>
         {
             location.Node = options.Node;
             location.Data = layout.Root;
             location.Access = options.Access;
             location.Host = options.Host;
+            location.UseCluster(cluster);
             location.Listen = ListenAddress.Beside(listen, above: 1);
         });
         builder.Services.AddCcrFiles(files =>

@@ -55,6 +55,7 @@ internal static class UpCommand
             Description = "serves the console, /metrics, /healthz and /readyz there, for example on 127.0.0.1:7480",
             HelpName = "ADDRESS:PORT",
         };
+        Option<string[]> cluster = ClusterOption();
         Option<bool> check = new("--check-config") { Description = "only validates and prints the settings in force" };
         Option<string?> config = new(Config)
         {
@@ -63,7 +64,7 @@ internal static class UpCommand
         };
         Command up = new("up", "Runs one node in the foreground until Ctrl-C or SIGTERM.")
         {
-            node, data, listen, host, peers, access, http, check, config,
+            node, data, listen, host, peers, access, cluster, http, check, config,
         };
         up.SetAction((parsed, _) => ServiceProgram.ReportAsync("ccr up", () => NodeRun.RunAsync(new NodeOptions(
             parsed.GetRequiredValue(node),
@@ -73,9 +74,15 @@ internal static class UpCommand
             parsed.GetValue(peers) ?? [],
             AccessOf(parsed.GetValue(access) ?? []),
             parsed.GetValue(http),
-            parsed.GetValue(check)))));
+            parsed.GetValue(check), parsed.GetValue(cluster) ?? []))));
         return up;
     }
+
+    private static Option<string[]> ClusterOption() => new("--cluster")
+    {
+        Description = "keeps the log and the members in etcd: its URLs, with the cluster's name as the path",
+        HelpName = "URL",
+    };
 
     private static AccessOptions AccessOf(string[] settings)
     {
@@ -94,4 +101,4 @@ internal static class UpCommand
 /// <summary>What <c>up</c> was asked for.</summary>
 internal sealed record NodeOptions(
     string Node, string Data, string? Listen, string? Host, IReadOnlyList<string> Peers, AccessOptions Access,
-    string? Http, bool CheckConfig);
+    string? Http, bool CheckConfig, string[] Cluster);

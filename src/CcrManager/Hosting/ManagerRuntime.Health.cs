@@ -24,6 +24,7 @@ internal sealed partial class ManagerRuntime
             RefusalCode.LogFull,
             $"The log of {Self.Node} is near its limit: try again when other transactions have ended, or raise the "
             + "limit.")
+        : (_shared as IClusterSlot)?.WhyUnavailable is { } why ? new Refusal(RefusalCode.RetryLater, why)
         : _drain.IsOn ? LeasePool.Drained(Self.Node)
         : null;
 

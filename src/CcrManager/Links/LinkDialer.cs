@@ -260,6 +260,11 @@ internal sealed partial class LinkDialer : IAsyncDisposable
             return;
         }
 
+        if (_table.Replicas?.Cluster is { } cluster)
+        {
+            target.Listed = await cluster.AddressOfAsync(target.Node, token).ConfigureAwait(false) ?? target.Listed;
+        }
+
         IReadOnlyList<string> addresses = AddressesOf(target);
         if (addresses.Count == 0)
         {

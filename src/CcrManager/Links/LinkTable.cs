@@ -148,7 +148,7 @@ internal sealed class LinkTable(
 
         ManagerLog.LinkUp(logger, link.ToString());
         CloseOlder(peer.Identity);
-        link.Connection!.Send(new Announce([SelfAnnouncement, .. book.Known]));
+        link.Connection!.Send(new Announce([SelfAnnouncement, .. Replicas?.Cluster is null ? book.Known : []]));
         Replicas?.Greet(link);
         if (news != PeerNews.Known)
         {
@@ -273,7 +273,11 @@ internal sealed class LinkTable(
 
     private void PassOn(IReadOnlyList<Announcement> news, Link from)
     {
-        Broadcast(new Announce(news), from);
+        if (Replicas?.Cluster is null)
+        {
+            Broadcast(new Announce(news), from);
+        }
+
         Action<Peers>? tell;
         lock (_lock)
         {

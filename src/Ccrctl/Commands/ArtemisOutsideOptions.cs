@@ -17,7 +17,7 @@ internal sealed class ArtemisOutsideOptions
     {
         Description =
             "a third node that decides which one continues when primary and backup lose contact ('artemis "
-            + "witness' there)",
+            + "witness' there), or 'cluster' for the etcd of the nodes' cluster",
         HelpName = "NODE",
     };
 

@@ -64,6 +64,7 @@ internal static class NewLogCommand
         }
 
         File.Delete(Path.Combine(layout.FilesStateDirectory, ManagerSeen));
+        Clustering.MemberFile.MoveAside(layout);
         return aside;
     }
 

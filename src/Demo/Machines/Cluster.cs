@@ -43,9 +43,13 @@ internal sealed class Cluster : IDisposable
 
     internal WorldMachine? Part { get; }
 
+    /// <summary>The URLs of an etcd that is the witness. No third node runs then.</summary>
+    internal string? Etcd { get; set; }
+
     internal string Said => string.Concat(All.Select(machine => machine.Said));
 
-    private WorldMachine[] All => Part is null ? [Primary, Backup, Witness] : [Primary, Backup, Witness, Part];
+    private WorldMachine[] All => Etcd is not null ? [Primary, Backup]
+        : Part is null ? [Primary, Backup, Witness] : [Primary, Backup, Witness, Part];
 
     private string SilenceWord => $"{(int)Silence.TotalMilliseconds}ms";
 
@@ -76,14 +80,18 @@ internal sealed class Cluster : IDisposable
     /// <param name="words">For "artemis run": further options, "--", and the command.</param>
     internal async Task StartAsync(params string[] words)
     {
+        Array.ForEach(All, machine => machine.Arguments = Etcd is null ? [] : ["--cluster", Etcd]);
+        string witness = Etcd is null ? Witness.Name : "cluster";
         await Task.WhenAll(All.Select(StartNodeAsync)).ConfigureAwait(false);
-        _ = Witness.CcrctlAsync("artemis", "witness", "--listen", $"{Witness.Address}:7403");
+        _ = Etcd is null ? Witness.CcrctlAsync("artemis", "witness", "--listen", $"{Witness.Address}:7403") : null;
         await KeepBackupAsync().ConfigureAwait(false);
-        await UntilAsync(() => Witness.Said.Contains("witness listens", StringComparison.Ordinal), "the witness is up")
+        await UntilAsync(
+            () => Etcd is not null || Witness.Said.Contains("witness listens", StringComparison.Ordinal),
+            "the witness is up")
             .ConfigureAwait(false);
         _serving[Primary] = Primary.ArtemisAsync("run",
         [
-            "--backup", Backup.Name, "--witness", Witness.Name, "--alone-after", SilenceWord, "--address", Address,
+            "--backup", Backup.Name, "--witness", witness, "--alone-after", SilenceWord, "--address", Address,
             "--door", $"{new IPEndPoint(IPAddress.Parse(Address), Port)}={WorldMachine.GroupName}:8080", .. words,
         ]);
     }

@@ -21,10 +21,14 @@ internal sealed class ApplicationConsole(CcrRuntime runtime) : IConsoleSource
         : [];
 
     public static IConsoleSite Create(IServiceProvider services) => new ConsoleSite(
-        new ApplicationConsole(services.GetRequiredService<CcrRuntime>()), services.GetServices<IConsoleSection>(),
+        new ApplicationConsole(services.GetRequiredService<CcrRuntime>()), SectionsOf(services),
         TimeProvider.System);
 
     public Task<NodeHealth> HealthAsync(CancellationToken cancellation) => runtime.Health.GetAsync(cancellation);
+
+    private static IEnumerable<IConsoleSection> SectionsOf(IServiceProvider services) =>
+        services.GetServices<IConsoleSection>()
+            .Concat(services.GetRequiredService<CcrRuntime>().Setup.Cluster?.Sections ?? []);
 
     private static Replica Describe(SlotRow row, Heartbeat heartbeat)
     {

@@ -77,6 +77,10 @@ internal sealed class ServiceArguments
         {
             throw new ArgumentException("Only the manager serves HTTP: give --http to ccr-manager or ccr-node.");
         }
+        else if (name.Equals("cluster", StringComparison.OrdinalIgnoreCase))
+        {
+            Settings[name] = $"{Settings.GetValueOrDefault(name)},{value}";
+        }
         else if (name.Contains(':', StringComparison.Ordinal) || ServiceSettings.IsCommon(name))
         {
             Settings[name] = value;

@@ -186,6 +186,7 @@ public static class ServiceProgram
           --check-config            validates and prints the settings in force, and starts nothing
           --http ADDRESS:PORT       the manager's console, /metrics, /healthz and /readyz (Http in a file)
 
+        --cluster URL, or the section Cluster, keeps the log and the list of members in etcd.
         Other users of the node's sockets are named in the section Access, the same for all its services:
 
           --access:group GROUP      may connect, look and begin; without it nobody else may

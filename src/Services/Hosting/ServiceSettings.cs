@@ -21,7 +21,7 @@ public sealed class ServiceSettings
     internal const string Variables = "CCR_";
 
     private const string Level = "__"; // between a section and its setting, in a variable
-    private const string Sections = "Access Manager Location Files Ccr Logging";
+    private const string Sections = "Access Manager Location Files Ccr Logging Cluster";
     private readonly IConfiguration _configuration;
     private readonly string _section;
 
@@ -41,6 +41,9 @@ public sealed class ServiceSettings
     /// The name or address under which other nodes reach this machine; null: the addresses that are listened on.
     /// </summary>
     public string? Host => _configuration["Host"];
+
+    /// <summary>The section Cluster, which the manager and the Location Server read.</summary>
+    public IConfigurationSection Cluster => _configuration.GetSection("Cluster");
 
     /// <summary>The address of the manager's HTTP port; null or empty if it has none.</summary>
     internal string? Http => _configuration["Http"];

@@ -1,3 +1,4 @@
+using Ccr.Clustering;
 using Ccr.LocationServer;
 using Ccr.Services.Hosting;
 using Microsoft.Extensions.Configuration;
@@ -16,6 +17,7 @@ internal static class LocationPart
             options.Data = settings.Data;
             options.Host = settings.Host;
             options.Access = settings.Access;
+            options.UseCluster(ClusterOptions.Read(settings.Cluster)?.Check());
         }))
     {
         Describe = (services, report) =>

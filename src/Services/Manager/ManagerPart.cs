@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Net;
 using Ccr.CcrManager;
 using Ccr.Client.Settings;
+using Ccr.Clustering;
 using Ccr.Resources.Databases;
 using Ccr.Services.Endpoints;
 using Ccr.Services.Hosting;
@@ -17,7 +18,7 @@ namespace Ccr.Services.Manager;
 internal static class ManagerPart
 {
     public static ServicePart Create() => new("manager", typeof(CcrManagerOptions), (services, settings) =>
-        Add(services, settings.Http, options =>
+        Add(services.AddCluster(ClusterOptions.Read(settings.Cluster)?.Check()), settings.Http, options =>
         {
             settings.Bind(section => section.Bind(options));
             options.Node = settings.Node;
@@ -59,6 +60,7 @@ internal static class ManagerPart
         report.AddCommon(options.Node, options.Data, options.Host, options.Access);
         SettingsReport.CheckListening(ListenAddresses.Parse(options.Listen).Primary, options.Data, options.Host);
         report.Add("Http", services.GetService<NodeEndpoints>()?.Address);
+        services.GetService<ClusterOptions>()?.Describe(report.Add);
         report.AddSection("Manager", options);
         foreach ((string name, PartnerOptions partner) in options.Partners)
         {

@@ -18,6 +18,8 @@ public sealed class NodeCredentials
     private readonly Lock _lock = new();
     private SslStreamCertificateContext _shown = null!;
     private (string File, DateTime Written) _source;
+    private SslStreamCertificateContext? _deputy;
+    private bool _isInCluster;
 
     private NodeCredentials(TlsFolder folder, string name)
     {
@@ -57,19 +59,19 @@ public sealed class NodeCredentials
     /// <summary>Settings for one handshake with whoever connects.</summary>
     internal SslServerAuthenticationOptions Accepting(PeerValidator judge) => _application?.Accepting(judge) ?? new()
     {
-        ServerCertificateContext = Shown(),
+        ServerCertificateContext = _deputy ?? Shown(),
         ClientCertificateRequired = true,
         CertificateChainPolicy = Policy(),
-        RemoteCertificateValidationCallback = judge.Judge,
+        RemoteCertificateValidationCallback = CallbackOf(judge),
     };
 
     /// <summary>Settings for one handshake with a node that is called.</summary>
     internal SslClientAuthenticationOptions Calling(PeerValidator judge) => _application?.Calling(judge) ?? new()
     {
         TargetHost = "", // who answers is judged by the certificate's subject
-        ClientCertificateContext = Shown(),
+        ClientCertificateContext = _deputy ?? Shown(),
         CertificateChainPolicy = Policy(),
-        RemoteCertificateValidationCallback = judge.Judge,
+        RemoteCertificateValidationCallback = CallbackOf(judge),
     };
 
     /// <summary>A sentence for each certificate that expires soon.</summary>
@@ -83,6 +85,20 @@ public sealed class NodeCredentials
     /// <summary>The fingerprints of the certificates that trust starts from.</summary>
     internal HashSet<string> Anchors() =>
         _application?.Anchors() ?? [.. Folder.Anchors().Select(TlsFolder.Fingerprint)];
+
+    /// <summary>From now on deputies are accepted, and this certificate is shown if there is one.</summary>
+    internal NodeCredentials InCluster(X509Certificate2? deputy)
+    {
+        _isInCluster = true;
+        _deputy = deputy is null ? null : SslStreamCertificateContext.Create(deputy, null, offline: true);
+        return this;
+    }
+
+    private RemoteCertificateValidationCallback CallbackOf(PeerValidator judge)
+    {
+        judge.AcceptsDeputies = _isInCluster;
+        return judge.Judge;
+    }
 
     private static NodeCredentials? Of(TlsFolder folder, string name)
     {

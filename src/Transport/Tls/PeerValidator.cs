@@ -13,18 +13,21 @@ internal sealed class PeerValidator(NodeName? expected, bool applicationsToo)
     /// <summary>Who it is, once the handshake went well.</summary>
     internal TlsPeer? Peer { get; private set; }
 
-    /// <summary>The fingerprint of the trusted certificate that proves it.</summary>
+    /// <summary>The fingerprint of the trusted certificate that proves it. A deputy has two, after a space.</summary>
     internal string Anchor { get; private set; } = "";
 
     /// <summary>Why it was turned away, a sentence; null: it was not.</summary>
     internal string? Objection { get; private set; }
+
+    /// <summary>Only a manager in a cluster can check whether a takeover has happened.</summary>
+    internal bool AcceptsDeputies { get; set; }
 
     /// <summary>A <see cref="RemoteCertificateValidationCallback"/>.</summary>
     internal bool Judge(object sender, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
     {
         bool isTrusted = (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == 0; // no host is looked for
         Objection = shown is not X509Certificate2 certificate || chain is null ? "it presented no certificate"
-            : isTrusted ? Identify(chain)
+            : isTrusted || DeputyCertificates.IsDeputy(chain) ? Identify(chain)
             : Distrust(certificate, chain);
         return Objection is null;
     }
@@ -84,7 +87,15 @@ internal sealed class PeerValidator(NodeName? expected, bool applicationsToo)
             return $"its certificate is not for a node, but for '{Printable.Of(trusted.Subject)}'";
         }
 
-        TlsPeer peer = new(node, IsApplication: chain.ChainElements.Count > 1);
+        bool isDeputy = DeputyCertificates.IsDeputy(chain);
+        X509Certificate2? owner = isDeputy && AcceptsDeputies ? DeputyCertificates.OwnerOf(chain) : null;
+        NodeName? deputy = owner is null ? null : TlsFolder.SubjectOf(owner);
+        if (isDeputy && deputy is null)
+        {
+            return $"it is a deputy of {node}, which needs a manager in the cluster that trusts both nodes";
+        }
+
+        TlsPeer peer = new(node, IsApplication: chain.ChainElements.Count > 1 && !isDeputy) { Deputy = deputy };
         if (peer.IsApplication && !applicationsToo)
         {
             return $"it is an application on {node}, and only the node itself may connect here";
@@ -96,7 +107,7 @@ internal sealed class PeerValidator(NodeName? expected, bool applicationsToo)
         }
 
         Peer = peer;
-        Anchor = TlsFolder.Fingerprint(trusted);
+        Anchor = TlsFolder.Fingerprint(trusted) + (owner is null ? "" : $" {TlsFolder.Fingerprint(owner)}");
         return null;
     }
 

@@ -12,6 +12,9 @@ public sealed record TlsPeer(NodeName Node, bool IsApplication)
     /// <summary>The names in an <see cref="ApplicationCertificate"/>, with spaces between them; or null.</summary>
     internal string? Applications { get; init; }
 
+    /// <summary>The node that runs this one after a takeover, if it has shown a deputy's certificate.</summary>
+    public NodeName? Deputy { get; init; }
+
     /// <summary>True for its own node, or for any slot of an application that its certificate names.</summary>
     public bool SpeaksFor(NodeName node) =>
         Applications is null ? node == Node : Applications.Split(' ').Contains(SlotNames.ApplicationOf(node));

@@ -49,7 +49,8 @@ internal static class TrustWatch
                 if (Changed(one.First().Value) is { } trusted)
                 {
                     withdrawn.AddRange(
-                        one.Select(pair => pair.Key).Where(carrier => !trusted.Contains(carrier.Anchor)));
+                        one.Select(pair => pair.Key)
+                            .Where(carrier => !trusted.IsSupersetOf(carrier.Anchor.Split(' '))));
                 }
             }
         }

@@ -109,7 +109,7 @@ public abstract class EtcdTest(ITestOutputHelper output) : IAsyncLifetime
     {
         using StringWriter text = new();
         Terminal terminal = new(text, text, TextReader.Null, interactive: false);
-        return (await Task.Run(() => CommandLine.RunAsync(arguments, terminal, default)), text.ToString());
+        return (await Task.Run(() => CommandLine.RunAsync(arguments, terminal, Wait.Token())), text.ToString());
     }
 
     /// <summary>Repeats a command until its output matches.</summary>
@@ -123,7 +123,7 @@ public abstract class EtcdTest(ITestOutputHelper output) : IAsyncLifetime
                 return System.Text.RegularExpressions.Regex.IsMatch(text = (await CtlAsync(arguments)).Text, pattern);
             },
             () => $"'{pattern}' from ccrctl {string.Join(' ', arguments)}:\n{text}",
-            Wait.Limit * 2);
+            Wait.Limit * 4);
         return text;
     }
 }

@@ -14,8 +14,15 @@ public sealed class MembershipTests(ITestOutputHelper output) : NodeTest(output)
 
         Etcd.Kill(0);
         await AtAsync("tokyo", @"osaka\.files\tosaka.*cache", "locate", "osaka.files", "--fresh");
-        await AtAsync("osaka", "etcd at .* cannot be reached", "run", "osaka.files:value read");
         await AtAsync("osaka", "store-unreachable", "check", "--json");
+        await using (CcrClient client = await CcrClient.ConnectAsync(Layout("osaka").ManagerSocket))
+        {
+            await Until.TrueAsync(
+                async () => await Record.ExceptionAsync(async () => await client.TransOpenAsync(["osaka.files"]))
+                    is CcrRefusedException { IsTransient: true } refused && refused.Message.Contains("etcd at"),
+                "new transactions are rejected");
+        }
+
         await Etcd.StartAsync();
 
         await CrashAsync("tokyo", tokyo, ["tokyo.files", "osaka.files"]);

@@ -8,7 +8,7 @@ public sealed class LibraryTests : IDisposable
         + "Ccr.Resources.Xa Ccr.SystemTransactions Ccr.Transport";
 
     private const string Named = "Ccr.Client Ccr.SystemTransactions Ccr.Http Ccr.Grpc Ccr.Manager Ccr.Databases "
-        + "Ccr.Files Ccr.Artemis Ccr.Runtime Ccr.EntityFrameworkCore";
+        + "Ccr.Files Ccr.Artemis Ccr.Runtime Ccr.EntityFrameworkCore Ccr.Etcd";
 
     private const string Program = """
         using System.Reflection;

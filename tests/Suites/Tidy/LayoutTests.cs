@@ -15,9 +15,10 @@ public sealed partial class LayoutTests
         ["src/CcrManager", "src/LocationServer", "src/Resources/Files", "src/Resources/Xa", "src/Http"],
         ["src/Monitoring", "src/Artemis", "src/Grpc", "src/EntityFrameworkCore"],
         ["src/SystemTransactions", "src/Services/Hosting", "src/Services/Endpoints", "src/Resources/Databases"],
+        ["src/Cluster"],
         ["src/Ccrctl", "src/Services/Manager", "src/Services/Location", "src/Services/Files", "src/Services/"],
         ["src/Runtime"],
-        ["src/Hosting", "src/Node", "src/Demo"],
+        ["src/Hosting", "src/Node", "src/Demo", "src/Etcd"],
     ];
 
     /// <summary>A module imports only from those before it.</summary>

@@ -35,6 +35,9 @@ public sealed partial class VisibleTypesTests
         "CcrManagerServiceCollectionExtensions", "CcrManagerOptions", "EmbeddedCcrManager", "EmbeddedCcrManagerOptions",
         "DatabasesServiceCollectionExtensions", "DatabasesOptions", "DatabaseOptions",
 
+        // Clusters
+        "CcrClusterExtensions", "ClusterOptions",
+
         // Writing a Server
         "CcrServer", "CcrServerOptions", "IBranchResource", "BranchContext", "BranchRequest", "BranchVote", "BranchEnd",
         "BranchId", "FoundBranch", "FoundState", "ManagerIdentity", "NodeName", "LogIdentity",

@@ -19,5 +19,9 @@ internal sealed record WitnessAnswer(string? Winner, UInt128? Register);
 /// <summary>Selects the implementation for the value of --witness.</summary>
 internal static class Witnesses
 {
-    internal static IWitness Open(CheckpointServerOptions options, string name) => new NodeWitness(options, name);
+    /// <summary>Takes a manager's socket. ccrctl sets it, so that this library needs no client of etcd.</summary>
+    internal static Func<string, IWitness?>? OfCluster { get; set; }
+
+    internal static IWitness Open(CheckpointServerOptions options, string name) =>
+        (name == "cluster" ? OfCluster?.Invoke(options.ManagerSocket) : null) ?? new NodeWitness(options, name);
 }

@@ -24,6 +24,9 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     /// <summary>The manager, where another process can take its log over while it runs (ADR 0021); else null.</summary>
     public ManagerSurroundings? Replica { get; init; }
 
+    /// <summary>The log is that of a lost node, and the connection strings are this node's (ADR 0027).</summary>
+    public bool IsOfOtherNode => Replica is { IsAdopted: true, Shared: IClusterSlot { DatabasesFile: not null } };
+
     /// <summary>All of them.</summary>
     public IReadOnlyList<DatabaseServer> All =>
         [.. _byName.Values.OrderBy(one => one.Definition.Name, StringComparer.Ordinal)];
@@ -49,7 +52,10 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
 
     /// <summary>A database that is not served yet.</summary>
     /// <exception cref="DriverException">There is no such driver.</exception>
-    public IDatabase Open(DatabaseDefinition definition) => drivers.Open(definition, parts.Self.Node);
+    public IDatabase Open(DatabaseDefinition definition) =>
+        definition.Connection.Length > 0 || Replica?.Shared is not IClusterSlot
+            ? drivers.Open(definition, parts.Self.Node)
+            : throw new Xa.DriverException("There is no connection string with its address here. Add the database.");
 
     /// <inheritdoc cref="DatabaseDrivers.UseAsync"/>
     public Task<T> UseAsync<T>(
@@ -137,6 +143,11 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     {
         lock (_admitting)
         {
+            if (IsOfOtherNode && identity is not null && (parts.Registry.IdentityOf(name) ?? identity) != identity)
+            {
+                throw new IOException($"From here, its address leads to another database than from {parts.Self.Node}.");
+            }
+
             string? conflict = Conflict(name, identity);
             if (conflict is null && identity is not null)
             {

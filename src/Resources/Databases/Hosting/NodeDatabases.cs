@@ -92,9 +92,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     public async Task StartAsync(ManagerSurroundings surroundings, CancellationToken cancellation)
     {
         _around = surroundings;
-        DatabaseRegistry registry = _registry = surroundings.Shared is { } slot
-            ? DatabaseRegistry.Open(slot.State, [.. options.Databases.Select(Definition)], options)
-            : DatabaseRegistry.Open(surroundings.Layout.DatabasesFile);
+        DatabaseRegistry registry = _registry = OpenRegistry(surroundings);
         WorkerParts parts = new(
             surroundings.Identity, registry, options, surroundings.Time, surroundings.Logger);
         string socket = surroundings.Layout.ManagerSocket;
@@ -109,7 +107,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _orphans = new OrphanHandler(_databases, parts, _questions);
         _health = new DatabaseHealth(_databases, parts, surroundings.IsAdopted);
 
-        IReadOnlyList<DatabaseDefinition> configured = [.. options.Databases.Select(Definition)];
+        IReadOnlyList<DatabaseDefinition> configured =
+            _databases.IsOfOtherNode ? [] : [.. options.Databases.Select(Definition)];
         if (options.AreOfProgram)
         {
             ProgramDatabases.Take(configured, registry, options);
@@ -198,6 +197,13 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _registrar?.Dispose();
         _stopping.Dispose();
     }
+
+    private DatabaseRegistry OpenRegistry(ManagerSurroundings around) => around.Shared switch
+    {
+        IClusterSlot slot => DatabaseRegistry.OpenInCluster(slot.State, slot.DatabasesFile, around.IsAdopted, options),
+        { } slot => DatabaseRegistry.Open(slot.State, [.. options.Databases.Select(Definition)], options),
+        null => DatabaseRegistry.Open(around.Layout.DatabasesFile),
+    };
 
     private DatabaseDefinition Definition(KeyValuePair<string, DatabaseOptions> one) => new(
         one.Key, options.Kinds.Find(one.Value.Kind)?.Name

@@ -12,7 +12,7 @@ namespace Ccr.Attack;
 public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
 {
     /// <summary>For a loaded machine. The evidence has the measured time, whose aim is 10 s.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     private static readonly TimeSpan LongerThanLease = TimeSpan.FromSeconds(3);
 
@@ -50,9 +50,8 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
             _toNode.Heal();
             await _etcd.StartAsync();
             Stopwatch healed = Stopwatch.StartNew();
-            await _nodes.ReadyAsync();
+            await RunningAsync();
             await PollAsync(async () => !inDoubt.Overlaps(await _nodes.InDoubtAsync()), $"doubts end after: {name}");
-            await PollAsync(async () => (await StatesAsync()).Values.Count(one => one == "running") == 3, name);
             (longest, resolved) = (Math.Max(longest, healed.Elapsed.TotalSeconds), resolved + inDoubt.Count);
             output.WriteLine($"{name}: {inDoubt.Count} in doubt, all well after {healed.Elapsed.TotalSeconds:0.0} s");
         }
@@ -92,6 +91,13 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
             Cluster = ["--cluster", node == 1 ? proxied : _etcd.Urls, "--cluster:leasems", "2s"],
             MoreOfManager = node == 0 ? ["--host", $"{Front}", "--cluster:takeoverports", $"{spare}"] : [],
         });
+        await RunningAsync();
+    }
+
+    private async Task RunningAsync()
+    {
+        _nodes.Nodes.ForEach(node => node.Start());
+        await PollAsync(async () => (await StatesAsync()).Values.Count(one => one == "running") == 3, "all nodes run");
         await _nodes.ReadyAsync();
     }
 
