@@ -57,7 +57,7 @@ internal sealed partial class SettingsReader
         if (Is(node.Key, "Listen") && node.IsList
             && node.Children.Values.Any(one => ListenAddresses.OsiPart(one.Value ?? "") is not null))
         {
-            node.Value ??= string.Join(',', node.Children.Values.Select(one => one.Value));
+            node.Value ??= string.Join(',', node.Children.Values.Select(one => one.Value).Order());
             node.Children.Clear();
         }
 

@@ -133,7 +133,8 @@ internal sealed partial class OsiAssociation
                     : AcseDiagnostic.CalledApTitleNotRecognized,
                 $"The called title is {aarq.Called}, but {_ownTitle} listens at this address.");
         }
-        else if (initialize is null ? !_contexts.HasExtensions : !IsSupported(initialize))
+        else if (_contexts[Syntax.Ccr] is null
+            || (initialize is null ? !_contexts.HasExtensions : !IsSupported(initialize)))
         {
             Refuse(AcseDiagnostic.NoReasonGiven, CcrRequired);
         }

@@ -12,7 +12,7 @@ public static class Decoders
     public static IReadOnlyList<string> Names { get; } =
     [
         "CCR-APDUS", "CCR-Link", "CCR-Session", "CCR-Location", "CCR-Files", "Log-content", "CCR-Profile",
-        "CCR-Backup", "CCR-Parts", "Log-record", "frames", "log-segment",
+        "CCR-Backup", "CCR-Parts", "Log-record", "frames", "log-segment", "osi",
     ];
 
     /// <summary>The record with its envelope, whose checksum is made right before it is decoded.</summary>
@@ -23,6 +23,9 @@ public static class Decoders
 
     /// <summary>The number of the segment that recovery scans.</summary>
     public const int SegmentNumber = 11;
+
+    /// <summary>The number of the OSI layers.</summary>
+    public const int OsiNumber = 12;
 
     /// <summary>Messages, each in one frame: the decoders below this number.</summary>
     public const int MessageCount = 9;
@@ -46,6 +49,8 @@ public static class Decoders
                 return (int)verdict;
             case FramesNumber:
                 return FrameStream.Count(octets);
+            case OsiNumber:
+                return OsiStream.Run(octets);
             default:
                 return LogSegment.Scan(octets);
         }

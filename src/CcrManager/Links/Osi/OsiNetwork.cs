@@ -79,8 +79,6 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
 
     public long BytesSent => Interlocked.Read(ref _bytesSent);
 
-    public int ConnectionCount => _connections.Count;
-
     /// <summary>Introduces the partners to the lanes, and listens if there is an address.</summary>
     /// <exception cref="IOException">It cannot listen, or a partner has the name of a known node.</exception>
     public void Start(string? address, FrameListenerOptions options)

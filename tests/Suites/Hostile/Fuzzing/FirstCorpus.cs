@@ -38,6 +38,7 @@ internal static class FirstCorpus
 
         inputs.RemoveAll(i => i.Octets.Length > OctetsMax);
         AddCompound(inputs);
+        inputs.AddRange(OsiStream.Corpus().Select(input => (Decoders.OsiNumber, input)));
         return inputs;
     }
 

@@ -24,6 +24,7 @@ internal sealed class Fuzzer
     private const int NewerCount = 64;
     private const int ComplaintEvery = 64;
     private const int SegmentEvery = 500;
+    private const int OsiEvery = 37;
     private const int RecordOrFramesEvery = 12;
 
     private readonly InstrumentedDecoders _decoders;
@@ -73,6 +74,7 @@ internal sealed class Fuzzer
         for (long i = 0; i < executions && Failures.Count < FailuresMax; i++)
         {
             int decoder = i % SegmentEvery == 0 ? Decoders.SegmentNumber
+                : i % OsiEvery == 0 ? Decoders.OsiNumber
                 : i % RecordOrFramesEvery == 0 ? Decoders.LogRecordNumber + (int)(i / RecordOrFramesEvery % 2)
                 : _random.Below(Decoders.MessageCount);
             List<Entry> entries = _corpus[decoder];

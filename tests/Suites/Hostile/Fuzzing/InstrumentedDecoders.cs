@@ -7,7 +7,7 @@ namespace Ccr.Hostile.Fuzzing;
 /// <summary>The decoders with counters in them, loaded beside the ones that everybody else uses.</summary>
 internal sealed class InstrumentedDecoders : IDisposable
 {
-    private static readonly string[] Rewritten = ["Ccr.Protocol", "Ccr.Transport", "Ccr.AtomicActionLog"];
+    private static readonly string[] Rewritten = ["Ccr.Protocol", "Ccr.Transport", "Ccr.AtomicActionLog", "Ccr.Osi"];
 
     private readonly DirectoryInfo _folder;
 
