@@ -143,11 +143,17 @@ function ccr.init()
     syntaxes:add(ccr.prefs.arc .. ".4", link)
 end
 
+local stream = Proto("ccr_tpkt", "RFC 1006 on any port")
+function stream.dissector(tvb, pinfo, tree)
+    if pinfo.can_desegment > 0 then pinfo.can_desegment = pinfo.can_desegment + 1 end -- each nested call lowers it
+    return Dissector.get("tpkt"):call(tvb, pinfo, tree)
+end
+
 -- A TCP connection that starts with a transport connection request is RFC 1006.
 ccr:register_heuristic("tcp", function(tvb, pinfo, tree)
     local is_request = tvb:len() >= 11 and tvb(0, 4):uint() == 0x03000000 + tvb:len() and tvb(5, 1):uint() == 0xE0
     if is_request then
-        DissectorTable.get("tcp.port"):add(pinfo.dst_port, Dissector.get("tpkt"))
+        pinfo.conversation = stream
         Dissector.get("tpkt"):call(tvb, pinfo, tree)
     end
     return is_request

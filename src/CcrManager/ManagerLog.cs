@@ -139,4 +139,13 @@ internal static partial class ManagerLog
 
     [LoggerMessage(36, LogLevel.Warning, "{Line}")]
     public static partial void LinkRejectedByPeer(ILogger logger, string line);
+
+    [LoggerMessage(37, LogLevel.Warning, "{Line}")]
+    public static partial void OsiAssociationRefused(ILogger logger, string line);
+
+    [LoggerMessage(38, LogLevel.Warning, "{Line}")]
+    public static partial void OsiAssociationAborted(ILogger logger, string line);
+
+    [LoggerMessage(39, LogLevel.Warning, "{Line}")]
+    public static partial void PartnerBranchRolledBack(ILogger logger, string line);
 }

@@ -40,6 +40,16 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
                     $"The node {node} cannot be reached. {why}", findings.Ccrctl("status")));
             }
         }
+
+        foreach (Partner partner in links.Osi.Partners)
+        {
+            if (partner is { RecentFailure: { } why, Identity.Node.Value: var name })
+            {
+                findings.Add(new HealthProblem(
+                    ProblemKinds.PeerUnreachable, HealthLevel.Warning, name,
+                    $"The last call to the partner {name} failed. {why}", findings.Ccrctl("status")));
+            }
+        }
     }
 
     /// <summary>

@@ -162,6 +162,10 @@ public sealed class PartnerTests
         Assert.Matches("C202A1A2.*3402B1B2.*8202C1C2", Convert.ToHexString([.. partner.Received]));
         Assert.Contains("LocalLimitExceeded", (await Assert.ThrowsAnyAsync<CcrException>(() => outcome)).Message);
         Assert.Contains("last call failed", Assert.Single((await node.StatusAsync()).Peers).State);
+        await using RawPeer<SessionMessage> session = await node.Manager.SessionAsync(SessionRole.Operator);
+        await Wait.UntilAsync(
+            () => session.Say(new AskHealth(1)).ExpectAsync<NodeHealth>(),
+            health => health.Problems.Any(problem => problem is { Kind: "peer-unreachable", Subject: "bank" }));
     }
 
     private static async Task<CcrOutcome> CommitAsync(CcrClient client)

@@ -25,8 +25,10 @@ public sealed class WiresharkTests : IDisposable
     [Needs("tshark")]
     public async Task Every_kind_of_APDU_is_found_with_its_transaction()
     {
-        await File.WriteAllLinesAsync(_workspace.PathOf("dump.txt"), AssociationPair.Conversation().Transcript.Select(
-            one => $"{(one.IsDown ? "I" : "O")}\n000000 {BitConverter.ToString(one.Bytes).Replace('-', ' ')}"));
+        await File.WriteAllLinesAsync(_workspace.PathOf("dump.txt"),
+            from one in AssociationPair.Conversation().Transcript
+            from segment in one.Bytes.Chunk(30)
+            select $"{(one.IsDown ? "I" : "O")}\n000000 {BitConverter.ToString(segment).Replace('-', ' ')}");
         await _workspace.RunAsync(["text2pcap", "-D", "-T", "40000,7102", "dump.txt", "demo.pcapng"]);
 
         string[][] rows = await ReadAsync("ccr.apdu", "ccr.transaction");
@@ -46,11 +48,12 @@ public sealed class WiresharkTests : IDisposable
         Assert.True((int)report["kills"]! >= 7 && (int)report["inDoubt"]! == 0, report.ToString());
 
         string[][] rows = await ReadAsync("ccr.apdu", "tcp.stream", "tcp.srcport", "tcp.seq", "tcp.payload");
+        rows = [.. rows.DistinctBy(row => (row[1], row[2], row[3]))]; // without retransmissions
 
         int[] found = [.. Column(rows, 0).Select(tag => int.Parse(tag, CultureInfo.InvariantCulture)).Order()];
         IEnumerable<int> sent =
             from direction in rows.GroupBy(row => (row[1], row[2]))
-            let stream = Convert.FromHexString(string.Concat(direction.DistinctBy(row => row[3]).Select(row => row[4])))
+            let stream = Convert.FromHexString(string.Concat(direction.Select(row => row[4])))
             from value in OsiDecoder.Decode(stream).SelectMany(unit => unit.Values)
             where value.Syntax == Syntax.Ccr
             select Apdu.Decode(value.Bytes, out _)!.TagNumber;
@@ -69,6 +72,7 @@ public sealed class WiresharkTests : IDisposable
         all = [.. all.Distinct()];
         string output = await _workspace.RunAsync([
             "tshark", "-n", "-X", $"lua_script:{dissector}", "-o", "tcp.try_heuristic_first:TRUE", "-r", "demo.pcapng",
+            "-o", "tcp.analyze_sequence_numbers:FALSE", // or it would skip segments that were captured out of order
             "-Y", "tcp.len > 0", "-T", "fields", .. all.SelectMany(field => new[] { "-e", field })]);
         (int stream, int payload) = (Array.IndexOf(all, "tcp.stream"), Array.IndexOf(all, "tcp.payload"));
         string[][] rows = [.. output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split('\t'))

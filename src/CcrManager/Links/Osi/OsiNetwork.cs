@@ -31,7 +31,7 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
     private readonly List<Partner> _partners = [];
     private readonly Lazy<OsiIdentifiers> _identifiers;
     private readonly NodeCredentials? _credentials;
-    private readonly RareWords _errors, _unreachable, _rollbacks;
+    private readonly RareWords _refusals, _aborts, _unreachable, _rollbacks;
     private FrameListener? _listener;
     private long _bytesSent;
     private volatile bool _isStopping;
@@ -43,7 +43,10 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
         (Table, Handshake, Receiver, Lanes, Options, Time) = (table, handshake, receiver, lanes, options, time);
         _credentials = credentials;
         _identifiers = new(() => new OsiIdentifiers(ObjectId.Parse(options.OsiArc)!.Value));
-        (_errors, _unreachable, _rollbacks) = (NewLog(LogLinesMax), NewLog(1), NewLog(LogLinesMax));
+        _refusals = NewLog(ManagerLog.OsiAssociationRefused, LogLinesMax);
+        _aborts = NewLog(ManagerLog.OsiAssociationAborted, LogLinesMax);
+        _rollbacks = NewLog(ManagerLog.PartnerBranchRolledBack, LogLinesMax);
+        _unreachable = NewLog(ManagerLog.PeerUnreachable, 1);
         Admission = new OsiAdmission(this);
         foreach ((string name, PartnerOptions settings) in options.Partners)
         {
@@ -53,7 +56,8 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
             _partnerLinks.Add(partner.Incoming.Link.Id, partner.Incoming);
         }
 
-        RareWords NewLog(int burst) => new(line => ManagerLog.Listener(logger, line), time) { Burst = burst };
+        RareWords NewLog(Action<ILogger, string> log, int burst) =>
+            new(line => log(logger, line), time) { Burst = burst };
     }
 
     public LinkTable Table { get; }
@@ -162,14 +166,18 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
 
     public void LogEnd(OsiConnection connection, OsiEnd end)
     {
-        if (end.Kind is EndKind.Refused or EndKind.Failed)
+        if (end.Kind == EndKind.Refused)
         {
-            _errors.Say($"{(end.Kind == EndKind.Refused ? "Refused" : "Aborted")}: {connection}. {end.Why.Text}");
+            _refusals.Say($"Refused: {connection}. {end.Why.Text}");
+        }
+        else if (end.Kind == EndKind.Failed)
+        {
+            _aborts.Say($"Aborted: {connection}. {end.Why.Text}");
         }
     }
 
-    public void LogUnreachable(Partner partner) =>
-        _unreachable.Say($"The partner {partner.Identity.Node} cannot be reached. {partner.Failure}");
+    public void LogUnreachable(Partner partner, string why) =>
+        _unreachable.Say($"The partner {partner.Identity.Node} cannot be reached. {why}");
 
     /// <summary>Standard CCR cannot tell the partner the reason.</summary>
     public void LogRollback(Partner partner, Refusal why) =>
@@ -188,7 +196,7 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
             await _listener.DisposeAsync().ConfigureAwait(false);
         }
 
-        Array.ForEach([_errors, _unreachable, _rollbacks], log => log.End());
+        Array.ForEach([_refusals, _aborts, _unreachable, _rollbacks], log => log.End());
     }
 
     void IFrameSink.OnOpened(FramedConnection socket)

@@ -26,8 +26,7 @@ internal sealed class OutgoingAssociation(AssociationGroup group, OsiConnection 
         Group.Remove(this);
         if (!_isAccepted && Group.Partner is { } partner)
         {
-            partner.Failure = end.Why.Text;
-            Group.Network.LogUnreachable(partner);
+            partner.RecordCall(end.Why.Text);
         }
 
         Notify(Lane, _isAccepted
@@ -61,7 +60,7 @@ internal sealed class OutgoingAssociation(AssociationGroup group, OsiConnection 
         {
             case AssociateAccepted accepted:
                 _isAccepted = true;
-                Group.Partner?.Failure = null;
+                Group.Partner?.RecordCall(failure: null);
                 return new Associated(Number, accepted.Initialize!);
             case ApduReceived { IsFirst: true }:
                 HandOver(received);

@@ -14,8 +14,15 @@ namespace Ccr.CcrManager.Links;
 /// </summary>
 internal sealed class Partner
 {
+    private const int FailureLifetimeMs = 600_000;
+
+    private readonly OsiNetwork _network;
+    private string? _failure;
+    private long _calledAt;
+
     public Partner(OsiNetwork network, NodeName name, PartnerOptions options)
     {
+        _network = network;
         OsiTarget target = OsiSettings.TargetOf(options);
         Title = target.Title;
         Address = OsiSettings.AddressOf(options)!;
@@ -47,12 +54,25 @@ internal sealed class Partner
 
     public AssociationGroup Incoming { get; }
 
-    /// <summary>Why the last attempt to associate with it failed, or null.</summary>
-    public string? Failure { get; set; }
+    /// <summary>
+    /// Why the last call failed, or null. A partner is called only when needed, so a failure expires. It lasts longer
+    /// than the pause between two attempts of recovery.
+    /// </summary>
+    public string? RecentFailure => _network.Time.GetElapsedTime(_calledAt).TotalMilliseconds
+        < Math.Max(FailureLifetimeMs, 2L * _network.Options.RecoverBackoffMsMax) ? _failure : null;
 
     public PeerStatus Status => new(
         Identity, ListenAddresses.OsiPrefix + Address,
-        "standard partner, log cannot be verified" + (Failure is null ? "" : ", last call failed"));
+        "standard partner, log cannot be verified" + (_failure is null ? "" : ", last call failed"));
+
+    public void RecordCall(string? failure)
+    {
+        (_calledAt, _failure) = (_network.Time.GetTimestamp(), failure);
+        if (failure is not null)
+        {
+            _network.LogUnreachable(this, failure);
+        }
+    }
 
     public LinkUp LinkUpOf(AssociationGroup group) =>
         new(group.Link.Id, Identity, 1, group.Link.OpenedHere, "") { PartnerTitle = Title.Whole };

@@ -104,7 +104,22 @@ internal sealed class Instrumentation : IDisposable
             CountBefore(body, target, hits);
         }
 
+        ReserveStack(body);
         body.OptimizeMacros();
+    }
+
+    /// <summary>
+    /// Cecil computes the stack size in one forward pass. It misses values that stay on the stack while a branch goes
+    /// through its counter at the method's end. So the method first pushes and pops as many values as it can need.
+    /// </summary>
+    private static void ReserveStack(MethodBody body)
+    {
+        const int CounterSlots = 3;
+        for (int slot = 0; slot < body.MaxStackSize + CounterSlots; slot++)
+        {
+            body.Instructions.Insert(slot, Instruction.Create(OpCodes.Pop));
+            body.Instructions.Insert(slot, Instruction.Create(OpCodes.Ldc_I4_0));
+        }
     }
 
     private static bool IsConditional(Instruction instruction) =>

@@ -16,7 +16,7 @@ function elementOf(hex) {
 
 function encodeRequest(arc) {
     const { AARQ_apdu, _encode_AARQ_apdu } = acse("AARQ-apdu");
-    const request = AARQ_apdu._from_({
+    const request = Object.assign(new AARQ_apdu(), {
         aSO_context_name: ObjectIdentifier.fromString(`${arc}.1`),
         calling_AP_title: { ap_title_form2: ObjectIdentifier.fromString(`${arc}.3.1`) },
         calling_AE_qualifier: { aso_qualifier_form2: 1 },
