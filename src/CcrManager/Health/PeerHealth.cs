@@ -12,7 +12,7 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
 
     public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
-        if (options.Peers.Count + links.Book.Known.Count > 0)
+        if (options.Peers.Count + options.Partners.Count + links.Book.Known.Count > 0)
         {
             Check(findings);
         }
