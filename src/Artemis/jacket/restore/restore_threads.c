@@ -90,6 +90,7 @@ void restore_make_threads(const struct process_state *state)
 {
     const struct thread *threads = PLAN_AT(SECTION_THREADS, struct thread);
     uint64_t count = PLAN_COUNT(SECTION_THREADS, struct thread);
+    RAW(SYS_prctl, PR_SET_NAME, threads[state->main_slot].name, 0, 0, 0); /* before files in /proc are read again */
     ARENA->restoring = 1;
     table_clear(SCRATCH_STACKS);
     for (uint64_t i = 0; i < count; i++) {
