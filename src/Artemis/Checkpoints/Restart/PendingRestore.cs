@@ -72,7 +72,7 @@ internal sealed class PendingRestore(GroupFolder folder, CheckpointImage image, 
             return answer.Type == FrameType.Restored
                 ? Interlocked.Increment(ref _built) >= members.Count
                 : throw new InvalidDataException(answer.Type == FrameType.Failed
-                    ? answer.ProgressText
+                    ? answer.ProgressText.TrimEnd()
                     : $"It answered its restore plan with {answer.Type}.");
         }
         catch (IOException) when (IsGroup)

@@ -96,7 +96,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
         NamedResources named = new(processes);
         Machine = new MachineCheck(image, manifest, named, GroupSettings.Read(folder)?.Files ?? []);
         _missing = Machine.MissingDirectories;
-        if ((JacketFiles.Complaint() ?? Machine.Defect) is { } defect)
+        if ((JacketFiles.Complaint() ?? CcrGuard.Problem(folder) ?? Machine.Defect) is { } defect)
         {
             return Report(TrialState.Failed, defect);
         }
