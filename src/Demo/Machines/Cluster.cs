@@ -145,7 +145,8 @@ internal sealed class Cluster : IDisposable
         return UntilAsync(() =>
         {
             long newest = ReportOf(Backup)?.Checkpoints.LastOrDefault(one => one.IsNext)?.Number ?? 0;
-            bool arePaired = RoleOf(Primary) == PairingRole.Primary && RoleOf(Backup) == PairingRole.Backup;
+            bool arePaired = RoleOf(Primary) == PairingRole.Primary && RoleOf(Backup) == PairingRole.Backup
+                && KnowsWitness(Backup);
             seen = arePaired ? seen ?? newest : null;
             return newest > seen;
         }, $"{Primary.Name} is paired with {Backup.Name}");
@@ -169,6 +170,11 @@ internal sealed class Cluster : IDisposable
         Array.ForEach(All, machine => machine.Dispose());
         World.Dispose();
     }
+
+    /// <summary>The witness's identity in a pairing is all zeros until the primary has reached it.</summary>
+    private static bool KnowsWitness(WorldMachine machine) =>
+        !File.ReadAllText(Path.Combine(machine.Group.Root, "pairing"))
+            .Contains(new string('0', 32), StringComparison.Ordinal);
 
     private static NodeLayout NodeOf(WorldMachine machine) => new(Path.Combine(machine.Disk, "node"));
 

@@ -73,7 +73,7 @@ public sealed class ProgramSignals : IDisposable
             Register(keyed, number, program, static () => !IsInForeground());
         }
 
-        Register(PosixSignal.SIGWINCH, Winch, program, static () => !IsInForeground());
+        Register((PosixSignal)Winch, Winch, program, static () => !IsInForeground());
         Register(PosixSignal.SIGTERM, Term, program, () => ForwardsTerminate);
         foreach (int number in new[] { Hup, Usr1, Usr2, Alrm })
         {
