@@ -35,7 +35,7 @@ internal static class ActionLoad
         return 0;
     }
 
-    private static async Task<List<long>> MeasureAsync(CcrClient[] clients, int seconds)
+    internal static async Task<List<long>> MeasureAsync(CcrClient[] clients, int seconds)
     {
         long end = Stopwatch.GetTimestamp() + (seconds * Stopwatch.Frequency);
         IEnumerable<Task<List<long>>> loops = clients.Select(c => Task.Run(() => LoopAsync(c, end)));

@@ -38,7 +38,8 @@ internal sealed class TransferRunner(CcrClient client, CcrFiles files, Bank bank
         }
     }
 
-    private async Task<TransferEnd> TransferAsync(Transfer transfer, CancellationToken cancellation)
+    /// <summary>Repeats one transfer until it commits, or the bank refuses it.</summary>
+    public async Task<TransferEnd> TransferAsync(Transfer transfer, CancellationToken cancellation)
     {
         TimeSpan pause = PauseMin;
         while (true)

@@ -22,8 +22,6 @@ internal sealed class ActivityRecorder(bool isApplication, TimeProvider time) : 
     private ITimer? _timer;
     private long _readAt, _sampledAt;
 
-    public bool IsRecording => _timer is not null;
-
     public JsonObject Read()
     {
         ActivitySample[] samples = KeepRecording();

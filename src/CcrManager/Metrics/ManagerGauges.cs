@@ -50,8 +50,8 @@ internal static class ManagerGauges
         Gauge(ReadingNames.PreparedAgeMs, "ccr.database.prepared.age", "s", "Age of the oldest branch.", Database);
         Gauge(ReadingNames.Orphaned, "ccr.database.orphaned", Branches, "Branches left by other logs.", Database);
         Gauge(ReadingNames.PeerUp, "ccr.peer.up", null, "1 if the peer is connected.", "ccr.peer");
-        Gauge(ReadingNames.LogBytes, "ccr.log.size", "By", "Size of the transaction log.");
-        Gauge(ReadingNames.LogLimitBytes, "ccr.log.limit", "By", "Maximum size of the transaction log.");
+        Gauge(ReadingNames.LogBytes, "ccr.log.size", "By", "Log space that unfinished transactions use.");
+        Gauge(ReadingNames.LogLimitBytes, "ccr.log.limit", "By", "Log space that transactions may use.");
         Gauge(ReadingNames.DiskFreeBytes, "ccr.disk.free", "By", "Free space of the file system.", "ccr.directory");
         Gauge(ReadingNames.DiskTotalBytes, "ccr.disk.size", "By", "Size of the file system.", "ccr.directory");
         Gauge(
@@ -107,8 +107,7 @@ internal static class ManagerGauges
         {
             if (s_collected is not { } last || Environment.TickCount64 - last.AtMs > CollectionMs)
             {
-                NodeHealth[] reports =
-                    [.. MetricSources.Monitors.Select(health => health.Recent()).DistinctBy(report => report.Node)];
+                NodeHealth[] reports = MetricSources.Collect();
                 s_collected = last = (Environment.TickCount64, reports);
             }
 

@@ -1,4 +1,4 @@
-using Ccr.CcrManager.Health;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager;
 
@@ -13,13 +13,19 @@ internal static class MetricSources
 
     public static IReadOnlyList<ManagerRuntime> Managers => All<ManagerRuntime>();
 
-    /// <summary>An application comes first, because its report includes that of its manager.</summary>
-    public static IEnumerable<HealthMonitor> Monitors =>
-        All<HealthMonitor>().Concat(Managers.Select(manager => manager.Health));
+    /// <summary>An application's report includes that of its manager, and has that manager's name.</summary>
+    public static NodeHealth[] Collect()
+    {
+        NodeHealth[] applications = [.. All<Func<NodeHealth>>().Select(recent => recent())];
+        IEnumerable<NodeHealth> others = Managers
+            .ExceptBy(applications.Select(report => report.Node), manager => manager.Self.Node.Value)
+            .Select(manager => manager.Health.Recent());
+        return [.. applications, .. others];
+    }
 
     public static void Add(ManagerRuntime manager) => Register(manager);
 
-    public static void Add(HealthMonitor application) => Register(application);
+    public static void Add(Func<NodeHealth> application) => Register(application);
 
     public static void Remove(object source)
     {

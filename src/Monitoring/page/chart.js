@@ -2,7 +2,7 @@
 import { html, svg } from './dom.js';
 import { command, empty, failure, latency, scrolling, table } from './parts.js';
 
-const [CHARACTER, ROW, TIME_WIDTH, HEAD] = [7.3, 24, 100, 38];
+const [CHARACTER, ROW, TIME_WIDTH] = [7.3, 24, 100];
 const PAUSE_MS = 250;
 
 const widthOf = text => text.length * CHARACTER + 24;
@@ -36,7 +36,7 @@ function step(start, end, y, what) {
 function drawing({ lifelines, events }) {
   const at = positionsOf(lifelines, events);
   const rows = [];
-  let y = HEAD;
+  let y = 4;
   events.forEach(({ ms, from, to, what }, index) => {
     const waited = ms - (events[index - 1]?.ms ?? 0);
     if (waited >= PAUSE_MS) {
@@ -49,13 +49,16 @@ function drawing({ lifelines, events }) {
     rows.push(svg('text', { class: 'time', x: TIME_WIDTH - 10, y }, ms.toFixed(2)), step(at[from], at[to], y, what));
   });
   const label = 'Sequence chart. The table below has the same steps.';
-  return svg('svg', { class: 'chart', width: at.at(-1), height: y + ROW, role: 'img', 'aria-label': label },
-    svg('text', { class: 'time', x: TIME_WIDTH - 10, y: 22 }, 'ms'),
-    lifelines.map((name, index) => svg('g', { class: 'party' },
-      svg('path', { class: 'grid', d: `M${at[index]} 30V${y + 14}`, 'stroke-width': 2 }),
-      svg('rect', { x: at[index] - widthOf(name) / 2, y: 4, width: widthOf(name), height: 28, rx: 6 }),
-      svg('text', { x: at[index], y: 22 }, name))),
-    rows);
+  return [
+    svg('svg', { class: 'chart heading', width: at.at(-1), height: 32, 'aria-hidden': true },
+      svg('text', { class: 'time', x: TIME_WIDTH - 10, y: 22 }, 'ms'),
+      lifelines.map((name, index) => svg('g', { class: 'party' },
+        svg('rect', { x: at[index] - widthOf(name) / 2, y: 3, width: widthOf(name), height: 28, rx: 6 }),
+        svg('text', { x: at[index], y: 21 }, name)))),
+    svg('svg', { class: 'chart', width: at.at(-1), height: y + ROW, role: 'img', 'aria-label': label },
+      lifelines.map((_, index) => svg('path', { class: 'grid', d: `M${at[index]} 0V${y + 14}`, 'stroke-width': 2 })),
+      rows),
+  ];
 }
 
 export function chart(trace) {
@@ -72,6 +75,10 @@ export function chart(trace) {
       html('details', {},
         html('summary', {}, 'The steps as a table'), table('Steps', ['ms', 'From', 'To', 'Step'], steps)),
     ] : !error && missing.length === 0
-      && empty('Nothing is recorded. The ID is unknown, its trace was overwritten, or no manager took part.'),
+      && [
+        empty('Nothing is recorded. The ID may be wrong, tracing may be off, or the trace was overwritten.'),
+        empty('A transaction that a database decides does not reach a manager.'),
+        empty('Only its application\'s console records it: while the page is open, and up to 16 in each second.'),
+      ],
   ];
 }

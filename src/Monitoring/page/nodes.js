@@ -6,6 +6,10 @@ const WIDTH = 480;
 const LABELS_MAX = 10;
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5));
 
+/** Why the members are not all known. Replicas see each other only through their log store. */
+export const membersError = state => state.manager.error
+  ?? (problemOf(state, ['store-unreachable']) && 'The log store does not respond.');
+
 /** This node, and then the others by name. */
 export function membersOf(state) {
   const members = new Map(state.manager.peers.map(peer => {
@@ -59,14 +63,15 @@ function map(self, others) {
 
 export function nodes(state) {
   const [self, ...others] = membersOf(state);
+  const error = membersError(state);
   const hasReplicas = state.replicas.length > 0;
   const rows = [self, ...others.toSorted((a, b) => rank(a.level) - rank(b.level))].map(one => [
     one.node, badge(one === self ? 'first' : one.level, one.state), one.address || '–', one.version || '–',
     ...hasReplicas ? [one.owner ?? '–'] : [],
   ]);
-  return card(hasReplicas ? 'Replicas and nodes' : 'Nodes', `As ${state.node} sees them`,
-    state.manager.error && failure(state.manager.error),
-    others.length === 0 ? !state.manager.error && empty(`${state.node} knows no other node or replica.`)
+  return card(hasReplicas ? 'Replicas and nodes' : 'Nodes', others.length > 0 && `As ${state.node} sees them`,
+    error && failure(error),
+    others.length === 0 ? !error && empty(`${state.node} knows no other node or replica.`)
       : html('div', { class: 'network' },
         map(self, others),
         table('Table of nodes', ['Name', 'State', 'Address', 'Version', ...hasReplicas ? ['Process'] : []], rows)));

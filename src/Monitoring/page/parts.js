@@ -52,6 +52,10 @@ export const table = (label, columns, rows) => scrolling(label, html('table', {}
     return html('tr', { 'data-key': heading.textContent }, heading, cells.map(cell => html('td', {}, cell)));
   }))));
 
+/** False if a missing reading may mean that a check has not run. */
+export const isComplete = state =>
+  reading(state, 'open') !== undefined && !problemOf(state, ['check-failed', 'server-lost']);
+
 export const readings = (state, name) => state.readings.filter(one => one.name === name);
 
 /** Undefined if it could not be read. */

@@ -2,8 +2,8 @@
 import { html, svg } from './dom.js';
 import { nodes } from './nodes.js';
 import {
-  age, badge, bytes, card, command, count, empty, failure, muted, number, problemOf, reading, readings, table,
-  transaction,
+  age, badge, bytes, card, command, count, empty, failure, isComplete, muted, number, problemOf, reading, readings,
+  table, transaction,
 } from './parts.js';
 
 /** Every commit is prepared and in doubt for a moment. Listing those would only make the page flicker. */
@@ -18,14 +18,18 @@ const waiters = ({ blocked, waiters: names, database }) => blocked > 0
 function held(state) {
   const { error, items, total } = state.held;
   const rows = items.filter(one => isLasting(one) || one.state !== 'in doubt').map(one => {
-    const branches = state.prepared.items.filter(branch => branch.id === one.id);
+    const waiting = state.prepared.items.filter(branch => branch.id === one.id).map(waiters);
+    const forFiles = reading(state, 'fileWaiters', one.id);
+    if (forFiles !== undefined) {
+      waiting.push(forFiles > 0 ? badge('warning', count(forFiles, 'file request')) : muted('no file request'));
+    }
     return [
       transaction(one.id),
       badge(problemOf(state, [one.state.replace(' ', '-')])?.level ?? 'neutral', one.state),
       age(one.ageMs),
       [one.superior, muted(one.note)],
       one.branches.map(name => html('p', {}, name.replace(/^server /, ''))),
-      branches.length > 0 ? branches.map(waiters) : muted('unknown'),
+      waiting.length > 0 ? waiting : muted('unknown'),
     ];
   });
   const columns = ['Transaction', 'State', 'Age', 'Waits for', 'Holds locks in', 'Waiting for its locks'];
@@ -52,14 +56,12 @@ function databases(state) {
   return card('Databases', isCut ? `Only ${items.length} of the branches are listed` : '',
     error && failure(error),
     notes.map(note => html('p', { class: 'failure unknown' }, note)),
-    rows.length > 0 ? table('Table of databases', ['Name', 'State', 'Prepared', 'Oldest', 'Orphans'], rows)
+    rows.length > 0 ? table('Table of databases', ['Name', 'State', 'Own branches', 'Oldest', 'Orphans'], rows)
       : !error && none(state, 'No database is registered.'),
     branches.length > 0 && [table('Prepared branches', columns, branches), command(`${state.ccrctl} orphans`)]);
 }
 
-/** A reading is also missing if its check has failed. */
-const none = (state, sentence) => problemOf(state, ['check-failed', 'manager-failed', 'server-lost'])
-  ? failure('A check has failed: see above.') : empty(sentence);
+const none = (state, sentence) => isComplete(state) ? empty(sentence) : failure('See the problems above.');
 
 function groups(state) {
   const rows = readings(state, 'groupProtected').map(({ subject, value }) => {
@@ -99,7 +101,5 @@ const further = ({ title, error, columns, rows }) => card(title, '',
   error ? failure(error) : rows.length === 0 ? empty('None.')
     : table(title, columns, rows.map(({ level, cells }) => [...cells.slice(0, -1), badge(level, cells.at(-1))])));
 
-export const sections = state => [
-  held(state), nodes(state), state.tables.map(further), databases(state),
-  html('div', { class: 'pair' }, groups(state), capacity(state)),
-];
+export const sections = state =>
+  [held(state), nodes(state), state.tables.map(further), databases(state), groups(state), capacity(state)];

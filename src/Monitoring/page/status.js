@@ -1,9 +1,9 @@
 // The top of the page: is anything wrong, and what should be run first?
 import { html, svg } from './dom.js';
-import { membersOf } from './nodes.js';
-import { age, badge, command, count, muted, number, problemOf, reading, readings } from './parts.js';
+import { membersError, membersOf } from './nodes.js';
+import { age, badge, command, count, isComplete, muted, number, problemOf, reading, readings } from './parts.js';
 
-const PROBLEMS_SHOWN = 5;
+const NAMES_SHOWN = 8;
 
 const SYMBOLS = {
   ok: 'M7 12.5l3.3 3.3L17 9',
@@ -31,29 +31,30 @@ export function summaryOf({ level, problems, node }) {
 
 const titleOf = kind => (kind[0].toUpperCase() + kind.slice(1)).replaceAll('-', ' ').replace('Artemis', 'ARTEMIS');
 
-const list = some => html('ul', {}, some.map(one =>
-  html('li', { class: 'problem', 'data-key': `${one.kind} ${one.subject}` },
-    badge(one.level, one.level),
-    html('h2', {}, titleOf(one.kind), one.subject && `: ${one.subject}`,
-      one.ageMs >= 0 && html('span', { class: 'muted' }, ` for ${age(one.ageMs)}`)),
-    html('p', {}, one.cause),
-    command(one.command))));
+const problem = one => html('div', { class: 'problem', 'data-key': one.subject },
+  badge(one.level, one.level),
+  html('h2', {}, titleOf(one.kind), one.subject && `: ${one.subject}`,
+    one.ageMs >= 0 && html('span', { class: 'muted' }, ` for ${age(one.ageMs)}`)),
+  html('p', {}, one.cause),
+  command(one.command));
 
-export const problemList = ({ problems }) => [
-  list(problems.slice(0, PROBLEMS_SHOWN)),
-  problems.length > PROBLEMS_SHOWN && html('details', {},
-    html('summary', {}, count(problems.length - PROBLEMS_SHOWN, 'more problem')),
-    list(problems.slice(PROBLEMS_SHOWN))),
-];
+/** Problems of one kind are folded, so that fifty peers do not hide a full disk. */
+export const problemList = ({ problems }) => [...Map.groupBy(problems, one => one.kind)].map(([kind, all]) => {
+  const [first, ...more] = all;
+  const names = more.slice(0, NAMES_SHOWN).map(one => one.subject).filter(Boolean).join(', ');
+  return html('div', { 'data-key': kind }, problem(first), more.length > 0 && html('details', {},
+    html('summary', {}, `${more.length} more of this kind`, names && `: ${names}`, more.length > NAMES_SHOWN && ' …'),
+    more.map(problem)));
+});
 
 export function tiles(state) {
   const tile = (title, value, note, ...kinds) =>
     html('div', { class: `card ${value === undefined ? 'unknown' : problemOf(state, kinds)?.level ?? ''}` },
       html('dt', {}, title),
       html('dd', { class: 'value' }, typeof value === 'number' ? number(value) : value ?? '?'),
-      html('dd', { class: 'muted' }, value === undefined ? 'could not be read' : note));
-  const share = flags => state.manager.error ? undefined
-    : flags.length > 0 ? `${flags.filter(Boolean).length} of ${flags.length}` : '–';
+      html('dd', { class: 'muted' }, value === undefined ? 'could not be read' : value === '–' ? 'none' : note));
+  const share = flags => flags.length > 0 ? `${flags.filter(Boolean).length} of ${flags.length}`
+    : isComplete(state) ? '–' : undefined;
   const shareOf = name => share(readings(state, name).map(one => one.value));
   const inDoubt = reading(state, 'inDoubt');
   const oldest = inDoubt ? `the oldest for ${age(reading(state, 'inDoubtAgeMs'))}` : 'transactions';
@@ -62,7 +63,8 @@ export function tiles(state) {
     tile('In doubt', inDoubt, oldest, 'in-doubt'),
     tile('Heuristic damage', reading(state, 'damaged'), 'transactions', 'heuristic-damage'),
     tile(state.replicas.length > 0 ? 'Replicas and nodes' : 'Nodes',
-      share(membersOf(state).map(one => one.level === 'ok')), 'up', 'peer-unreachable'),
+      membersError(state) ? undefined : share(membersOf(state).map(one => one.level === 'ok')),
+      'up', 'peer-unreachable'),
     tile('Databases', shareOf('databaseUp'), 'responding', 'database-unreachable'),
     tile('ARTEMIS groups', shareOf('groupProtected'), 'protected', 'artemis-unprotected'),
   ];

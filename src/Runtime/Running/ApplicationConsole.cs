@@ -24,7 +24,8 @@ internal sealed class ApplicationConsole(CcrRuntime runtime) : IConsoleSource
         new ApplicationConsole(services.GetRequiredService<CcrRuntime>()), SectionsOf(services),
         TimeProvider.System);
 
-    public Task<NodeHealth> HealthAsync(CancellationToken cancellation) => runtime.Health.GetAsync(cancellation);
+    public async Task<NodeHealth> HealthAsync(CancellationToken cancellation) =>
+        runtime.NamedAfterManager(await runtime.Health.GetAsync(cancellation).ConfigureAwait(false));
 
     private static IEnumerable<IConsoleSection> SectionsOf(IServiceProvider services) =>
         services.GetServices<IConsoleSection>()

@@ -42,7 +42,8 @@ internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider
 
     private NodeLayout Layout => new(_node.Data);
 
-    private string AddressFile => Path.Combine(Layout.Root, "http.address");
+    public static string AddressFileOf(CcrManagerOptions node) =>
+        Path.Combine(new NodeLayout(node.Data).Root, "http.address");
 
     /// <summary>For /healthz and systemd's watchdog. A manager that is still starting counts as alive.</summary>
     public static Task<bool> IsAliveAsync(CcrManagerService manager, CancellationToken cancellation) =>
@@ -67,7 +68,7 @@ internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider
             : address.Address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : address.Address;
         IPEndPoint reached = new(host, ((IPEndPoint)_server.Listener.LocalEndPoint!).Port);
         Url = $"{(IPAddress.IsLoopback(host) || !Layout.Tls.Exists ? "http" : "https")}://{reached}/";
-        NodeLayout.WriteAddress(AddressFile, Url);
+        NodeLayout.WriteAddress(AddressFileOf(_node), Url);
         HttpListening(logger, Url);
         if (!IPAddress.IsLoopback(address.Address) && !Layout.Tls.Exists)
         {

@@ -39,6 +39,10 @@ internal static class ManagerPart
             services.AddSingleton(provider => new NodeEndpoints(address, provider));
             services.AddHostedService(provider => provider.GetRequiredService<NodeEndpoints>());
         }
+        else
+        {
+            services.AddHostedService<NoEndpoints>();
+        }
 
         services.AddSingleton<LivenessCheck>(provider => cancellation =>
             NodeEndpoints.IsAliveAsync(provider.GetRequiredService<CcrManagerService>(), cancellation));

@@ -60,6 +60,19 @@ public sealed class SettingsTests : IDisposable
         Assert.Equal(2, code);
     }
 
+    [Fact]
+    public async Task A_start_without_the_setting_removes_the_old_address()
+    {
+        using TestNode node = new("tokyo", "--http", "");
+        string address = Path.Combine(node.Layout.Root, "http.address");
+        node.Layout.Prepare();
+        await File.WriteAllTextAsync(address, node.Url);
+
+        await node.StartAsync();
+
+        Assert.False(File.Exists(address));
+    }
+
     public void Dispose() => _scratch.Delete(recursive: true);
 
     private async Task<(int Code, string Output)> CheckAsync(string settings)

@@ -6,6 +6,20 @@ namespace Ccr.Resources.Files.Locks;
 /// <summary>How a request comes to wait, and how its wait ends.</summary>
 internal sealed partial class FileLockTable
 {
+    /// <summary>For each prepared transaction, how many requests wait for its files.</summary>
+    internal List<KeyValuePair<LockOwner, int>> CountWaiters()
+    {
+        lock (_gate)
+        {
+            return
+            [
+                .. _files.Values.SelectMany(file => file.Holders.Keys, (file, holder) => (holder, file.Queue.Count))
+                    .Where(held => held.holder.InDoubt)
+                    .AggregateBy(held => held.holder, 0, (sum, held) => sum + held.Count),
+            ];
+        }
+    }
+
     private static LockWaiter Enqueue(LockWaiter waiter)
     {
         LockedFile file = waiter.File;

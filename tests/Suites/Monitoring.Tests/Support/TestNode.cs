@@ -87,7 +87,7 @@ internal sealed class TestNode(string name, params string[] arguments) : IDispos
         await Eventually.PassesAsync(async () => action = await client.TransOpenAsync(servers));
         foreach (string server in servers)
         {
-            await files.ReplaceTextAsync(action, server, $"{Guid.NewGuid()}", "1");
+            await files.ReplaceTextAsync(action, server, "balance", $"{action.Id}");
         }
 
         return action;
