@@ -63,6 +63,7 @@ internal sealed class MetricsBenchmark : IBenchmark
 
             string socket = new NodeLayout(Path.Combine(root, "tokyo")).ManagerSocket;
             _clients = await Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => CcrClient.ConnectAsync(socket)));
+            await Until.TrueAsync(FindsServersAsync, "the nodes find each other's Servers");
         }
 
         public async Task<double> TurnAsync()
@@ -77,6 +78,19 @@ internal sealed class MetricsBenchmark : IBenchmark
             await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
             _processes.ToList().ForEach(process => process.Dispose());
             _scraper.Dispose();
+        }
+
+        private async Task<bool> FindsServersAsync()
+        {
+            try
+            {
+                await using AtomicAction action = await _clients[0].TransOpenAsync(["tokyo.noop", "osaka.noop"]);
+                return true;
+            }
+            catch (CcrRefusedException refused) when (refused.IsTransient)
+            {
+                return false;
+            }
         }
     }
 }

@@ -38,7 +38,7 @@ export function membersOf(state) {
 function map(self, others) {
   const isDense = others.length > LABELS_MAX;
   const height = isDense ? 330 : others.length > 2 ? 240 : 130;
-  const center = { x: WIDTH / 2, y: height / 2 - (isDense ? 0 : 8) };
+  const center = { x: others.length === 1 ? 155 : WIDTH / 2, y: height / 2 - (isDense ? 0 : 8) };
   const placed = others.map((member, index) => {
     const angle = index * (isDense ? GOLDEN_ANGLE : 2 * Math.PI / others.length);
     const reach = isDense ? 1.14 * Math.sqrt(0.12 + 0.88 * index / others.length) : 1;

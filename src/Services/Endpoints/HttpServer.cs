@@ -46,7 +46,8 @@ internal sealed class HttpServer : IAsyncDisposable
         }
     }
 
-    public delegate Task<EndpointResponse> Handler(HttpRequest request, HttpCaller caller, CancellationToken cancellation);
+    internal delegate Task<EndpointResponse> Handler(
+        HttpRequest request, HttpCaller caller, CancellationToken cancellation);
 
     public Socket Listener { get; }
 
@@ -142,7 +143,8 @@ internal sealed class HttpServer : IAsyncDisposable
         EndpointResponse response;
         try
         {
-            response = head is null ? EndpointResponse.Text(431, $"The headers exceed {HttpMessages.HeadBytesMax} bytes.")
+            response = head is null
+                ? EndpointResponse.Text(431, $"The headers exceed {HttpMessages.HeadBytesMax} bytes.")
                 : request is null ? EndpointResponse.Text(400, "The request is not valid HTTP/1.1.")
                 : request.Method is not ("GET" or "HEAD") ? EndpointResponse.Text(405, "These endpoints are read-only.")
                 : await handler(request, caller, cancellation).ConfigureAwait(false);
