@@ -21,6 +21,7 @@ internal static class Registry
         new TlsBenchmark(),
         new ClusterBenchmark(),
         new OsiBenchmark(),
+        new MetricsBenchmark(),
         new LogDoubtBenchmark(),
         new ModesBenchmark(),
         new BeforeBenchmark(),

@@ -20,8 +20,9 @@ internal sealed class ConsoleDemo(NodeProcess first, NodeProcess second, Bank ba
 
     public async Task RunAsync(CancellationToken cancellation)
     {
+        first.FirstFailpoint = Failpoint;
         second.Http = $"127.0.0.1:{KeptPort.Take()}";
-        await Task.WhenAll(first.StartAsync(Failpoint, cancellation), second.StartAsync(cancellation));
+        await Task.WhenAll(first.StartAsync(cancellation), second.StartAsync(cancellation));
         Console.WriteLine($"The console of {second.Name} is at http://{second.Http}/ until Ctrl-C.");
         OpenBrowser($"http://{second.Http}/");
 

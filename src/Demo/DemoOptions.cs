@@ -19,6 +19,9 @@ internal sealed record DemoOptions(bool Json, bool Keep)
     /// <summary>The cluster on etcd that loses a coordinator.</summary>
     public bool IsCluster { get; init; }
 
+    /// <summary>Transfers until Ctrl-C, with a console.</summary>
+    public bool IsConsole { get; init; }
+
     /// <summary>Only their first two kills.</summary>
     public bool IsShort { get; init; }
 
@@ -37,6 +40,8 @@ internal sealed record DemoOptions(bool Json, bool Keep)
                 return options with { IsOsi = true };
             case ["--cluster" or "cluster"]:
                 return options with { IsCluster = true };
+            case ["--console"] when !options.Json:
+                return options with { IsConsole = true };
             case ["replicas"]:
                 return options with { IsReplicas = true };
             case ["replicas", "--short"]:
@@ -55,6 +60,7 @@ internal sealed record DemoOptions(bool Json, bool Keep)
         error.WriteLine("  --cluster three nodes on etcd lose a coordinator with its disk, and no transfer");
         error.WriteLine("  --json   ends with one JSON object; progress goes to the error stream");
         error.WriteLine("  --keep   leaves the nodes' directories, with their logs and what their services printed");
+        error.WriteLine("./ccr demo --console [--keep]   runs transfers until Ctrl-C, and opens the web console");
         return null;
     }
 }

@@ -66,6 +66,13 @@ internal static class DemoRun
             progress.Say($"Their managers speak CCR over the OSI stack, at {first.Address} and {second.Address}.");
         }
 
+        if (options.IsConsole)
+        {
+            await new ConsoleDemo(first, second, bank).RunAsync(cancellation).ConfigureAwait(false);
+            scratch.Keep = options.Keep;
+            return 0;
+        }
+
         await Task.WhenAll(nodes.Select(n => n.StartAsync(cancellation))).ConfigureAwait(false);
 
         Tally tally = new(bank.Transfers.Count);

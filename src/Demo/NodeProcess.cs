@@ -47,7 +47,10 @@ internal sealed class NodeProcess : IDisposable
     public string[] Arguments { get; init; } = [];
 
     /// <summary>The failpoint of the first manager.</summary>
-    public string? FirstFailpoint { get; init; }
+    public string? FirstFailpoint { get; set; }
+
+    /// <summary>The address of its console; null if it has none.</summary>
+    public string? Http { get; set; }
 
     public void KnowPeer(NodeProcess peer) => _peers[peer.Name] = peer.Address;
 
@@ -143,6 +146,7 @@ internal sealed class NodeProcess : IDisposable
     private ServiceProcess StartManager(string? failpoint)
     {
         List<string> arguments = ["--listen", Address];
+        arguments.AddRange(Http is null ? [] : ["--http", Http]);
         foreach ((string peer, string address) in _peers)
         {
             arguments.Add("--peer");

@@ -172,7 +172,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
         {
             await _stopping.CancelAsync().ConfigureAwait(false);
             await ((Task)_started.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            MetricSources.Remove(Health);
+            MetricSources.Remove(RecentHealth);
             await _parts.StopAsync(hurry).ConfigureAwait(false);
             _stopping.Dispose();
         }
@@ -189,7 +189,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
                 async () =>
                 {
                     await _parts.StartAsync(_stopping.Token).ConfigureAwait(false);
-                    MetricSources.Add(Health);
+                    MetricSources.Add(RecentHealth);
                     return _parts;
                 },
                 _stopping.Token);

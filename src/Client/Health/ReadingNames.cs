@@ -21,6 +21,9 @@ internal static class ReadingNames
     public const string PreparedAgeMs = "preparedAgeMs";
     public const string Orphaned = "orphaned";
 
+    // For each transaction that is prepared at the file Server
+    public const string FileWaiters = "fileWaiters";
+
     // For each peer, directory, certificate or ARTEMIS group
     public const string PeerUp = "peerUp";
     public const string DiskFreeBytes = "diskFreeBytes";

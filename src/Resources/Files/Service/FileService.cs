@@ -127,7 +127,11 @@ internal sealed class FileService : IAsyncDisposable
             CcrServer server = CcrServer.Start(
                 ServerOptions(store, options, layout, [local.Address, remote.Address], time, log) with
                 {
-                    Health = findings => Array.ForEach(watches, one => one.Check(findings)),
+                    Health = findings =>
+                    {
+                        Array.ForEach(watches, one => one.Check(findings));
+                        store.ReadWaiters(findings);
+                    },
                 },
                 new FileBranches(store, disk));
             return new FileService(store, disk, local, remote, server) { Watches = watches };
