@@ -14,6 +14,9 @@ public sealed class ContainerTests
     private const string Ordinary =
         "exec setpriv --reuid 65534 --regid 65534 --clear-groups --bounding-set -all --inh-caps -all";
 
+    private const string DenyWriteExecute = "python3 -c 'import ctypes, os, sys; PR_SET_MDWE = 65; "
+        + "ctypes.CDLL(None).prctl(PR_SET_MDWE, 1, 0, 0, 0); os.execv(sys.argv[1], sys.argv[1:])'";
+
     private static readonly string Confined =
         Path.Combine(AppContext.BaseDirectory, "programs", "confined");
 
@@ -43,6 +46,22 @@ public sealed class ContainerTests
     [InlineData("prlimit --as=8000000000", "LimitAS")]
     public Task A_units_setting_that_would_stop_responses_is_named(string place, string setting) => IsNotStartedAsync(
         place.Replace("{filtered}", Filtered, StringComparison.Ordinal), "--network own", setting);
+
+    [Theory]
+    [InlineData("\"$0\" kill 203 0", 69, "SystemCallFilter=~@resources")]
+    [InlineData("\"$0\" fail 144 0", 69, "SystemCallFilter=~@resources")]
+    [InlineData(DenyWriteExecute, 69, "MemoryDenyWriteExecute")]
+    [InlineData("\"$0\" kill 438 0", 0, "^$")]
+    public async Task A_setting_that_would_kill_the_runtime_is_named(string place, int exitCode, string setting)
+    {
+        string managed = Path.ChangeExtension(typeof(JacketFiles).Assembly.Location, null);
+        string[] arguments = ["-c", $"{place} \"$@\"", Filtered, JacketFiles.Launcher, "check-runtime", managed];
+        using Process check = Process.Start(new ProcessStartInfo("sh", arguments) { RedirectStandardError = true })!;
+
+        Assert.Matches(setting, await check.StandardError.ReadToEndAsync());
+        await check.WaitForExitAsync();
+        Assert.Equal(exitCode, check.ExitCode);
+    }
 
     [Fact]
     public Task Root_without_the_capability_for_a_restart_is_rejected()

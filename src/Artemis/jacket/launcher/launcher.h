@@ -94,6 +94,9 @@ void probe_restrictions(const struct launch *launch, const struct options *optio
 void probe_filters(const struct options *options);
 void probe_loopback(void);
 
+/* runtime.c: "jacket-run check-runtime CCRCTL" tells whether that ccrctl could run here. */
+int check_runtime(const char *ccrctl);
+
 /* async_io.c: needs the capabilities that enter_namespaces leaves. */
 void hide_async_io(char *const *environment);
 

@@ -119,6 +119,8 @@ int main(int count, char **arguments)
 {
     if (count > 1 && !strcmp(arguments[1], "join"))
         return join_group(arguments + 2);
+    if (count == 3 && !strcmp(arguments[1], "check-runtime"))
+        return check_runtime(arguments[2]);
     struct options options = {0};
     struct launch launch = {0};
     parse(arguments + 1, &options);

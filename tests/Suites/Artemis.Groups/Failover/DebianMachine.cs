@@ -44,7 +44,8 @@ public sealed class DebianMachine(string name, int number) : IAsyncDisposable
         await RunAsync($$"""
             mkdir -p /usr/lib/ccr /etc/ccr/artemis /etc/dotnet /opt/shop
             echo '{{Dotnet}}' >/etc/dotnet/install_location
-            ln -s '{{ThisBuild.OutputOf("Ccr.Ccrctl", "ccrctl")}}' \
+            ln -s '{{ThisBuild.OutputOf("Ccr.Ccrctl", "ccrctl")}}'{,.dll} \
+              '{{ThisBuild.OutputOf("Ccr.Ccrctl", "jacket")}}' \
               '{{ThisBuild.OutputOf("Ccr.Services.Manager", "ccr-manager")}}' \
               '{{ThisBuild.OutputOf("Ccr.Services.Location", "ccr-location")}}' /usr/lib/ccr
             ln -s /usr/lib/ccr/ccrctl /usr/bin
