@@ -98,7 +98,8 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
     {
         _nodes.Nodes.ForEach(node => node.Start());
         await PollAsync(async () => (await StatesAsync()).Values.Count(one => one == "running") == 3, "all nodes run");
-        await _nodes.ReadyAsync();
+        await PollAsync(async () => await Record.ExceptionAsync(_nodes.ReadyAsync) is not TimeoutException, "Servers");
+        _nodes.Nodes.ForEach(node => node.RefuseEnd());
     }
 
     /// <summary>The survivors' doubts end while the node is still down.</summary>
