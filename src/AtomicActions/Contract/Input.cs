@@ -101,7 +101,11 @@ public sealed record ServerUp(
 /// <param name="Count">How many.</param>
 /// <param name="Lowest">Counters below it, leased before, are not used by the session any more.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ActionsLeased(SessionId Session, long First, int Count, long Lowest) : Input;
+public sealed record ActionsLeased(SessionId Session, long First, int Count, long Lowest) : Input
+{
+    /// <inheritdoc cref="LeaseActions.Kept"/>
+    public IReadOnlyList<long>? Kept { get; init; }
+}
 
 /// <summary>A session ended: a Client's, a Server's or an operator's (every lane is told).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

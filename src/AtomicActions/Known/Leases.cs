@@ -20,6 +20,7 @@ internal sealed class Leases
         }
 
         leases.RemoveAll(lease => lease.First + lease.Used.Length <= leased.Lowest);
+        leases.RemoveAll(lease => leased.Kept?.Contains(lease.First) == false);
         leases.Add(new Lease(leased.First, new BitArray(leased.Count)));
     }
 

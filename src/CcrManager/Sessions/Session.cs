@@ -12,7 +12,7 @@ namespace Ccr.CcrManager.Sessions;
 /// </summary>
 internal sealed class Session(SessionId id, FramedConnection connection, long openedAt, ListPager lists)
 {
-    private readonly List<long> _leases = [];
+    private readonly Dictionary<long, long> _leases = []; // the end of each block, by its first counter
     private int _down;
 
     /// <summary>How the host numbers it.</summary>
@@ -50,18 +50,23 @@ internal sealed class Session(SessionId id, FramedConnection connection, long op
     /// <summary>Null unless it has offered to answer questions about its health.</summary>
     public SessionHealth? Health { get; set; }
 
-    /// <summary>
-    /// True when one more lease is allowed, after those below <paramref name="lowest"/> are given up.
-    /// </summary>
-    public bool TryLease(int count, long lowest)
+    /// <summary>True when one more lease is allowed, after those that the request gives back.</summary>
+    public bool TryLease(LeaseActions request)
     {
         HasLeased = true;
-        _leases.RemoveAll(end => end <= lowest);
-        return count > 0 && _leases.Count < Limits.LeasesPerSessionMax;
+        foreach ((long first, long end) in _leases)
+        {
+            if (end <= request.Lowest || request.Kept?.Contains(first) == false)
+            {
+                _leases.Remove(first);
+            }
+        }
+
+        return request.Count > 0 && _leases.Count < Limits.LeasesPerSessionMax;
     }
 
     /// <summary>Identifiers were leased to it. On the receiving thread, as all that a session says.</summary>
-    public void Leased(long first, int count) => _leases.Add(first + count);
+    public void Leased(long first, int count) => _leases.Add(first, first + count);
 
     /// <summary>True when the lanes were told that it is gone: nothing of it is taken any more.</summary>
     public bool IsDown => Volatile.Read(ref _down) != 0;

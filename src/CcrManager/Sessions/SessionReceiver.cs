@@ -220,7 +220,7 @@ internal sealed class SessionReceiver(
     private void Lease(Session session, LeaseActions lease)
     {
         Refusal? why = _greeting.NotAdmitted;
-        if (why is null && !session.TryLease(lease.Count, lease.Lowest))
+        if (why is null && !session.TryLease(lease))
         {
             why = new Refusal(RefusalCode.Limit,
                 $"A session holds at most {Limits.LeasesPerSessionMax} leases: say in 'lowest' which are used up.");
@@ -235,7 +235,7 @@ internal sealed class SessionReceiver(
         HasOpened(session);
         long first = handlers.Numbers.NextBlock(lease.Count);
         session.Leased(first, lease.Count);
-        lanes.EnqueueAll(new ActionsLeased(session.Id, first, lease.Count, lease.Lowest));
+        lanes.EnqueueAll(new ActionsLeased(session.Id, first, lease.Count, lease.Lowest) { Kept = lease.Kept });
         session.Connection.Send(new Leased(lease.Reference, handlers.Numbers.Epoch, first, lease.Count));
     }
 

@@ -151,16 +151,15 @@ internal sealed class ActionAtManager(
         action.State.Telemetry?.End(null); // a known outcome has ended it before
         action.Client.Ended(action.Id, isKnown: !IsUnknown);
         action.Client.Host?.Ended();
-        CountAsEnded();
-        lease?.GiveBack();
+        ReturnLease();
     }
 
-    /// <summary>A drain no longer waits for this process.</summary>
-    public void CountAsEnded()
+    /// <summary>This process is done with the identifier, whether it knows the outcome or not.</summary>
+    public void ReturnLease()
     {
         if (Interlocked.Exchange(ref _isEnded, 1) == 0)
         {
-            lease?.Ended();
+            lease?.GiveBack();
         }
     }
 

@@ -289,7 +289,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     {
         _actions.TryRemove(action.Id, out _);
         action.State.Telemetry?.End(null);
-        action.AtManager.CountAsEnded();
+        action.AtManager.ReturnLease();
     }
 
     /// <summary>Commitment was asked for on a session that broke: asks for the outcome until it is told.</summary>

@@ -7,7 +7,7 @@ internal sealed class LeaseBlock(ManagerSession session, uint epoch, long first,
 {
     private readonly AeTitle _owner = AeTitle.Of(session.Identity.Node);
     private long _next = first;
-    private int _inUse, _open;
+    private int _inUse;
 
     public ManagerSession Session { get; } = session;
 
@@ -17,21 +17,17 @@ internal sealed class LeaseBlock(ManagerSession session, uint epoch, long first,
     public long Left => First + count - _next;
 
     /// <summary>How many of its transactions have begun and not ended.</summary>
-    public int Open => Volatile.Read(ref _open);
+    public int Open => Volatile.Read(ref _inUse);
 
     /// <summary>True when all were given and none is used any more.</summary>
-    public bool IsOver => Left == 0 && Volatile.Read(ref _inUse) == 0;
+    public bool IsOver => Left == 0 && Open == 0;
 
     /// <summary>The next identifier; the caller holds the book's lock.</summary>
     public AtomicActionId Take()
     {
         Interlocked.Increment(ref _inUse);
-        Interlocked.Increment(ref _open);
         return new AtomicActionId(_owner, Suffix.OfCounter(epoch, (ulong)_next++));
     }
-
-    /// <summary>This process has no more work for one transaction, even if its outcome is unknown.</summary>
-    public void Ended() => Interlocked.Decrement(ref _open);
 
     /// <summary>The action of one identifier is over.</summary>
     public void GiveBack() => Interlocked.Decrement(ref _inUse);

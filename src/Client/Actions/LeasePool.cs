@@ -85,7 +85,7 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
     private async Task AskAsync()
     {
         ManagerSession live = await session(CancellationToken.None).ConfigureAwait(false);
-        LeaseActions message = new(live.NextReference(), BlockSize, Lowest(live));
+        LeaseActions message = NextRequest(live);
         try
         {
             SessionMessage answer = await live.RequestAsync(message, CancellationToken.None).ConfigureAwait(false);
@@ -105,14 +105,20 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
         }
     }
 
-    /// <summary>Counters below it are not used any more; forgets the blocks that are over.</summary>
-    private long Lowest(ManagerSession live)
+    /// <summary>It gives back the blocks that are over, and forgets them.</summary>
+    private LeaseActions NextRequest(ManagerSession live)
     {
         lock (_lock)
         {
             _blocks.RemoveAll(b => b.IsOver || b.Session.IsLost);
             long none = _given.Of == live ? _given.End : 0;
-            return _blocks.Where(b => b.Session == live).Select(b => b.First).DefaultIfEmpty(none).Min();
+            long[] kept = [.. _blocks.Where(b => b.Session == live).Select(b => b.First)];
+
+            // A long transaction keeps the lowest block in use, while later ones end.
+            return new LeaseActions(live.NextReference(), BlockSize, kept is [long lowest, ..] ? lowest : none)
+            {
+                Kept = _blocks.Exists(b => b.Left == 0) ? kept : null,
+            };
         }
     }
 }

@@ -15,6 +15,9 @@ public sealed record LeaseActions(long Reference, int Count, long Lowest) : Sess
     /// <summary>The key of a deposit that the session offers for its Enlists; null: none.</summary>
     public string? Deposit { get; init; }
 
+    /// <summary>If not null, the first counter of each block that is still in use. All others are given back.</summary>
+    public IReadOnlyList<long>? Kept { get; init => field = value is null ? null : ValueList.Of(value); }
+
     private protected override int Alternative => 42;
 
     private protected override void WriteFields(BerWriter writer)
@@ -23,12 +26,25 @@ public sealed record LeaseActions(long Reference, int Count, long Lowest) : Sess
         writer.WriteInteger(C1, Count);
         writer.WriteInteger(C2, Lowest);
         writer.WriteOptionalText(C3, Deposit);
+        if (Kept is not null)
+        {
+            int mark = writer.Begin(C4);
+            foreach (long first in Kept)
+            {
+                writer.WriteInteger(BerTag.Integer, first);
+            }
+
+            writer.End(mark);
+        }
     }
 
     internal static LeaseActions Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), reader.ReadInt32(C1, 1, Limits.LeasedActionsMax), reader.ReadNatural(C2))
     {
         Deposit = reader.ReadOptionalText(C3),
+        Kept = reader.NextIs(C4)
+            ? reader.ReadItems(C4, BerTag.Integer, static (ref inner, item) => inner.ReadNatural(item))
+            : null,
     };
 }
 
