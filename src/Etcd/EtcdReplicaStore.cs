@@ -87,7 +87,7 @@ internal sealed class EtcdReplicaStore : IReplicaStore, ISlotStore, IHealthSourc
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _store.DisposeAsync().ConfigureAwait(false);
-        await (_databases?.DisposeAsync() ?? default).ConfigureAwait(false);
+        await (_databases?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     /// <summary>This process may have prepared a branch after the slot's next owner had freed the slot.</summary>

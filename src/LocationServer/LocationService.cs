@@ -78,7 +78,7 @@ public sealed class LocationService : IAsyncDisposable
         catch
         {
             await peerListener.DisposeAsync().ConfigureAwait(false);
-            await (lookUps.Cluster?.DisposeAsync() ?? default).ConfigureAwait(false);
+            await (lookUps.Cluster?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
             throw;
         }
     }
@@ -97,7 +97,7 @@ public sealed class LocationService : IAsyncDisposable
         await _nodeListener.DisposeAsync().ConfigureAwait(false);
         await _peerListener.DisposeAsync().ConfigureAwait(false);
         await _peers.DisposeAsync().ConfigureAwait(false);
-        await (_cluster?.DisposeAsync() ?? default).ConfigureAwait(false);
+        await (_cluster?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         _stopping.Dispose();
     }
 
