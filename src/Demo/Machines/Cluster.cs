@@ -86,7 +86,7 @@ internal sealed class Cluster : IDisposable
         _ = Etcd is null ? Witness.CcrctlAsync("artemis", "witness", "--listen", $"{Witness.Address}:7403") : null;
         await KeepBackupAsync().ConfigureAwait(false);
         await UntilAsync(
-            () => Etcd is not null || Witness.Said.Contains("witness listens", StringComparison.Ordinal),
+            () => Etcd is not null || Witness.Said.Contains($"tcp:{Witness.Address}:7403", StringComparison.Ordinal),
             "the witness is up")
             .ConfigureAwait(false);
         _serving[Primary] = Primary.ArtemisAsync("run",
