@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Ccr.Ccrctl;
 using Ccr.Demo;
+using Ccr.Protocol.Messages;
 using Xunit.Abstractions;
 
 namespace Ccr.Attack;
@@ -11,8 +12,11 @@ namespace Ccr.Attack;
 [Needs("etcd etcdctl")]
 public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
 {
-    /// <summary>For a loaded machine. The evidence has the measured time, whose aim is 10 s.</summary>
+    /// <summary>For starts and takeovers on a loaded machine.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
+
+    /// <summary>From the end of a fault until nothing is in doubt because of it.</summary>
+    private static readonly TimeSpan DoubtLimit = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan LongerThanLease = TimeSpan.FromSeconds(3);
 
@@ -22,6 +26,8 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
     private readonly TcpProxy _toEtcd = new(), _toNode = new();
     private LocalEtcd _etcd = null!;
     private AttackCluster _nodes = null!;
+    private double _longest;
+    private int _resolved;
 
     public void Dispose()
     {
@@ -39,21 +45,16 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
     {
         await StartAsync();
         await using Load load = await Load.OpenAsync(_nodes, TestSeed.Of(46));
-        (double longest, int resolved) = (0, 0);
         load.Start();
         foreach ((string name, Func<Task> fault) in Faults())
         {
             await CommitsAsync(load, $"before: {name}");
             await fault();
-            HashSet<string> inDoubt = [.. await _nodes.InDoubtAsync()];
             _toEtcd.Heal();
             _toNode.Heal();
             await _etcd.StartAsync();
-            Stopwatch healed = Stopwatch.StartNew();
+            await DoubtsEndAsync(name);
             await RunningAsync();
-            await PollAsync(async () => !inDoubt.Overlaps(await _nodes.InDoubtAsync()), $"doubts end after: {name}");
-            (longest, resolved) = (Math.Max(longest, healed.Elapsed.TotalSeconds), resolved + inDoubt.Count);
-            output.WriteLine($"{name}: {inDoubt.Count} in doubt, all well after {healed.Elapsed.TotalSeconds:0.0} s");
         }
 
         await CommitsAsync(load, "at the end");
@@ -61,8 +62,8 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
         await _nodes.QuietAsync(Limit);
         await load.CheckAsync();
         output.WriteLine($"{load.Committed} committed, {load.RolledBack} rolled back, {load.Unknown} unknown");
-        evidence.Count("actions committed", load.Committed).Count("in doubt, then resolved", resolved)
-            .Count("longest until quiet, seconds", Math.Round(longest, 1));
+        evidence.Count("actions committed", load.Committed).Count("in doubt, then resolved", _resolved)
+            .Count("longest until quiet, seconds", Math.Round(_longest, 1));
     }
 
     private (string Name, Func<Task> Inject)[] Faults() =>
@@ -106,10 +107,29 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
     private async Task KillAsync(AttackNode node)
     {
         await Task.WhenAll(node.Services.Select(service => service.KillAsync()));
-        IReadOnlySet<string> inDoubt = await _nodes.InDoubtAsync();
         await TakenOverAsync(node, () => { });
-        await PollAsync(async () => !inDoubt.Overlaps(await _nodes.InDoubtAsync()), $"doubts end without {node.Name}");
-        output.WriteLine($"{inDoubt.Count} doubts have ended without {node.Name}");
+        await DoubtsEndAsync($"{node.Name} is taken over");
+        await RunningAsync();
+    }
+
+    /// <summary>The load goes on, so only the doubts in each living manager's first answer count.</summary>
+    private async Task DoubtsEndAsync(string fault)
+    {
+        Stopwatch clock = Stopwatch.StartNew();
+        await Task.WhenAll(_nodes.Nodes.Where(node => node.Manager.IsUp).Select(async node =>
+        {
+            HashSet<string>? first = null;
+            await PollAsync(
+                async () => (await node.UnendedAsync())?.Where(one => one.Outcome == Outcome.InDoubt)
+                    .Select(one => $"{one.Action} {one.Branch}").ToHashSet() is { } now
+                    && !(first ??= now).Overlaps(now),
+                $"the doubts of {node.Name} end after: {fault}");
+            Interlocked.Add(ref _resolved, first!.Count);
+        }));
+        _longest = Math.Max(_longest, clock.Elapsed.TotalSeconds);
+        string took = $"{fault}: nothing is in doubt after {clock.Elapsed.TotalSeconds:0.0} s";
+        output.WriteLine(took);
+        Assert.True(clock.Elapsed <= DoubtLimit, took);
     }
 
     private async Task PauseAsync(AttackNode node)
