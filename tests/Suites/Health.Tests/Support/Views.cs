@@ -9,6 +9,11 @@ internal sealed class Views(Running manager, Running application, ITestOutputHel
 {
     private static readonly string[] Levels = ["ok", "warning", "critical", "unknown"];
 
+    /// <summary>A look that takes longer waits for a timeout or for the CPU. It counts as this much.</summary>
+    private static readonly TimeSpan LookMax = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan Promised = TimeSpan.FromSeconds(30);
+
     /// <summary>Waits until no view has any problem.</summary>
     public Task HealthyAsync() => ShowAsync("Healthy");
 
@@ -16,10 +21,14 @@ internal sealed class Views(Running manager, Running application, ITestOutputHel
     public async Task<string> ShowAsync(string status, params string[] kinds)
     {
         string wanted = Sorted(kinds), seen = "";
-        Stopwatch watch = Stopwatch.StartNew();
+        Stopwatch watch = Stopwatch.StartNew(), look = Stopwatch.StartNew();
+        TimeSpan counted = TimeSpan.Zero;
         await Running.WaitAsync(
             async () =>
             {
+                Assert.True(counted < Promised, $"Not within {Promised.TotalSeconds} s: {status} {wanted}, but {seen}");
+                counted += look.Elapsed < LookMax ? look.Elapsed : LookMax;
+                look.Restart();
                 (int code, seen) = await manager.TryAsync(["check", "--json"]);
                 Assert.Equal(Levels[code], (string?)JsonNode.Parse(seen)!["level"]);
                 bool isInCheck = KindsOf(seen) == wanted;
