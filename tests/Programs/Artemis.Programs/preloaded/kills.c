@@ -81,6 +81,8 @@ static const char *socket_name(int fd)
         if ((end ? getpeername(fd, (struct sockaddr *)&address, &length)
                  : getsockname(fd, (struct sockaddr *)&address, &length)) != 0 || address.sun_family != AF_UNIX)
             return NULL;
+        if (strncmp(address.sun_path, "/proc/", 6) == 0)
+            return NULL; /* of a trial restore, which runs at times of its own */
         if (address.sun_path[0])
             return name_of(address.sun_path);
     }
@@ -160,6 +162,7 @@ void *dlsym(void *restrict library, const char *restrict name)
 
 int rename(const char *from, const char *to)
 {
-    step("renames to", name_of(to));
+    if (!strstr(to, "/trial/") && strncmp(name_of(to), "status", 6) != 0)
+        step("renames to", name_of(to));
     return REAL(rename)(from, to);
 }
