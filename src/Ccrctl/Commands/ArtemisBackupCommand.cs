@@ -165,7 +165,8 @@ internal static class ArtemisBackupCommand
                 : null;
             if (whyNot is null)
             {
-                options.Terminal.Error.WriteLine(lost + (fence is null ? ": taking over." : ": fencing."));
+                // Scripts for release 0.2.0 recognize a failover by this line.
+                options.Terminal.Error.WriteLine(lost + (fence is null ? ": it goes on here." : ": fencing."));
                 if (fence is null || await ShellAsync(fence, cancellation) || server.HasWitness)
                 {
                     return null;

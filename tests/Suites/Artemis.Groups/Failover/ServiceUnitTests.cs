@@ -111,7 +111,7 @@ public sealed class ServiceUnitTests(Site site) : IClassFixture<Site>
     private async Task ShutdownSwitchesOverAsync()
     {
         await Osaka.RunAsync("systemctl --no-block start poweroff.target");
-        await Tokyo.RunAsync("soon eval 'journalctl -u $unit | grep \"is being switched over: taking over\"'");
+        await Tokyo.RunAsync("soon eval 'journalctl -u $unit | grep \"is being switched over: it goes on here\"'");
         await Until.TrueAsync(() => !Osaka.IsOn, "osaka is off", limitMs: 120_000);
     }
 
