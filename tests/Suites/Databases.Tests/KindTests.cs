@@ -79,7 +79,7 @@ public sealed class KindTests
         await node.StopAsync();
         isServed = false;
         await node.StartAsync();
-        Assert.Equal("This node has no databases.", (await node.ScanAsync()).Text);
+        Assert.Equal("tokyo.book: not scanned. The manager does not serve it.", (await node.ScanAsync()).Text);
         RequestRefused refused = Assert.IsType<RequestRefused>(
             await node.TryAskAsync(new RegisterDatabase(1, "tokyo.new", "paper", "Paper=gone/new", "", "")));
         Assert.Contains("'paper' is no kind of database", refused.Refusal.Text, StringComparison.Ordinal);
