@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `./ccr lint`: formatting and analyzers for C#; clang-tidy, shellcheck, ruff and mypy for C, shell and Python.
+# `./ccr lint`: formatting and analyzers for C#; clang-tidy, shellcheck, ruff, mypy, ESLint and luacheck for the rest.
 # The last line is "N passed, N failed", and counts these checks. A check that cannot run fails.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
@@ -10,8 +10,8 @@ passed=0 failed=0
 
 usage() {
   cat <<'TEXT'
-./ccr lint [csharp] [c] [shell] [python]
-  Without a language it checks all four. The C, shell and Python files in eng/lint-exempt.txt are not checked.
+./ccr lint [csharp] [c] [shell] [python] [javascript] [lua]
+  Without a language it checks all of them. The C, shell and Python files in eng/lint-exempt.txt are not checked.
   `dotnet format Ccr.sln` corrects the formatting of C#.
 TEXT
 }
@@ -89,10 +89,33 @@ lint_python() {
   done
 }
 
-[ $# != 0 ] || set -- shell python c csharp
+# run_eslint FILE...: Debian's ESLint cannot parse current JavaScript, so the locked version comes from npm.
+run_eslint() {
+  local home=$artifacts/eslint
+  if ! cmp -s eng/eslint/package-lock.json "$home/installed.json"; then
+    mkdir -p "$home" && cp eng/eslint/package*.json "$home" &&
+      (cd "$home" && npm ci --include=dev --ignore-scripts --no-audit --no-fund) &&
+      cp eng/eslint/package-lock.json "$home/installed.json" || return
+  fi
+  NODE_PATH=$home/node_modules "$home/node_modules/.bin/eslint" --config eng/eslint/config.cjs --max-warnings 0 "$@"
+}
+
+lint_javascript() {
+  mapfile -t found < <(files '*.js' '*.mjs' '*.cjs')
+  prepare javascript "${found[@]}" || return 0
+  check eslint run_eslint "${found[@]}"
+}
+
+lint_lua() {
+  mapfile -t found < <(files '*.lua')
+  prepare lua "${found[@]}" || return 0
+  check luacheck luacheck --no-color --quiet "${found[@]}"
+}
+
+[ $# != 0 ] || set -- shell python javascript lua c csharp
 for language in "$@"; do
   case $language in
-    csharp | c | shell | python) ;;
+    csharp | c | shell | python | javascript | lua) ;;
     -h | --help) usage && exit 0 ;;
     *) usage >&2 && exit 2 ;;
   esac
