@@ -116,7 +116,7 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
         await (isSynchronous ? Task.CompletedTask : CommitByHandAsync(stock));
         await logs.AskAsync(isSynchronous
             ? health[health.IndexOf("UPDATE", StringComparison.Ordinal)..].Split(". Otherwise")[0]
-            : health[health.IndexOf("DELETE", StringComparison.Ordinal)..]);
+            : health[health.IndexOf("DELETE", StringComparison.Ordinal)..].Split(" See '")[0]);
         await RecoveredAsync(stock);
         await AssertEndedAsync(1, isThere: true, orders, stock);
         await BecomesAsync(next, HealthStatus.Healthy);
