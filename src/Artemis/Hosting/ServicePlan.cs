@@ -36,7 +36,8 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
         GroupState state = folder.ReadState();
         bool canResume = state.Candidates.Any() || state.InDoubt.Any();
         bool hasExited = folder.HasEnded || folder.LastEnd == ProgramEnd.Exited;
-        ServiceStep step = canResume && !hasExited ? ServiceStep.Restart : ServiceStep.Run;
+        bool isValid = !hasExited && CcrGuard.Problem(folder) is null;
+        ServiceStep step = canResume && isValid ? ServiceStep.Restart : ServiceStep.Run;
         if (settings.Backup is null)
         {
             return new ServicePlan(step, settings);
