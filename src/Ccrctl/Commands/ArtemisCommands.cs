@@ -123,10 +123,12 @@ internal static class ArtemisCommands
                         "restart",
                     ],
                     groups.SelectMany(Rows), $"There are no groups in {options.DirectoryOf(parse)}.");
-                foreach (string line in groups.SelectMany(one => Lines(one, all[one.Name])))
+                foreach (string line in groups.SelectMany(ArtemisDoorCommand.Lines))
                 {
                     options.Terminal.Output.WriteLine(line);
                 }
+
+                Array.ForEach(groups, one => WarnIfUnprotected(options.Terminal, one, all[one.Name]));
             }
 
             string[] forbidden = [.. folders.Select(folder => folder.Forbidden).OfType<string>()];
@@ -140,11 +142,14 @@ internal static class ArtemisCommands
         return command;
     }
 
-    /// <summary>Below the table, which already shows a group that is not running.</summary>
-    private static IEnumerable<string> Lines(GroupReport group, GroupStatus status) =>
-        ArtemisDoorCommand.Lines(group).Concat(status.IsProtected || group.Server is null
-            ? []
-            : [$"{ArtemisStatusCommand.Line(group.Name, status)} {status.Why}"]);
+    /// <summary>Scripts search the standard output. The table already shows a group that is not running.</summary>
+    private static void WarnIfUnprotected(Terminal terminal, GroupReport group, GroupStatus status)
+    {
+        if (!status.IsProtected && group.Server is not null)
+        {
+            terminal.Error.WriteLine($"{ArtemisStatusCommand.Line(group.Name, status)} {status.Why}");
+        }
+    }
 
     private static IReadOnlyList<GroupFolder> FoldersOf(ArtemisOptions options, ParseResult parse)
     {

@@ -39,7 +39,7 @@ internal sealed record StatusProblem(string Kind, string Text)
 
         if (!store.Read(state => state.Candidates.Any()))
         {
-            yield return new(NoCheckpoint, "No checkpoint has been committed yet.");
+            yield return new(NoCheckpoint, "There is no checkpoint yet.");
         }
         else if (trial is { State: not TrialState.Passed })
         {
