@@ -36,7 +36,7 @@ public sealed class DebianMachine(string name, int number) : IAsyncDisposable
         _keeper = Shell.Start(
         [
             Path.Combine(ThisBuild.RepositoryRoot, "tests/Suites/Packages/Machines/machine.sh"), _directory.FullName,
-            Path.Combine(ThisBuild.Artifacts, "bin"), ThisBuild.RepositoryRoot + "deploy", Dotnet,
+            Path.GetFullPath("../..", AppContext.BaseDirectory), ThisBuild.RepositoryRoot + "deploy", Dotnet,
             .. Directory.GetDirectories("/etc", "java-*"),
         ]);
         Task<string> console = _keeper.StandardError.ReadToEndAsync();
