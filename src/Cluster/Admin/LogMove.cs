@@ -91,6 +91,11 @@ internal sealed class LogMove(ClusterStore store)
     private void CopyOut(SlotView view, string origin)
     {
         SlotRecord record = view.Record ?? throw new IOException($"The cluster has no node {_node}.");
+        if (MemberFile.Read(_layout)?.Epoch > record.Epoch)
+        {
+            origin = _cluster.Verify(record.Origin, $"it does not know the last epoch of {_node}");
+        }
+
         if (ClusterStore.ObjectionTo(_node, record with { IsMoving = false }, origin) is { } why)
         {
             throw new IOException(why);

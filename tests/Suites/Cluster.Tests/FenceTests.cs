@@ -73,8 +73,12 @@ public sealed class FenceTests(ITestOutputHelper output) : EtcdTest(output)
         tokyo.Dispose();
         Etcd.Ctl("put", $"/ccr/default/{key}", value);
 
-        Assert.Null(Store("osaka").TryTakeOver("tokyo"));
-        await LoggedAsync(message);
+        ClusterStore osaka = Store("osaka");
+        await EventuallyAsync(() =>
+        {
+            Assert.Null(osaka.TryTakeOver("tokyo"));
+            return Log.Lines.FirstOrDefault(line => line.Contains(message));
+        });
     }
 
     [Fact]

@@ -60,6 +60,20 @@ public sealed class RestoreTests(ITestOutputHelper output) : EtcdTest(output)
         Assert.Equal(Enumerable.Range(1, 3), await SurvivorsAsync(deputy));
     }
 
+    [Fact]
+    public async Task A_log_that_lacks_the_last_start_of_its_node_is_not_moved_out()
+    {
+        await NewEtcd().StartAsync();
+        ClusterSlot tokyo = await ClaimAsync(Store("tokyo"));
+        tokyo.Dispose();
+        tokyo.Layout.Prepare();
+        new MemberFile("tokyo", tokyo.Record.Log, tokyo.Record.Epoch + 1, Options()).Write(tokyo.Layout);
+
+        await CtlUntilAsync("etcd is an old copy", "--data", tokyo.Layout.Root, "cluster", "leave");
+
+        Assert.Empty(Directory.GetFiles(tokyo.Layout.LogDirectory));
+    }
+
     private async Task<ClusterSlot> CommitAroundSnapshotAsync(bool isRunning)
     {
         await NewEtcd().StartAsync();

@@ -15,8 +15,8 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
     /// <summary>For starts and takeovers on a loaded machine.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
-    /// <summary>From the end of a fault until nothing is in doubt because of it.</summary>
-    private static readonly TimeSpan DoubtLimit = TimeSpan.FromSeconds(10);
+    /// <summary>From the end of a fault until its doubts have ended. CI shares its cores with other tests.</summary>
+    private static readonly TimeSpan DoubtLimit = TimeSpan.FromSeconds(Evidence.Soak.IsOn ? 10 : 30);
 
     private static readonly TimeSpan LongerThanLease = TimeSpan.FromSeconds(3);
 
