@@ -56,14 +56,16 @@ internal sealed class GroupLifecycle(
         bool isSaved = await final.TakeAsync(static () => true, _ended.Task).ConfigureAwait(false) is not null
             || doors is not null;
         StatusProblem? obstacle = backup?.Obstacles().FirstOrDefault(one => one.Kind is not (StatusProblem.Starting
-            or StatusProblem.NoCheckpoint or StatusProblem.TrialPostponed or StatusProblem.MissingDirectory));
+            or StatusProblem.NoCheckpoint or StatusProblem.TrialPostponed or StatusProblem.MissingDirectory
+            or StatusProblem.Witness)); // the backup repeats its claim until the witness is back
         ProgramExit exit = await EndAsync(
             !isSaved ? ProgramEnd.Exited
             : backup is null || obstacle is not null ? ProgramEnd.Stopped
             : ProgramEnd.SwitchedOver).ConfigureAwait(false);
         return exit.IsTakenOver ? $"{options.Settings.Backup} has taken '{Name}' over."
             : isSaved ? $"'{Name}' was stopped. {obstacle?.Text}".TrimEnd()
-            : $"'{Name}' was terminated, because no final checkpoint was committed.";
+            : $"'{Name}' was terminated, because no final checkpoint was committed. The next 'up' keeps its files, "
+                + "and deletes its checkpoints. To go back to the last one instead, use 'artemis restart'.";
     });
 
     private async Task<string> InTurnAsync(Func<Task<string>> request)

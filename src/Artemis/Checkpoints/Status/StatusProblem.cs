@@ -21,6 +21,10 @@ internal sealed record StatusProblem(string Kind, string Text)
     internal const string OldJacket = "old-jacket";
     internal const string MissingDirectory = "missing-directory";
 
+    /// <summary>A backup reports this until it gets a checkpoint of the program that runs now.</summary>
+    internal static readonly StatusProblem EarlierRun =
+        new(Starting, "The last checkpoint is of a program that has exited by itself.");
+
     /// <summary>What keeps one node from committing checkpoints, or from restoring them.</summary>
     /// <param name="store">Its checkpoints.</param>
     /// <param name="hasManager">Whether its server is registered.</param>

@@ -11,7 +11,8 @@ internal sealed partial class BackupBranch
     /// <summary>Whether each checkpoint commits on the backup too.</summary>
     internal bool IsPaired => Now is not null;
 
-    internal bool NeedsCheckpoint => IsPaired && _sender.Partner.Current?.Has(StatusProblem.NoCheckpoint) == true;
+    internal bool NeedsCheckpoint => IsPaired && _sender.Partner.Current is { } backup
+        && (backup.Has(StatusProblem.NoCheckpoint) || backup.Problems.Contains(StatusProblem.EarlierRun));
 
     /// <summary>What the primary itself knows against a failover.</summary>
     internal IEnumerable<StatusProblem> Problems()

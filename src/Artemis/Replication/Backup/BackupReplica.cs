@@ -12,6 +12,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     private readonly CheckpointServerOptions _options;
     private readonly OpenedGroup _group;
     private readonly CheckpointLock _checkpointLock;
+    private readonly RestartFilesWriter _restartFiles;
     private CcrServer? _server;
     private TrialScheduler? _trials;
     private Task _compacting = Task.CompletedTask;
@@ -27,8 +28,8 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
 
         // Nothing is compacted here: that would give segments numbers that the other node gives too.
         _group = OpenedGroup.Open(options.Folder, options.Settings with { ChainMax = int.MaxValue });
-        RestartFilesWriter restartFiles = new(options, Store, PartHistory) { Paired = () => _trials?.Reset() };
-        Handler = new BackupHandler(options, Store, _checkpointLock, restartFiles);
+        _restartFiles = new RestartFilesWriter(options, Store, PartHistory);
+        Handler = new BackupHandler(options, Store, _checkpointLock, _restartFiles);
     }
 
     internal BackupHandler Handler { get; }
@@ -49,8 +50,17 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     internal Action? Compacted { get; set; }
 
     /// <summary>What keeps this replica from committing checkpoints, or from restoring them.</summary>
-    internal IEnumerable<StatusProblem> Problems() =>
-        StatusProblem.OfNode(Store, _server!.Manager is not null, _trials!.Report);
+    internal IEnumerable<StatusProblem> Problems()
+    {
+        long first = _restartFiles.FirstToTry;
+        if (_trials!.Report is { State: TrialState.Passed or TrialState.OldJacket } last && last.Checkpoint < first
+            && Store.Read(state => state.Candidates.Any(one => one.Number >= first)))
+        {
+            _trials.Reset();
+        }
+
+        return StatusProblem.OfNode(Store, _server!.Manager is not null, _trials.Report);
+    }
 
     /// <param name="address">Where checkpoints are brought to.</param>
     /// <param name="status">Null for the replica of a part.</param>

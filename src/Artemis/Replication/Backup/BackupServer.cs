@@ -14,6 +14,10 @@ public sealed class BackupServer : IAsyncDisposable
 
     private static readonly TimeSpan SettingsCheckInterval = TimeSpan.FromSeconds(2);
 
+    /// <summary>For a primary that has just started: the findings so far may be about its previous program.</summary>
+    private static readonly StatusProblem NotChecked =
+        new(StatusProblem.Starting, "The running program has not been checked yet.");
+
     private readonly CheckpointServerOptions _options;
     private readonly BackupReplica _replica;
     private readonly BackupHandler _handler;
@@ -160,11 +164,17 @@ public sealed class BackupServer : IAsyncDisposable
             pairing.Lacks(Store) is { } lack ? new(StatusProblem.Starting, lack) : null,
             _failover.WitnessProblem(pairing),
         ];
+        bool isCurrent = _handler.Partner.Current?.Has(StatusProblem.NoCheckpoint) == false;
         bool isAutomatic = _handler.Learnt is not null
             && (pairing is not null || HasFence || !Store.Read(state => state.Candidates.Any()));
         return empty with
         {
-            Problems = [.. _dispatcher.Problems(), .. ofPairing.OfType<StatusProblem>(), .. CheckSettings()],
+            Problems =
+            [
+                .. _dispatcher.Problems(), .. ofPairing.OfType<StatusProblem>(), .. CheckSettings(),
+                .. _options.Folder.HasEnded ? [StatusProblem.EarlierRun] : Array.Empty<StatusProblem>(),
+                .. isCurrent ? Array.Empty<StatusProblem>() : [NotChecked],
+            ],
             Notes = isAutomatic ? [] : ["Failover is manual: it needs --take-over, and a witness or a fence."],
         };
     }
@@ -191,7 +201,7 @@ public sealed class BackupServer : IAsyncDisposable
     }
 
     private GroupStatus WithPrimary(GroupStatus own) => _handler.Partner.AddTo(
-        own, "the primary",
+        own with { Problems = [.. own.Problems.Except([NotChecked])] }, "the primary",
         _options.Folder.LastEnd is null
             ? new(StatusProblem.Primary, "The primary is silent, or is of an earlier release.")
             : GroupStatus.NotRunning(_options.Folder));

@@ -13,13 +13,19 @@ internal sealed class RestartFilesWriter(CheckpointServerOptions options, GroupS
     /// <summary>How the group is kept; null: no checkpoint has come yet.</summary>
     private GroupSettings? Settings { get; set; }
 
-    /// <summary>Called for the first checkpoint of each pairing.</summary>
-    internal Action? Paired { get; init; }
+    /// <summary>The first checkpoint of the current pairing and program. Trials of earlier ones do not count.</summary>
+    internal long FirstToTry { get; private set; }
 
     /// <summary>Before the checkpoint is prepared.</summary>
     internal void Keep(BackupOffer offer, Action<GroupSettings>? learnt)
     {
-        KeepLaunchRecord(offer.Launch.Span);
+        // A new run has another launch record, or at least begins with a full checkpoint.
+        if (KeepLaunchRecord(offer.Launch.Span)
+            || JournalCodec.Read(offer.Record.ToArray()) is StoredCheckpoint { Previous: 0 })
+        {
+            FirstToTry = offer.Checkpoint;
+        }
+
         bool isNew = KeepSettings(offer);
         history.Note(
             offer.Checkpoint,
@@ -57,7 +63,7 @@ internal sealed class RestartFilesWriter(CheckpointServerOptions options, GroupS
             Pairing pairing =
                 new(offered.Id, PairingRole.Backup, offered.Primary.Value, Settings!.Witness!, checkpoint);
             (pairing with { Register = offered.Register }).Write(options.Folder);
-            Paired?.Invoke();
+            FirstToTry = checkpoint;
         }
         else if (known.Register != offered.Register)
         {
@@ -65,15 +71,16 @@ internal sealed class RestartFilesWriter(CheckpointServerOptions options, GroupS
         }
     }
 
-    private void KeepLaunchRecord(ReadOnlySpan<byte> bytes)
+    private bool KeepLaunchRecord(ReadOnlySpan<byte> bytes)
     {
         string path = options.Folder.LaunchRecord;
         if (bytes.IsEmpty || (File.Exists(path) && bytes.SequenceEqual(File.ReadAllBytes(path))))
         {
-            return;
+            return false;
         }
 
         LaunchRecord.Write(path, bytes.ToArray());
+        return true;
     }
 
     /// <summary>
