@@ -13,7 +13,7 @@ namespace Ccr.CcrManager.Health;
 internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider time)
 {
     private static readonly TimeSpan s_cacheTime = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_gaugeWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_gaugeWait = TimeSpan.FromSeconds(1), s_staleAfter = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<IHealthSource, Task> _checks = [];
@@ -21,7 +21,7 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     private Action? _cancel;
     private bool _isStopped;
     private Run? _run;
-    private volatile NodeHealth? _last;
+    private volatile Result? _last;
 
     /// <summary>The limit for each source. It is longer than that of a database, and shorter than ccrctl's.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(9);
@@ -54,19 +54,22 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     public Task<NodeHealth> RefreshAsync(CancellationToken cancellation) =>
         Start(TimeSpan.Zero).Report.WaitAsync(cancellation);
 
-    /// <summary>For callers that cannot await. If the current run is slow, it returns the previous report.</summary>
+    /// <summary>For callers that cannot await. If the current run is slow, a recent report will do.</summary>
     public NodeHealth Recent()
     {
         Run run = Start(s_cacheTime);
         TimeSpan left = s_gaugeWait - time.GetElapsedTime(run.StartedAt);
         _ = left > TimeSpan.Zero && run.Report.Wait(left);
-        if (_last is { } last)
+        Result? last = _last;
+        if (last is not null && time.GetElapsedTime(last.At) < s_staleAfter)
         {
-            return last;
+            return last.Report;
         }
 
+        // An old report's problems stay, so that their alerts do not end. Its readings prove nothing.
         HealthFindings findings = begin();
-        findings.Failed("", "The first health check is still running.");
+        findings.Include(new NodeHealth(0, "", last?.Report.Problems ?? [], []));
+        findings.Failed("", "The health check is still running, and there is no recent result.");
         return findings.ToReport();
     }
 
@@ -109,7 +112,9 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
             }
         }
 
-        return _last = findings.ToReport();
+        NodeHealth report = findings.ToReport();
+        _last = new Result(time.GetTimestamp(), report);
+        return report;
     }
 
     private async Task CheckAsync(IHealthSource source, HealthFindings findings, CancellationToken late)
@@ -135,4 +140,6 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     }
 
     private sealed record Run(long StartedAt, Task<NodeHealth> Report);
+
+    private sealed record Result(long At, NodeHealth Report);
 }

@@ -43,14 +43,25 @@ internal sealed class TransactionHealth(LaneSet lanes, ManagerFailure failure, P
     private void Report(HealthFindings findings, Answer[] answers)
     {
         ActionStatus[] held = [.. answers.SelectMany(one => one.Held)], all = [.. answers.SelectMany(one => one.Stuck)];
-        ActionStatus[] stuck = Array.FindAll(all, one => !AwaitsRetiredPeer(one));
+        ActionStatus[] stuck = Array.FindAll(all, one => !AwaitsOnly(one, peers.Retired));
         findings.Read(ReadingNames.Open, "", answers.Sum(one => one.Open) - (all.Length - stuck.Length));
         findings.AddTransactions(held, stuck);
     }
 
-    /// <summary>It is decided here, and the operator has said that the confirmation will never come.</summary>
-    private bool AwaitsRetiredPeer(ActionStatus action) => action.Outcome != Outcome.InDoubt
-        && peers.Retired.Any(node => action.Superior == node || HasBranchAt(action, node));
+    /// <summary>True if it is decided here, and everybody that it still waits for is retired.</summary>
+    public static bool AwaitsOnly(ActionStatus action, IReadOnlyList<NodeName> retired)
+    {
+        // A state that is not listed here counts as waiting, which is the safe side.
+        List<string> awaited =
+            [.. action.Branches.Where(b => b.State is not ("I" or "SN" or "Ended" or "NoChange")).Select(b => b.To)];
+        if (action.Superior is { } superior && action.State.StartsWith("Ready", StringComparison.Ordinal))
+        {
+            awaited.Add(WirePhrases.NodeLabel + superior.Value); // to compare a manual decision with
+        }
+
+        return action.Outcome is Outcome.Committed or Outcome.RolledBack && awaited.Count > 0
+            && awaited.TrueForAll(to => retired.Any(node => to == WirePhrases.NodeLabel + node.Value));
+    }
 
     public static bool HasBranchAt(ActionStatus action, NodeName node) =>
         action.Branches.Any(one => one.To == WirePhrases.NodeLabel + node.Value);

@@ -109,5 +109,5 @@ internal static class DrainCommand
         }).OfType<string>().Concat(report.Problems.Where(one => one.Kind
             is ProblemKinds.InDoubt or ProblemKinds.Unconfirmed or ProblemKinds.Quarantined
             or ProblemKinds.DatabaseUnreachable or ProblemKinds.StoreUnreachable or ProblemKinds.ManagerFailed
-            or ProblemKinds.CheckFailed).Select(one => one.Cause));
+            or ProblemKinds.TakeoverFailed or ProblemKinds.CheckFailed).Select(one => one.Cause));
 }

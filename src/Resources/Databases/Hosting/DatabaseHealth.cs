@@ -62,7 +62,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         List<AgedBranch> old = all.FindAll(one => one.AgeMs >= HealthLimits.PreparedMs && (one.IsOwn || !isAdopted));
         findings.Read(ReadingNames.DatabaseUp, name, 1);
         findings.Read(ReadingNames.Prepared, name, all.Count(one => one.IsOwn));
-        findings.Read(ReadingNames.PreparedAgeMs, name, all.Count == 0 ? 0 : all.Max(one => one.AgeMs));
+        findings.Read(ReadingNames.PreparedAgeMs, name, all.Count == 0 ? 0 : all.Max(one => one.IsOwn ? one.AgeMs : 0));
         findings.Read(ReadingNames.Orphaned, name, old.Count(one => !one.IsOwn));
         foreach (IGrouping<string, AgedBranch> kind in
             old.GroupBy(one => one.IsOwn ? ProblemKinds.PreparedBranches : ProblemKinds.OrphanedBranches))
