@@ -1,5 +1,6 @@
 # Alert rules for Ccr (docs/MONITORING.md). The manager decides what is a problem, and how severe it is.
 # So an alert agrees with 'ccrctl check', which prints its cause and the first command to run.
+# A problem that turns critical with its age has no 'for', because the change of severity would restart that wait.
 groups:
   - name: ccr
     rules:
@@ -35,7 +36,6 @@ groups:
 
       - alert: CcrUnconfirmed
         expr: ccr_problems{ccr_kind="unconfirmed"} > 0
-        for: 1m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A decided transaction is not confirmed by all its branches."
@@ -64,7 +64,6 @@ groups:
 
       - alert: CcrOrphanedBranches
         expr: ccr_problems{ccr_kind="orphaned-branches"} > 0
-        for: 1m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A database has prepared branches of another log."

@@ -11,6 +11,7 @@ internal sealed class ConsoleSite(IConsoleSource source, IEnumerable<IConsoleSec
     private static readonly TimeSpan SharedFor = TimeSpan.FromSeconds(1);
 
     private readonly ActivityRecorder _activity = new(source.IsApplication, time);
+    private readonly SlowPart _branches = new(time);
     private readonly Lock _lock = new();
     private (long At, Task<EndpointResponse> Response)? _state;
 
@@ -55,7 +56,8 @@ internal sealed class ConsoleSite(IConsoleSource source, IEnumerable<IConsoleSec
         {
             if (_state is not { } state || (state.Response.IsCompleted && time.GetElapsedTime(state.At) >= SharedFor))
             {
-                _state = state = (time.GetTimestamp(), Task.Run(() => StateDocument.ReadAsync(source, sections)));
+                _state = state =
+                    (time.GetTimestamp(), Task.Run(() => StateDocument.ReadAsync(source, sections, _branches)));
             }
 
             return state.Response;

@@ -13,9 +13,11 @@ internal static class StateDocument
 
     private static readonly TimeSpan SectionTimeout = TimeSpan.FromSeconds(3);
 
-    public static async Task<EndpointResponse> ReadAsync(IConsoleSource source, IEnumerable<IConsoleSection> sections)
+    public static async Task<EndpointResponse> ReadAsync(
+        IConsoleSource source, IEnumerable<IConsoleSection> sections, SlowPart branches)
     {
-        Task<JsonObject> manager = ManagerAsync(source), held = HeldAsync(source), prepared = PreparedAsync(source);
+        Task<JsonObject> manager = ManagerAsync(source), held = HeldAsync(source);
+        Task<JsonNode?> prepared = branches.ReadAsync(() => PreparedAsync(source));
         Task<JsonObject[]> tables = Task.WhenAll(sections.Select(TableAsync));
         NodeHealth health = await source.HealthAsync(CancellationToken.None).ConfigureAwait(false);
         return Response(new JsonObject
@@ -39,7 +41,8 @@ internal static class StateDocument
             }),
             ["manager"] = await manager.ConfigureAwait(false),
             ["held"] = await held.ConfigureAwait(false),
-            ["prepared"] = await prepared.ConfigureAwait(false),
+            ["prepared"] = await prepared.ConfigureAwait(false)
+                ?? Of(null, "The databases have not listed their prepared branches yet."),
             ["tables"] = List(await tables.ConfigureAwait(false), table => table),
         });
     }
@@ -89,6 +92,11 @@ internal static class StateDocument
     {
         (Orphans? all, string? error) = await ManagerQuery.AskAsync<Orphans, AskOrphans>(
             source.Socket, reference => new(reference, null)).ConfigureAwait(false);
+        return Of(all, error);
+    }
+
+    private static JsonObject Of(Orphans? all, string? error)
+    {
         IEnumerable<Orphan>? worst =
             all?.Items.OrderByDescending(one => one.Blocked > 0).ThenByDescending(one => one.AgeMs).Take(RowsMax);
         return new JsonObject

@@ -19,6 +19,8 @@ namespace Ccr.Services.Endpoints;
 internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider services)
     : IHostedService, IConsoleSource, IAsyncDisposable
 {
+    private const string NoManager = "The manager is starting or stopping, or has no slot in its cluster: see its log.";
+
     private static readonly TimeSpan LaneTimeout = TimeSpan.FromSeconds(10);
 
     private readonly CcrManagerService _manager = services.GetRequiredService<CcrManagerService>();
@@ -112,7 +114,7 @@ internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider
         }
 
         return access.Refuse(request, caller)
-            ?? (_manager.Runtime is null ? EndpointResponse.Text(503, "The manager is starting or stopping.")
+            ?? (_manager.Runtime is null ? EndpointResponse.Text(503, NoManager)
             : path == "metrics" ? await _metrics!.ScrapeAsync(cancellation).ConfigureAwait(false)
             : await _console!.GetAsync(path, request.Query, cancellation).ConfigureAwait(false));
     }
