@@ -119,6 +119,11 @@ public sealed class TrialRestoreTests
         await script.Program.TakeAsync();
         await UntilAsync(report => report.State == TrialState.Passed && report.Checkpoint > first);
 
+        await script.AskAsync("os.ftruncate(1, 8 << 20)");
+        long second = trials.Report.Checkpoint;
+        await script.Program.TakeAsync();
+        await UntilAsync(report => report.State == TrialState.Passed && report.Checkpoint > second);
+
         Directory.Delete(script.PathOf("app"), recursive: true);
         await UntilAsync(report => report.MissingDirectories.SequenceEqual([script.PathOf("app")]));
 

@@ -25,6 +25,8 @@ internal sealed class MachineCheck
             .. image.Files.Values.Where(file => file.IsOrdinary && !file.Version.Flags.HasFlag(CaptureFlags.Unlinked))
                 .Select(file => new Need(
                     file.Version.Path, Plain, file.Blocks.InOrder().Length * (long)JacketProtocol.PageBytes)),
+            .. image.Files.Values.Where(file => file.IsShape && !file.Version.Path.Contains('\0'))
+                .Select(file => new Need(file.Version.Path, Folder)),
             .. named.Fifos.Select(path => new Need(path, Fifo)),
             .. named.Sockets.Select(path => new Need(path, Socket)),
         ];
@@ -102,6 +104,8 @@ internal sealed class MachineCheck
     {
         Folder when !there.IsFolder && IsInFiles(need.Path) => null, // a restart moves it aside
         _ when there.Kind != need.Kind => $"A restart needs the path '{need.Path}', where another kind of file is.",
+        Folder when _directories.Contains(need.Path) && !FileRestore.IsOwnAndReadOnly(need.Path) =>
+            Denied(need.Path, MayRead | Libc.MayWrite | Libc.MayExecute, $"write in '{need.Path}'"),
         Folder => Denied(need.Path, Libc.MayExecute, $"enter '{need.Path}'"),
         Socket => OfMissing(need.Path, SystemPaths.ParentOf(need.Path)),
         Plain when FileRestore.IsOwnAndReadOnly(need.Path) => null,

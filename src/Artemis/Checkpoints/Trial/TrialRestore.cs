@@ -84,7 +84,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
         CheckpointImage image = segments.ImageOf(_number);
         byte[] head = segments.Of(_number)!.ReadMetadata().Head;
         List<ProcessResources> processes = ProcessResources.AllOf(head);
-        Kinds = ResourceKinds.Of(processes);
+        Kinds = ResourceKinds.Of(segments.Of(_number)!.ReadMetadata());
         if (processes.Count == 0 || FileManifest.Of(image, segments) is not { } manifest)
         {
             return Report(

@@ -134,13 +134,13 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     {
         try
         {
-            if (number == _examined || _store.Segments.Of(number)?.ReadMetadata().Head is not { } head)
+            if (number == _examined || _store.Segments.Of(number)?.ReadMetadata() is not { } checkpoint)
             {
                 return false;
             }
 
             _examined = number;
-            return !_tried.IsSupersetOf(ResourceKinds.Of(ProcessResources.AllOf(head)));
+            return !_tried.IsSupersetOf(ResourceKinds.Of(checkpoint));
         }
         catch (ObjectDisposedException)
         {

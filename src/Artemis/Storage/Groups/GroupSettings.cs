@@ -149,6 +149,16 @@ public sealed record GroupSettings
 
     internal void Write(string folder)
     {
+        string marker = Path.Combine(folder, "has-backup"); // for the jacket: see ccr_guard.h
+        if (Backup is null)
+        {
+            File.Delete(marker);
+        }
+        else
+        {
+            File.WriteAllBytes(marker, []);
+        }
+
         string path = Path.Combine(folder, FileName);
         File.WriteAllText(path + ".fresh", Text() + "\n");
         File.Move(path + ".fresh", path, overwrite: true);

@@ -11,6 +11,7 @@
 
 #define SAVED_MARKER "before/ccr"
 #define OUTSIDE_MARKER "before/ccr-outside"
+#define BACKUP_MARKER "has-backup" /* the server writes it */
 #define ADVICE "Reach databases over TCP through an outbound door (--door GROUP:5432=HOST:5432), or run them in the " \
                "group."
 
@@ -52,8 +53,24 @@ static bool is_exposed(void)
     return COMMON->has_ccr && COMMON->has_left_group;
 }
 
+/* A marker would not reach the backup, which could still restore an old log. */
+static bool has_backup(void)
+{
+    char path[GROUP_PATH_BYTES];
+    in_group_folder(path, BACKUP_MARKER);
+    return RAW(SYS_access, path, 0) != -ENOENT;
+}
+
+static bool deny_without_door(void)
+{
+    return deny("jacket: this Ccr application may not connect outside its group except through a door, because a "
+                "restart takes its transaction log back. " ADVICE "\n");
+}
+
 static bool invalidate_if_exposed(void)
 {
+    if (is_exposed() && has_backup())
+        return deny_without_door();
     return !is_exposed() || mark(OUTSIDE_MARKER) ||
            deny("jacket: this Ccr application may not connect outside its group, because the group's checkpoints "
                 "cannot be marked as invalid. Check the disk of the group's directory.\n");
@@ -124,24 +141,16 @@ static bool unix_leaves(int fd, const struct sockaddr *address, socklen_t length
     return !peer.pid && peer.uid != (uid_t)-1 && !is_system_service(address, length);
 }
 
-/* The machine that took the checkpoint may have invalidated it since. */
-static bool has_failed_over(void)
-{
-    char path[GROUP_PATH_BYTES];
-    in_group_folder(path, SAVED_MARKER);
-    return is_saved && RAW(SYS_access, path, 0) < 0;
-}
-
 bool ccr_guard_allows(int fd, const struct sockaddr *address, socklen_t length)
 {
     bool is_unix = address->sa_family == AF_UNIX;
     if (!(is_unix ? unix_leaves(fd, address, length) : tcp_leaves(fd)))
         return true;
-    if (is_ccr && (COMMON->has_own_network || has_failed_over()))
-        return deny("jacket: this Ccr application may not connect outside its group except through a door, because a "
-                    "restart takes its transaction log back. " ADVICE "\n");
+    bool may_reach_database = is_ccr || !is_unix; /* another process may be a connection pooler */
+    if (may_reach_database && COMMON->has_ccr && (COMMON->has_own_network || has_backup()))
+        return deny_without_door();
     has_outside_socket = true;
-    if (is_ccr || !is_unix) /* another process may be a connection pooler */
+    if (may_reach_database)
         COMMON->has_left_group = 1;
     return invalidate_if_exposed();
 }

@@ -2,8 +2,9 @@
  * Keeps a Ccr application atomic. A restart takes its log and its memory back, so it must never have told a database
  * or a manager anything that its last checkpoint does not cover. That holds within the group, and through a door.
  *
- * Any other connection ends the group's checkpoints, and invalidates the earlier ones. Where that would not be enough,
- * or would stop all responses, the connection is denied instead. CcrGuard.cs reads the two marker files.
+ * Any other connection ends the group's checkpoints, and invalidates the earlier ones. With a backup that would not be
+ * enough, and with a door it would stop all responses. There the connection is denied instead.
+ * CcrGuard.cs reads the two marker files.
  */
 #ifndef CCR_JACKET_CCR_GUARD_H
 #define CCR_JACKET_CCR_GUARD_H
