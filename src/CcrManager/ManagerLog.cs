@@ -148,4 +148,7 @@ internal static partial class ManagerLog
 
     [LoggerMessage(39, LogLevel.Warning, "{Line}")]
     public static partial void PartnerBranchRolledBack(ILogger logger, string line);
+
+    [LoggerMessage(45, LogLevel.Warning, "{Line}")]
+    public static partial void PartnerBranchEmpty(ILogger logger, string line);
 }

@@ -137,6 +137,23 @@ public sealed class PartnerTests
     }
 
     [Fact]
+    public async Task A_branch_without_Servers_commits_with_a_warning()
+    {
+        await using TestNode node = await TestNode.StartAsync(configure: o => o.Partners["bank"].Begins.Clear());
+        await using TestPartner partner = await TestPartner.CallAsync(node);
+        await partner.PrepareAsync(BeginOf(1));
+        await partner.Send(new CommitRi()).ExpectAsync<CommitRc>();
+        await node.Manager.Log.WaitForAsync("Begins names no Server");
+    }
+
+    [Fact]
+    public async Task A_manager_that_runs_the_log_of_another_node_has_no_partners()
+    {
+        await using TestNode deputy = await TestNode.StartAsync(configure: options => options.IsAdopted = true);
+        Assert.Empty((await deputy.StatusAsync()).Peers);
+    }
+
+    [Fact]
     public async Task A_branch_is_rolled_back_at_the_time_limit()
     {
         await using TestNode node = await TestNode.StartAsync(configure: o => o.Partners["bank"].TimeoutMs = 50);

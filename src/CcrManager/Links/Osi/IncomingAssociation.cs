@@ -49,6 +49,11 @@ internal sealed class IncomingAssociation(AssociationGroup group, OsiConnection 
 
             if (apdu is BeginRi && Group.Partner is { } partner)
             {
+                if (!partner.BeginsServers)
+                {
+                    Group.Network.LogEmptyBranch(partner);
+                }
+
                 return new Data(Number, apdu with { User = partner.BeginData });
             }
         }

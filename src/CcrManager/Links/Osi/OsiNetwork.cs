@@ -31,7 +31,7 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
     private readonly List<Partner> _partners = [];
     private readonly Lazy<OsiIdentifiers> _identifiers;
     private readonly NodeCredentials? _credentials;
-    private readonly RareWords _refusals, _aborts, _unreachable, _rollbacks;
+    private readonly RareWords _refusals, _aborts, _unreachable, _rollbacks, _emptyBranches;
     private FrameListener? _listener;
     private long _bytesSent;
     private volatile bool _isStopping;
@@ -46,9 +46,12 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
         _refusals = NewLog(ManagerLog.OsiAssociationRefused, LogLinesMax);
         _aborts = NewLog(ManagerLog.OsiAssociationAborted, LogLinesMax);
         _rollbacks = NewLog(ManagerLog.PartnerBranchRolledBack, LogLinesMax);
+        _emptyBranches = NewLog(ManagerLog.PartnerBranchEmpty, 1);
         _unreachable = NewLog(ManagerLog.PeerUnreachable, 1);
         Admission = new OsiAdmission(this);
-        foreach ((string name, PartnerOptions settings) in options.Partners)
+
+        // In another node's log, a partner's name may mean another program. Ours would confirm that one's commits.
+        foreach ((string name, PartnerOptions settings) in options.IsAdopted ? [] : options.Partners)
         {
             Partner partner = new(this, NodeName.Parse(name), settings);
             _partners.Add(partner);
@@ -183,6 +186,9 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
     public void LogRollback(Partner partner, Refusal why) =>
         _rollbacks.Say($"A branch of the partner {partner.Identity.Node} is rolled back. {why.Text}");
 
+    public void LogEmptyBranch(Partner partner) => _emptyBranches.Say(
+        $"A branch of the partner {partner.Identity.Node} changes nothing here: its setting Begins names no Server.");
+
     public async ValueTask DisposeAsync()
     {
         _isStopping = true;
@@ -196,7 +202,7 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
             await _listener.DisposeAsync().ConfigureAwait(false);
         }
 
-        Array.ForEach([_refusals, _aborts, _unreachable, _rollbacks], log => log.End());
+        Array.ForEach([_refusals, _aborts, _unreachable, _rollbacks, _emptyBranches], log => log.End());
     }
 
     void IFrameSink.OnOpened(FramedConnection socket)

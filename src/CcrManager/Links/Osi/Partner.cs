@@ -28,10 +28,12 @@ internal sealed class Partner
         Address = OsiSettings.AddressOf(options)!;
         Servers = [.. options.Servers];
 
-        // Log records keep this identity. If the name gets another title, its answers do not count for them (SEM-3).
+        // log-ready keeps this identity, so a superior with another title is not asked (SEM-3). log-commit has only a
+        // subordinate's name, so nothing detects a change of that one's title.
         Identity = new ManagerIdentity(name, LogIdentity.Read(SHA256.HashData(Title.Whole!.Encoded)), 1);
         int timeoutMs = options.TimeoutMs > 0 ? options.TimeoutMs : network.Options.ActionTimeoutMs;
         BeginData = UserData.Of(new BeginData([name], [.. options.Begins.Distinct()], timeoutMs));
+        BeginsServers = options.Begins.Count > 0;
         Outgoing = new AssociationGroup(network, NewLink(openedHere: true), this, new OsiRoute(name, Address, target));
         Incoming = new AssociationGroup(network, NewLink(openedHere: false), this, route: null);
 
@@ -49,6 +51,8 @@ internal sealed class Partner
 
     /// <summary>The user data that its C-BEGIN-RI is given on arrival.</summary>
     public UserData BeginData { get; }
+
+    public bool BeginsServers { get; }
 
     public AssociationGroup Outgoing { get; }
 
