@@ -103,15 +103,16 @@ public sealed partial class CoreExplorationTests : IClassFixture<CellsOfAllRuns>
     }
 
     /// <summary>
-    /// 29 million states, for which it takes some minutes and 5 GB of memory. A machine that has not as much sees what
-    /// two faults do; the evidence says which it was.
+    /// Three faults give 29 million states, which take seven minutes and 5 GB of memory. So only the soak has them,
+    /// and only on a machine with that much memory.
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]
     public void TwoSubordinatesInAllOrders()
     {
         const long Needed = 8L << 30;
-        int faults = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes > Needed ? 3 : 2;
+        bool isSoak = Environment.GetEnvironmentVariable("CCR_SOAK") == "1";
+        int faults = isSoak && GC.GetGCMemoryInfo().TotalAvailableMemoryBytes > Needed ? 3 : 2;
         Exploration done = Explore(new WorldOptions
         {
             Name = $"2 subordinates, {faults} faults, all orders",
