@@ -7,10 +7,10 @@ artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 . eng/changed.sh
 
 # The groups that take longest start first.
-longest="Hosting.Tests SystemTransactions.Tests Databases.Tests Processes Artemis.Tests Http.Tests"
-# Their long tests time real processes, so only the background groups run at the same time.
-exclusive=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests Windows "
-# Their long tests only compute, so they run at low priority and use the idle CPU time. The first is one long thread.
+longest="Hosting.Tests Packages SystemTransactions.Tests Databases.Tests Processes Artemis.Tests Http.Tests"
+# Their long tests time real processes, and wait half of the time. They run last, in two queues of similar length.
+queues=("Artemis.Groups Artemis.Processes" "DatabaseAttack Processes Files.Tests Histories.Tests Attack Windows")
+# Their long tests only compute, so they run at low priority and use the idle CPU time.
 background=" Explorer.Tests Model Simulation.Tests Teeth.Tests "
 # Their long tests start Ccr's programs many times, so they get a copy that is compiled ahead of time.
 starting=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests "
@@ -53,7 +53,7 @@ if [ -n "$long" ]; then
   results=$artifacts/test-long filter='Category=Long&Category!=Smoke'
 else
   results=$artifacts/test filter='Category!=Long|Category=Smoke' # as in tests/default.runsettings
-  exclusive='' background='' starting='' repeated=''
+  queues=() background='' starting='' repeated=''
 fi
 
 project_of() { ls "tests/Suites/$1"/*.csproj 2>/dev/null; }
@@ -165,16 +165,16 @@ run_background() {
   local group
   for group in $background; do
     case " ${groups[*]} " in *" $group "*) mkdir "$results/$group.taken" 2>/dev/null || continue ;; *) continue ;; esac
-    run_group "$group" nice -n "$([ "$group" = Explorer.Tests ] && echo 10 || echo 19)"
+    run_group "$group" nice -n 10
   done
 }
 
 report group passed failed skipped minutes 'CPU minutes'
-run_background & fillers=($!)
-run_background & fillers+=($!)
+run_background &
+run_background &
 running=()
 for group in "${groups[@]}"; do
-  case $exclusive$background in *" $group "*) continue ;; esac
+  case " ${queues[*]} $background" in *" $group "*) continue ;; esac
   while [ ${#running[@]} -ge "$jobs" ]; do
     wait -n -p ended "${running[@]}"
     for i in "${!running[@]}"; do [ "${running[i]}" != "$ended" ] || unset "running[i]"; done
@@ -183,10 +183,12 @@ for group in "${groups[@]}"; do
   running+=($!)
 done
 [ ${#running[@]} = 0 ] || wait "${running[@]}"
-for group in "${groups[@]}"; do
-  case $exclusive in *" $group "*) (run_group "$group" "${short_lived[@]}") ;; esac
+for queue in "${queues[@]}"; do
+  for group in $queue; do
+    case " ${groups[*]} " in *" $group "*) run_group "$group" "${short_lived[@]}" ;; esac
+  done &
 done
-wait "${fillers[@]}"
+wait
 
 # failures_of GROUP: each failed test in a few lines, with the start of its message and the line that failed.
 failures_of() {

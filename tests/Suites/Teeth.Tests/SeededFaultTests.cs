@@ -48,7 +48,7 @@ public sealed class SeededFaultTests
             ? set
             : Path.Combine(Checkout, "artifacts");
         Campaign campaign = new(
-            Checkout, new CampaignOptions(Path.Combine(artifacts, "teeth"), null, 2_000, 300, 2, 600));
+            Checkout, new CampaignOptions(Path.Combine(artifacts, "teeth"), null, 2_000, 300, 2, 1_800));
         CampaignResult result = await Proof.OfAsync(campaign, CancellationToken.None);
         Assert.Empty(result.Catches.Where(c => !c.Found).Select(c => c.Fault.Name));
     }

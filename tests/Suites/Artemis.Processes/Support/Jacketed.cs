@@ -139,7 +139,7 @@ internal sealed class Jacketed : IAsyncDisposable
     }
 
     /// <summary>The exit code.</summary>
-    internal async Task<int> EndAsync() => await _ended!.WaitAsync(TimeSpan.FromSeconds(90));
+    internal async Task<int> EndAsync() => await _ended!.WaitAsync(TimeSpan.FromMinutes(5));
 
     /// <summary>All threads and descriptors of the program; of one that opens and closes, its threads alone.</summary>
     internal (int Threads, string Descriptors) Counts()

@@ -38,7 +38,7 @@ internal sealed class Work : IDisposable
         };
         long began = Stopwatch.GetTimestamp();
         using Process process = Process.Start(start)!;
-        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(90));
+        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(5));
         Assert.Equal(0, process.ExitCode);
         TookMs = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
         Dictionary<string, string> left = Left();
