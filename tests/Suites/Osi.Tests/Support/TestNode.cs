@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Ccr.CcrManager;
 using Ccr.Ccrctl.Nodes;
+using Ccr.CcrManager;
 
 namespace Ccr.Osi.Tests;
 
