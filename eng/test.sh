@@ -8,8 +8,10 @@ artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 
 # The groups that take longest start first.
 longest="Hosting.Tests Packages SystemTransactions.Tests Databases.Tests Processes Artemis.Tests Http.Tests"
-# Their long tests time real processes, and wait half of the time. They run last, in two queues of similar length.
-queues=("Artemis.Groups Artemis.Processes" "DatabaseAttack Processes Files.Tests Histories.Tests Attack Windows")
+# Their long tests time real processes, and wait half of the time. They run after the others, in two queues.
+queues=("Artemis.Groups Artemis.Processes" "DatabaseAttack Processes Files.Tests Histories.Tests Attack")
+# Wine is too slow on a busy machine. It runs last.
+last=Windows
 # Their long tests only compute, so they run at low priority and use the idle CPU time.
 background=" Explorer.Tests Model Simulation.Tests Teeth.Tests "
 # Their long tests start Ccr's programs many times, so they get a copy that is compiled ahead of time.
@@ -53,7 +55,7 @@ if [ -n "$long" ]; then
   results=$artifacts/test-long filter='Category=Long&Category!=Smoke'
 else
   results=$artifacts/test filter='Category!=Long|Category=Smoke' # as in tests/default.runsettings
-  queues=() background='' starting='' repeated=''
+  queues=() last='' background='' starting='' repeated=''
 fi
 
 project_of() { ls "tests/Suites/$1"/*.csproj 2>/dev/null; }
@@ -169,12 +171,20 @@ run_background() {
   done
 }
 
+# run_queue GROUPS: runs those of them that were chosen, one after the other.
+run_queue() {
+  local group
+  for group in $1; do
+    case " ${groups[*]} " in *" $group "*) run_group "$group" "${short_lived[@]}" ;; esac
+  done
+}
+
 report group passed failed skipped minutes 'CPU minutes'
 run_background &
 run_background &
 running=()
 for group in "${groups[@]}"; do
-  case " ${queues[*]} $background" in *" $group "*) continue ;; esac
+  case " ${queues[*]} $last $background" in *" $group "*) continue ;; esac
   while [ ${#running[@]} -ge "$jobs" ]; do
     wait -n -p ended "${running[@]}"
     for i in "${!running[@]}"; do [ "${running[i]}" != "$ended" ] || unset "running[i]"; done
@@ -183,11 +193,13 @@ for group in "${groups[@]}"; do
   running+=($!)
 done
 [ ${#running[@]} = 0 ] || wait "${running[@]}"
+running=()
 for queue in "${queues[@]}"; do
-  for group in $queue; do
-    case " ${groups[*]} " in *" $group "*) run_group "$group" "${short_lived[@]}" ;; esac
-  done &
+  run_queue "$queue" &
+  running+=($!)
 done
+[ ${#running[@]} = 0 ] || wait "${running[@]}"
+(run_queue "$last")
 wait
 
 # failures_of GROUP: each failed test in a few lines, with the start of its message and the line that failed.
