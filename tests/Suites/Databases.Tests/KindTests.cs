@@ -79,7 +79,8 @@ public sealed class KindTests
         await node.StopAsync();
         isServed = false;
         await node.StartAsync();
-        Assert.Equal("tokyo.book: not scanned. The manager does not serve it.", (await node.ScanAsync()).Text);
+        const string NotServed = "not scanned. The manager does not serve it.";
+        Assert.Equal($"tokyo.book: {NotServed}\ntokyo.shelf: {NotServed}", (await node.ScanAsync()).Text);
         RequestRefused refused = Assert.IsType<RequestRefused>(
             await node.TryAskAsync(new RegisterDatabase(1, "tokyo.new", "paper", "Paper=gone/new", "", "")));
         Assert.Contains("'paper' is no kind of database", refused.Refusal.Text, StringComparison.Ordinal);
