@@ -7,7 +7,7 @@ namespace Ccr.Bench.TwoNode;
 /// <summary>Two nodes with their logs in three local members of etcd, and two with directories, taking turns.</summary>
 internal sealed class ClusterBenchmark : IBenchmark
 {
-    private const int Clients = 64, Seconds = 2, Rounds = 3, LeaseSeconds = 5;
+    private const int Clients = 64, Seconds = 2, WarmUpRounds = 7, Rounds = 5, LeaseSeconds = 5;
 
     private readonly Stack<IDisposable> _started = [];
 
@@ -30,7 +30,7 @@ internal sealed class ClusterBenchmark : IBenchmark
             await StartPairAsync(plain);
             ServiceProcess coordinator = await StartPairAsync(shared, "--cluster", etcd.Urls);
             List<(double Directory, double Etcd)> rounds = [];
-            for (int round = -2; round < Rounds; round++)
+            for (int round = -WarmUpRounds; round < Rounds; round++)
             {
                 report.Progress(round < 0 ? "cluster: warming up" : $"cluster: round {round + 1} of {Rounds}");
                 rounds.Add((await RateAsync(plain), await RateAsync(shared)));

@@ -5,7 +5,7 @@ namespace Ccr.Bench.TwoNode;
 /// <summary>The same transactions over two pairs of nodes in turns: one linked by OSI, and one by CCR-Link.</summary>
 internal sealed class OsiBenchmark : IBenchmark
 {
-    private const int Many = 64, Rounds = 5, Seconds = 1, WarmUpSeconds = 4;
+    private const int Many = 64, Rounds = 5, Seconds = 1, WarmUpSeconds = 12;
     private const double ThroughputMin = 0.65, LatencyMax = 1.15;
 
     public string Name => "two-node-osi";
