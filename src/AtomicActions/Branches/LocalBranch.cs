@@ -183,6 +183,10 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
                 State = LocalState.Active;
                 Placed(new ServerPlace(Server, lane.Self.Node, new BegunAt(Id, at.Incarnation, at.Addresses), null));
                 break;
+            case (Begun, LocalState.CommittingOnePhase):
+                State = LocalState.Active;
+                coordinator.AskForVotes();
+                break;
             case (Ready, LocalState.Preparing):
                 State = LocalState.Ready;
                 coordinator.VoteArrived();

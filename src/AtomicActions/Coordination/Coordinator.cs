@@ -223,10 +223,17 @@ internal sealed class Coordinator : IDeadlineOwner
         }
         else
         {
-            _lane.Deadlines.Set(this, DeadlineKind.Vote, _lane.Options.VoteTimeoutMs);
-            Branches.Prepare();
-            VoteArrived();
+            AskForVotes();
         }
+    }
+
+    /// <summary>Begins the first of two phases, also after a Server has declined to decide alone (SEM-5).</summary>
+    internal void AskForVotes()
+    {
+        Phase = ActionPhase.Preparing;
+        _lane.Deadlines.Set(this, DeadlineKind.Vote, _lane.Options.VoteTimeoutMs);
+        Branches.Prepare();
+        VoteArrived();
     }
 
     /// <summary>A vote arrived; decides when it was the last.</summary>

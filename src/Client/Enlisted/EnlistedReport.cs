@@ -35,6 +35,9 @@ internal sealed class EnlistedReport(ManagerSession session, AtomicActionId acti
         }
     }
 
+    /// <summary>The manager knows none of the branches after all.</summary>
+    public void Reset() => _told.Clear();
+
     /// <summary>Names the prepared branches; the question for the decision follows in the same flush.</summary>
     public void TellPrepared(IReadOnlyList<ApplicationBranch> branches)
     {

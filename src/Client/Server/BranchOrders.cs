@@ -121,6 +121,15 @@ internal sealed class BranchOrders(
             table.Shut(slot);
             bool isShut = await slot.TryShutAsync(options.RequestPatience, options.Time).ConfigureAwait(false);
             context.Work.Shut();
+            if (isShut && context.Work.HasWriters && session.MayDeclineOnePhase)
+            {
+                // The commit request overtook the Enlist, which the manager has therefore ignored (SEM-5).
+                slot.Stage = BranchStage.Begun; // it still admits no request
+                Answer(session, new Begun(options.Name, context.Action, context.Branch));
+                context.Work.EnlistAgain();
+                return;
+            }
+
             BranchEnd? end = Objection(slot, isShut) is { } why
                 ? await RolledBackAsync(slot, why).ConfigureAwait(false)
                 : await _stubborn.RunAsync("CommitOnePhase", slot, resource.CommitOnePhaseAsync).ConfigureAwait(false);
@@ -146,7 +155,7 @@ internal sealed class BranchOrders(
             return (slot.GivenUp ?? Busy(slot)).Text;
         }
 
-        // The Enlist is still on its way: the manager would have asked otherwise.
+        // A manager up to release 0.2.0 cannot change to two phases.
         return !slot.Context.Work.HasWriters ? null : $"{options.Name} has just begun a database branch for "
             + $"{slot.Context.Action}, and the commit was requested before its manager knew of it: try again.";
     }

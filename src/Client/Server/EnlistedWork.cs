@@ -65,6 +65,16 @@ internal sealed class EnlistedWork(BranchContext context)
         }
     }
 
+    /// <summary>Reports all branches once more, to a manager that has ignored them.</summary>
+    public void EnlistAgain()
+    {
+        lock (_lock)
+        {
+            _report!.Reset();
+            _branches!.Enlist(timeoutMs: 0);
+        }
+    }
+
     public IApplicationBranch? Find(string database)
     {
         lock (_lock)

@@ -32,6 +32,9 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     /// <summary>False up to release 0.2.0, where a health message would end the session.</summary>
     public bool ManagerReportsHealth { get; private set; }
 
+    /// <summary>The same managers accept Begun in response to CommitOnePhase (SEM-5).</summary>
+    public bool MayDeclineOnePhase => ManagerReportsHealth;
+
     /// <summary>True once the session has ended.</summary>
     public bool IsLost => _connection.IsClosed || Volatile.Read(ref _lostReason) is not null;
 

@@ -162,7 +162,29 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_phase_that_overtook_the_Enlist_is_rolled_back()
+    public async Task One_phase_that_overtook_the_Enlist_is_declined_and_commits_in_two()
+    {
+        _manager.OnHello = hello => new Welcome(hello.Version, _manager.Identity) { ReportsHealth = true };
+        _session.Close();
+        _session = await RegisteredAsync();
+        await BeginAsync();
+        FakeBranch branch = await AddAsync();
+
+        _session.Say(new CommitOnePhase(Name, Action, One));
+        await _session.ExpectAsync<Begun>();
+        Assert.Equal(branch.Branch, Assert.Single((await _session.ExpectAsync<Enlist>()).Branches).Branch);
+        Assert.False(_server.TryEnter(Action, 1, out _, out _));
+        _session.Say(new Prepare(Name, Action, One));
+        await _session.ExpectAsync<Prepared>();
+        await _session.ExpectAsync<NoChange>();
+        _session.Say(new Commit(Database, Action, branch.Branch));
+
+        Assert.Equal((branch.Branch, DoneOutcome.Committed), await DoneAsync());
+        await branch.CallsAsync("Prepare", "Commit");
+    }
+
+    [Fact]
+    public async Task One_phase_of_a_released_manager_that_overtook_the_Enlist_is_rolled_back()
     {
         FakeBranch branch = await AddAsync();
         _session.Say(new CommitOnePhase(Name, Action, One));
