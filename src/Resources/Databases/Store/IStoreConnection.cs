@@ -11,6 +11,10 @@ internal interface IStoreConnection : IDisposable
     /// <inheritdoc cref="StoreConnection.Run"/>
     List<T> Run<T>(string statements, Func<DbDataReader, T> read, CancellationToken cancel);
 
+    /// <inheritdoc cref="StoreConnection.TryWrite"/>
+    bool TryWrite(StoreSql sql, BatchWrite write, CancellationToken cancel) =>
+        Run(sql.Write(write), row => 0, cancel).Count > 0;
+
     /// <inheritdoc cref="StoreConnection.ReadOrigin"/>
     string ReadOrigin(CancellationToken cancel);
 }

@@ -5,7 +5,7 @@ namespace Ccr.Resources.Databases;
 
 /// <summary>
 /// The store in PostgreSQL. Each change is one statement that leaves nothing in its session, so it works behind
-/// PgBouncer, and a process that is paused cannot hold a lock on a slot.
+/// PgBouncer, and a process that is paused cannot hold a lock on a slot. Only direct sessions prepare a statement.
 /// </summary>
 internal sealed class PostgreSqlStore : StoreSql
 {
@@ -145,12 +145,14 @@ internal sealed class PostgreSqlStore : StoreSql
         $"WITH changed AS (UPDATE ccr.slots SET beat = beat + 1 WHERE {where} AND {Durable}) {query}";
 
     public override string Write(BatchWrite write) =>
-        $"WITH mine AS (UPDATE ccr.slots SET {write.Set} WHERE {write.Fence} AND {Durable} RETURNING node)"
-        + (write.Snapshot is null
-            ? ""
-            : $", old AS (DELETE FROM ccr.log WHERE node = (SELECT node FROM mine) AND position <> {write.To})")
-        + $" INSERT INTO ccr.log SELECT node, {write.To}, pg_catalog.decode('{write.Hex}', 'hex') FROM mine "
-        + "ON CONFLICT (node, position) DO UPDATE SET batch = excluded.batch RETURNING 1";
+        WriteOf(write.Set, write.Fence, $"{write.To}", BytesOf(write), replaces: write.Snapshot is not null);
+
+    public override string PrepareWrite => "PREPARE ccr_log (text, bigint, bigint, bigint, bytea) AS " + WriteOf(
+        "position = $4, beat = beat + 1", "node = $1 AND mark = $2 AND position IN ($3, $4)", "$4", "$5",
+        replaces: false);
+
+    public override string WritePrepared(BatchWrite write) =>
+        $"EXECUTE ccr_log ('{write.Node}', {write.Mark}, {write.From}, {write.To}, {BytesOf(write)})";
 
     /// <summary>Not a commit that waits for a synchronous standby: it would become visible without it.</summary>
     public override Task EndSessionsAsync(
@@ -161,6 +163,14 @@ internal sealed class PostgreSqlStore : StoreSql
         WHERE datname = current_database() AND right(application_name, 16) IN ('{string.Join("', '", tags)}')
             AND xact_start IS NOT NULL AND wait_event IS DISTINCT FROM 'SyncRep'
         """, cancel);
+
+    private static string BytesOf(BatchWrite write) => $"pg_catalog.decode('{write.Hex}', 'hex')";
+
+    private static string WriteOf(string set, string fence, string to, string batch, bool replaces) =>
+        $"WITH mine AS (UPDATE ccr.slots SET {set} WHERE {fence} AND {Durable} RETURNING node)"
+        + (replaces ? $", old AS (DELETE FROM ccr.log WHERE node = (SELECT node FROM mine) AND position <> {to})" : "")
+        + $" INSERT INTO ccr.log SELECT node, {to}, {batch} FROM mine "
+        + "ON CONFLICT (node, position) DO UPDATE SET batch = excluded.batch RETURNING 1";
 
     /// <exception cref="StoreDeniedException">The tables can be neither used nor created.</exception>
     private static async Task<Catalog> CatalogAsync(DbConnection connection, CancellationToken cancel)

@@ -84,8 +84,7 @@ internal sealed class SlotTable(
             row => (row.Number(0), (byte[])row.GetValue(1)), cancel);
 
     /// <summary>False when the row has another mark or another position.</summary>
-    public bool TryWrite(BatchWrite write, CancellationToken cancel) =>
-        _writer.Run(_sql.Write(write), row => 0, cancel).Count > 0;
+    public bool TryWrite(BatchWrite write, CancellationToken cancel) => _writer.TryWrite(_sql, write, cancel);
 
     /// <summary>Changes nothing but the beat. False when the row has another mark.</summary>
     public bool TryConfirm(string node, long mark, CancellationToken cancel) =>

@@ -10,10 +10,12 @@ namespace Ccr.Resources.Databases;
 internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat) : IStoreConnection
 {
     private const int TimeoutSeconds = 5;
+    private const string NoSuchStatement = "26000", DuplicateStatement = "42P05";
 
     private readonly SemaphoreSlim _one = new(1);
     private DbConnection? _connection;
     private volatile StoreSession? _session;
+    private bool _isPrepared, _losesStatements;
 
     /// <summary>No connection pooler was in between when it was last opened.</summary>
     public bool IsDirect => _session is { IsDirect: true };
@@ -23,6 +25,14 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
     /// <exception cref="OperationCanceledException">The same.</exception>
     public List<T> Run<T>(string statements, Func<DbDataReader, T> read, CancellationToken cancel) =>
         Use(session => session.Before + statements + session.After, read, cancel);
+
+    /// <summary>Writes a batch. False when its slot has another mark or another position.</summary>
+    /// <inheritdoc cref="Run"/>
+    public bool TryWrite(StoreSql sql, BatchWrite write, CancellationToken cancel) => Use(
+        session => session.Before
+            + (write.Snapshot is null && TryPrepare(sql, cancel) ? sql.WritePrepared(write) : sql.Write(write))
+            + session.After,
+        row => 0, cancel).Count > 0;
 
     /// <summary>The store's <see cref="Fingerprint"/>, now.</summary>
     /// <inheritdoc cref="Run"/>
@@ -35,6 +45,18 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
         _one.Wait(CancellationToken.None);
         Close();
         _one.Release();
+    }
+
+    /// <summary>Spares the server the parsing and planning of each write.</summary>
+    private bool TryPrepare(StoreSql sql, CancellationToken cancel)
+    {
+        if (!_isPrepared && IsDirect && !_losesStatements && sql.PrepareWrite is { } prepare)
+        {
+            Execute(_connection!, prepare, row => 0, cancel);
+            _isPrepared = true;
+        }
+
+        return _isPrepared;
     }
 
     private List<T> Use<T>(Func<StoreSession, string> text, Func<DbDataReader, T> read, CancellationToken cancel)
@@ -53,6 +75,8 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
                 }
                 catch (Exception e)
                 {
+                    // A pooler that was not recognized gives us sessions that lack the statement, or have it already.
+                    _losesStatements |= e is DbException { SqlState: NoSuchStatement or DuplicateStatement };
                     Close();
                     cancel.ThrowIfCancellationRequested();
                     if (!mayRetry || e is TimeoutException)
@@ -126,6 +150,6 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
             // It was broken already.
         }
 
-        _connection = null;
+        (_connection, _isPrepared) = (null, false);
     }
 }

@@ -61,6 +61,12 @@ internal abstract class StoreSql
     /// </summary>
     public abstract string Write(BatchWrite write);
 
+    /// <summary>Prepares the statement for <see cref="WritePrepared"/>. Null where there is none.</summary>
+    public virtual string? PrepareWrite => null;
+
+    /// <summary>Like <see cref="Write"/> for a batch that is no snapshot, after <see cref="PrepareWrite"/>.</summary>
+    public virtual string WritePrepared(BatchWrite write) => Write(write);
+
     /// <summary>Ends the open transactions of processes, on the connection's server.</summary>
     public abstract Task EndSessionsAsync(DbConnection connection, IEnumerable<string> tags, CancellationToken cancel);
 

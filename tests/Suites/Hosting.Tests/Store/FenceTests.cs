@@ -48,7 +48,7 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
         ISlotStore store = StoreIn(orders with { Gate = gate });
         Owner old = await ClaimAsync(store);
         long before = await PositionAsync(orders);
-        Task lost = gate.LoseAnswerAsync($"INTO {Log(orders)} SELECT node");
+        Task lost = gate.LoseAnswerAsync(isMariaDb ? "INTO ccr_log SELECT node" : "EXECUTE ccr_log");
         Task commit = Task.Run(() => old.Commit(1));
         await lost;
         await Until.TrueAsync(async () => await PositionAsync(orders) > before, "the batch is stored");
@@ -70,7 +70,7 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
         Db orders = await DatabaseAsync("orders");
         ISlotStore store = StoreIn(orders);
         Owner owner = await ClaimAsync(store);
-        Task lost = orders.Gate.LoseAnswerAsync("INTO ccr.log");
+        Task lost = orders.Gate.LoseAnswerAsync("EXECUTE ccr_log");
         Task commit = Task.Run(() => owner.Commit(1));
         await lost;
         orders.Gate.Shut();

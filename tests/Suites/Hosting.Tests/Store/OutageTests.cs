@@ -11,7 +11,7 @@ namespace Ccr.Hosting.Tests;
 [Trait("Category", "Long")]
 public sealed class OutageTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
-    private const string LogWrite = "INTO ccr.log";
+    private const string LogWrite = "EXECUTE ccr_log";
 
     [Fact]
     public async Task A_pause_between_two_databases_does_not_fail_the_transaction_of_an_only_replica()
