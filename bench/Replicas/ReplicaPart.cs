@@ -19,8 +19,11 @@ internal static class ReplicaPart
 {
     internal const string Verb = "replica";
 
-    /// <summary>A line of input that starts a load without end. Any other is "SECONDS CLIENTS".</summary>
+    /// <summary>A line of input that starts a load without end. "SECONDS CLIENTS" measures one.</summary>
     internal const string Endless = "endless";
+
+    /// <summary>A line of input that asks for the seconds that the JIT compiler has worked.</summary>
+    internal const string JitTime = "jit";
 
     private const int Threads = 256, EndlessClients = 2;
 
@@ -82,6 +85,13 @@ internal static class ReplicaPart
         await Console.Out.WriteLineAsync("ready");
         for (bool isFirst = true; await Console.In.ReadLineAsync() is { } line; isFirst = false)
         {
+            if (line == JitTime)
+            {
+                double compiling = System.Runtime.JitInfo.GetCompilationTime().TotalSeconds;
+                await Console.Out.WriteLineAsync(compiling.ToString(CultureInfo.InvariantCulture));
+                continue;
+            }
+
             await (isFirst ? transaction(0) : Task.CompletedTask); // it can take longer than a turn
             if (line.Split(' ') is [string seconds, string clients])
             {

@@ -10,8 +10,8 @@ namespace Ccr.Bench.Replicas;
 /// <param name="hasService">True: the second database belongs to a service that is called over HTTP.</param>
 internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
 {
-    private const double TurnSeconds = 0.4, WarmSeconds = 4;
-    private const int WarmClients = 16;
+    private const double TurnSeconds = 0.4, WarmSeconds = 4, IdleJitSeconds = 0.3;
+    private const int WarmRoundsMax = 20;
 
     public string Name => hasService ? "replicas-services" : "replicas-throughput";
 
@@ -32,12 +32,7 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
             await servers.RequireStoreAsync("store");
             await (hasService ? servers.RequireStoreAsync("store-depot", which: 1) : Task.CompletedTask);
             report.Progress($"{Name}: warming up");
-            for (int round = 0; round < (ReplicaServers.IsQuick ? 1 : 5); round++)
-            {
-                int clients = round == 0 ? 1 : WarmClients;
-                await Task.WhenAll(RateAsync(store, WarmSeconds, clients), RateAsync(directory, WarmSeconds, clients));
-            }
-
+            await Task.WhenAll(RateAsync(store, WarmSeconds, 1), RateAsync(directory, WarmSeconds, 1));
             foreach (int clients in (int[])[1, 8, 64])
             {
                 report.Progress($"{Name}: {DbFigures.Clients(clients)}");
@@ -45,8 +40,8 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
                     $"two {(hasService ? "services" : "databases")}, {DbFigures.Clients(clients)}", "a second",
                     "directory");
                 double seconds = ReplicaServers.IsQuick ? WarmSeconds : clients > 8 ? 2 * TurnSeconds : TurnSeconds;
-                await Task.WhenAll(RateAsync(store, 4 * seconds, clients), RateAsync(directory, 4 * seconds, clients));
-                for (int pair = 0; pair < (ReplicaServers.IsQuick ? 1 : 13); pair++)
+                await WarmUpAsync(all, [store, directory], clients);
+                for (int pair = 0; pair < (ReplicaServers.IsQuick ? 1 : 21); pair++)
                 {
                     cancellation.ThrowIfCancellationRequested();
                     await figure.AddAsync(
@@ -61,6 +56,21 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
             all.Reverse(); // callers first
             all.ForEach(process => process.Dispose());
         }
+    }
+
+    /// <summary>Runs the load until the JIT compilers of all processes are nearly idle.</summary>
+    private static async Task WarmUpAsync(List<ChildProcess> all, ChildProcess[] callers, int clients)
+    {
+        double before = double.MinValue, now = await JitSecondsAsync();
+        for (int left = ReplicaServers.IsQuick ? 1 : WarmRoundsMax; left > 0 && now - before > IdleJitSeconds; left--)
+        {
+            await Task.WhenAll(callers.Select(caller => RateAsync(caller, WarmSeconds, clients)));
+            (before, now) = (now, await JitSecondsAsync());
+        }
+
+        async Task<double> JitSecondsAsync() =>
+            (await Task.WhenAll(all.Select(process => process.AskAsync(ReplicaPart.JitTime))))
+            .Sum(line => double.Parse(line, CultureInfo.InvariantCulture));
     }
 
     private static async Task<double> RateAsync(ChildProcess process, double seconds, int clients) => LoadResult.OfLine(
