@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Demo;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Bench.TwoNode;
 
 /// <summary>Two nodes with their logs in three local members of etcd, and two with directories, taking turns.</summary>
 internal sealed class ClusterBenchmark : IBenchmark
 {
-    private const int Clients = 64, Seconds = 2, WarmUpRounds = 7, Rounds = 5, LeaseSeconds = 5;
+    private const int Clients = 64, Seconds = 2, WarmUpRounds = 7, Rounds = 5, LeaseSeconds = 5, SettleMs = 100;
 
     private readonly Stack<IDisposable> _started = [];
 
@@ -76,12 +77,26 @@ internal sealed class ClusterBenchmark : IBenchmark
             Interlocked.Increment(ref committed);
         });
         await Until.TrueAsync(() => committed > 1_000, "the load runs");
+
+        // Transactions move in batches, so at some moments none is in doubt. A pause finds one at which some are.
+        using Process process = Process.GetProcessById(coordinator.Id);
+        long pausedAt = 0;
+        await Until.TrueAsync(
+            async () =>
+            {
+                await ChildProcess.SignalAsync(process, "CONT");
+                await Task.Delay(SettleMs, cancel);
+                pausedAt = Stopwatch.GetTimestamp();
+                await ChildProcess.SignalAsync(process, "STOP");
+                await Task.Delay(SettleMs, cancel);
+                return (await osaka.ActionsAsync(null, false, Clients, cancel)).Items
+                    .Any(one => one.Outcome == Outcome.InDoubt);
+            },
+            "a branch is in doubt");
         coordinator.Kill();
-        long killedAt = Stopwatch.GetTimestamp();
         await Until.TrueAsync(
             async () => (await osaka.ActionsAsync(null, false, 1, cancel)).Items is [], "osaka has ended all branches");
-        return Stopwatch.GetElapsedTime(killedAt) is { TotalSeconds: > 1 } locked ? locked
-            : throw new InvalidOperationException("No branch was in doubt at the kill. Run the benchmark again.");
+        return Stopwatch.GetElapsedTime(pausedAt);
     }
 
     /// <summary>Returns the manager of tokyo.</summary>
