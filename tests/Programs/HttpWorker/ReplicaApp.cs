@@ -14,7 +14,9 @@ internal static class ReplicaApp
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(args);
         builder.Logging.ClearProviders().AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace)
             .AddFilter("Microsoft", LogLevel.Warning).AddFilter("System", LogLevel.Warning);
-        builder.Services.AddCcr(ccr => ccr.AddPostgreSql("own").UseLogInDatabase("own"));
+        builder.Services.AddCcr(ccr =>
+            (builder.Configuration["Etcd"] is { Length: > 0 } etcd ? ccr.UseCluster(etcd) : ccr.UseLogInDatabase("own"))
+            .AddPostgreSql("own"));
         WebApplication app = builder.Build();
         app.MapPost("/add/{row:int}", AddAsync);
         app.MapPost("/sell/{row:int}", async (int row, CcrRuntime ccr, IHttpClientFactory clients) =>

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.Clustering.Tests;
 
-/// <summary>The branches in PostgreSQL of a lost node, and of a lost replica.</summary>
+/// <summary>The database branches of a lost node, and of a lost replica.</summary>
 [Needs("postgres")]
 public sealed class DatabaseTests(ITestOutputHelper output) : NodeTest(output)
 {
@@ -53,6 +53,33 @@ public sealed class DatabaseTests(ITestOutputHelper output) : NodeTest(output)
         Assert.True(await Record.ExceptionAsync(() => commit) is TransactionException);
         await Until.TrueAsync(async () => await Record.ExceptionAsync(() => InsertAsync(first, 3)) is null, "a slot");
         await Task.WhenAll(Names.Select(name => RowsAsync(server, name, "3")));
+    }
+
+    /// <summary>MariaDB lets nobody else finish a prepared branch while its session lives.</summary>
+    [Fact]
+    [Needs("mariadbd")]
+    public async Task The_branches_in_MariaDB_of_a_replica_that_is_cut_off_are_rolled_back()
+    {
+        await NewEtcd().StartAsync();
+        await using MariaDbInstance server = await MariaDbInstance.StartNewAsync();
+        await server.ExecuteAsync(string.Concat(
+            Names.Select(name => $"CREATE DATABASE {name}; CREATE TABLE {name}.t (id int PRIMARY KEY);")));
+        await using CcrRuntime first = await ReplicaAsync(Proxy.Forward(Etcd)), second = await ReplicaAsync(Etcd.Urls);
+        await ShownAsync(@"(?s)-r1\t.*running.*-r2\t.*running");
+        await InsertAsync(first, 1);
+
+        Task commit = Task.Run(() => InsertAsync(first, 2, () => Proxy.BlocksRequests = true));
+        await ShownAsync("the lease of .* has expired");
+        await InsertAsync(second, 2); // it needs the locks of the prepared branches
+        Proxy.Heal();
+
+        await Assert.ThrowsAnyAsync<TransactionException>(() => commit);
+        Assert.Equal("2", await server.ScalarAsync("SELECT count(*) FROM orders.t JOIN stock.t USING (id)"));
+
+        Task<CcrRuntime> ReplicaAsync(string etcd) => CcrRuntime.StartAsync(ccr => Names
+            .Aggregate(ccr, (builder, name) => builder.AddMariaDb(name, server.ConnectionString(name)))
+            .UseName("etcd-maria").DecideInLog().UseLoggerFactory(NullLoggerFactory.Instance)
+            .UseCluster($"{etcd}/shop"));
     }
 
     private async Task<PostgreSqlCluster> StartServersAsync()

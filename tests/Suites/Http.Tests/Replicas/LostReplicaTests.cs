@@ -53,6 +53,23 @@ public sealed class LostReplicaTests(World world, ITestOutputHelper output) : Re
         await ExpectAsync(row, 1, 1);
     }
 
+    [Theory]
+    [InlineData(Decided, 1)]
+    [InlineData("before-force:log-commit", 0)]
+    [Needs("etcd")]
+    public async Task Both_die_with_their_logs_in_etcd_and_new_replicas_finish(string failpoint, int rows)
+    {
+        await UseEtcdAsync();
+        (LoadBalancer nginx, int row) = await LoseBothAsync(failpoint);
+
+        WebApplication caller = await StartCallerAsync(nginx.Address);
+        await StartServiceAsync(nginx.Ports[1]);
+
+        await ExpectAsync(row, rows, rows);
+        await SellAsync(caller, nginx.Address);
+        Assert.Equal("0", await AskAsync(Depot, "SELECT count(*) FROM pg_tables WHERE tablename = 'slots'"));
+    }
+
     /// <summary>The caller's log has no record, so its slot is freed before the service asks.</summary>
     [Fact]
     public async Task Both_die_and_a_free_slot_gets_an_owner_to_say_rollback()

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Databases.Testing;
+using Ccr.Demo;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -21,6 +22,7 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
     private static int s_databases;
     private readonly List<IAsyncDisposable> _parts = [];
     private readonly List<WebApplication> _apps = [];
+    private LocalEtcd? _etcd;
     private int _row;
 
     protected string Shop { get; private set; } = "";
@@ -41,6 +43,7 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
             await part.DisposeAsync();
         }
 
+        _etcd?.Dispose();
         Log.All.ToList().ForEach(output.WriteLine);
     }
 
@@ -55,6 +58,9 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
         command.CommandText = $"INSERT INTO t VALUES ({row})";
         await command.ExecuteNonQueryAsync();
     }
+
+    /// <summary>Replicas that start from now on keep their logs in etcd.</summary>
+    protected Task UseEtcdAsync() => (_etcd = new LocalEtcd(1)).StartAsync();
 
     protected int NewRow() => Interlocked.Increment(ref _row);
 
@@ -78,7 +84,7 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
     protected string[] SettingsOf(string application, string database, int port = 0) =>
     [
         $"--urls=http://127.0.0.1:{port}", $"--Ccr:Application={application}",
-        $"--ConnectionStrings:own={world.Cluster.ConnectionString(database)}",
+        $"--ConnectionStrings:own={world.Cluster.ConnectionString(database)}", $"--Etcd={_etcd?.Urls}",
     ];
 
     /// <summary>POST /add/ROW inserts the row, and responds with the port of the replica that has done it.</summary>
@@ -191,8 +197,9 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(settings);
         builder.Logging.ClearProviders().AddProvider(Log);
-        builder.Services.AddCcr(ccr => ccr.AddPostgreSql("own"));
-        builder.Configuration["Ccr:LogDatabase"] = builder.Configuration["Ccr:LogFolder"] is null ? "own" : null;
+        builder.Services.AddCcr(ccr => (_etcd is null ? ccr : ccr.UseCluster(_etcd.Urls)).AddPostgreSql("own"));
+        builder.Configuration["Ccr:LogDatabase"] =
+            _etcd is null && builder.Configuration["Ccr:LogFolder"] is null ? "own" : null;
         add?.Invoke(builder);
         WebApplication app = builder.Build();
         map?.Invoke(app);
