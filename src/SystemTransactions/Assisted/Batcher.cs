@@ -1,3 +1,5 @@
+using Ccr.Resources.Xa;
+
 namespace Ccr.SystemTransactions;
 
 /// <summary>
@@ -113,6 +115,7 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
     private sealed class Seat(T one)
     {
         private readonly object _monitor = new();
+        private readonly TaskCompletionSource _told = new();
         private Call _call;
 
         public T One { get; } = one;
@@ -122,6 +125,7 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
             lock (_monitor)
             {
                 _call = call;
+                _told.TrySetResult();
                 Monitor.Pulse(_monitor);
             }
         }
@@ -130,13 +134,15 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
         {
             lock (_monitor)
             {
-                while (_call == Call.None)
+                if (_call == Call.None)
                 {
-                    Monitor.Wait(_monitor);
+                    Monitor.Wait(_monitor, Blocking.ShortWaitMs);
                 }
-
-                return _call;
             }
+
+            // The leader may need the thread pool, which replaces this thread quickly only if it waits for a task.
+            _told.Task.Wait(Timeout.Infinite);
+            return _call;
         }
     }
 }

@@ -11,10 +11,15 @@ namespace Ccr;
 /// The worker as a replica that goes on after errors. It answers each line with who decided, "transient", "in doubt" or
 /// "failed". In the mode "holds" it waits for another line, runs one more statement, and then completes the scope. In
 /// the mode "load" it writes rows from the given one on, and answers each with "ROW ANSWER". In the mode "steps" it
-/// waits for a line between two databases.
+/// waits for a line between two databases. In the mode "burst" several assisted scopes end at the same time.
 /// </summary>
 internal sealed class Replica(CcrRuntime ccr, IConfiguration settings, string mode, Func<object?> decider)
 {
+    private const int BurstScopes = 6;
+
+    private readonly TaskCompletionSource _burst = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _written;
+
     public async Task RunAsync()
     {
         ThreadPool.SetMinThreads(8, 8); // the end of a scope blocks its thread
@@ -35,7 +40,8 @@ internal sealed class Replica(CcrRuntime ccr, IConfiguration settings, string mo
                 })));
             }
 
-            Console.WriteLine(await TryAsync(row, databases));
+            IEnumerable<int> rows = Enumerable.Range(row, mode == "burst" ? BurstScopes : 1);
+            Console.WriteLine(string.Join(' ', await Task.WhenAll(rows.Select(one => TryAsync(one, databases)))));
         }
     }
 
@@ -70,7 +76,7 @@ internal sealed class Replica(CcrRuntime ccr, IConfiguration settings, string mo
     private async Task WriteAsync(int row, string[] databases)
     {
         using TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled);
-        bool isAssisted = mode == "assisted";
+        bool isAssisted = mode is "assisted" or "burst";
         if (isAssisted)
         {
             await ccr.AssistAsync(databases);
@@ -95,6 +101,12 @@ internal sealed class Replica(CcrRuntime ccr, IConfiguration settings, string mo
             Console.WriteLine("holding");
             _ = Console.ReadLine();
             await more.ExecuteScalarAsync();
+        }
+
+        if (mode == "burst")
+        {
+            _ = Interlocked.Increment(ref _written) == BurstScopes && _burst.TrySetResult();
+            await _burst.Task;
         }
 
         scope.Complete();

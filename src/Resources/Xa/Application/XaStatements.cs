@@ -35,7 +35,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     /// <summary>A library gets a driver's connection on the session. Its statements take no turns.</summary>
     public void Lend(DbConnection lent)
     {
-        _free.Wait(Timeout.Infinite);
+        Blocking.Enter(_free);
         try
         {
             Blocking.Run(WaitForTransactionAsync(owner: null, CancellationToken.None));
@@ -55,7 +55,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         TStatement statement, Func<TStatement, T> execute, IStatementOwner? owner, ManagedStatement? by)
     {
         branch?.ThrowUnlessActive();
-        _free.Wait(Timeout.Infinite);
+        Blocking.Enter(_free);
         try
         {
             Blocking.Run(WaitForTransactionAsync(owner, CancellationToken.None));

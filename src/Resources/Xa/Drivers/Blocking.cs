@@ -9,9 +9,18 @@ namespace Ccr.Resources.Xa;
 internal static class Blocking
 {
     /// <summary>After this time the work may be waiting for a thread of the pool.</summary>
-    private const int ShortWaitMs = 10;
+    public const int ShortWaitMs = 10;
 
     public static void Run(Task work) => Run(WithResultAsync(work));
+
+    /// <summary>Takes a semaphore whose holder may need the thread pool.</summary>
+    public static void Enter(SemaphoreSlim semaphore)
+    {
+        if (!semaphore.Wait(ShortWaitMs))
+        {
+            Run(semaphore.WaitAsync());
+        }
+    }
 
     public static T Run<T>(ValueTask<T> work)
     {
