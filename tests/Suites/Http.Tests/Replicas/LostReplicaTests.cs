@@ -1,4 +1,5 @@
 using Ccr.Databases.Testing;
+using Ccr.Demo;
 using Microsoft.AspNetCore.Builder;
 using Xunit.Abstractions;
 
@@ -59,7 +60,7 @@ public sealed class LostReplicaTests(World world, ITestOutputHelper output) : Re
     [Needs("etcd")]
     public async Task Both_die_with_their_logs_in_etcd_and_new_replicas_finish(string failpoint, int rows)
     {
-        await UseEtcdAsync();
+        await UseAsync(new LocalEtcd(1));
         (LoadBalancer nginx, int row) = await LoseBothAsync(failpoint);
 
         WebApplication caller = await StartCallerAsync(nginx.Address);

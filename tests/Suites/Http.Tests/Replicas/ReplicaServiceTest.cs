@@ -59,8 +59,8 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
         await command.ExecuteNonQueryAsync();
     }
 
-    /// <summary>Replicas that start from now on keep their logs in etcd.</summary>
-    protected Task UseEtcdAsync() => (_etcd = new LocalEtcd(1)).StartAsync();
+    /// <summary>Replicas that start from now on keep their logs in this etcd, which ends with the test.</summary>
+    private protected Task UseAsync(LocalEtcd etcd) => (_etcd = etcd).StartAsync();
 
     protected int NewRow() => Interlocked.Increment(ref _row);
 
