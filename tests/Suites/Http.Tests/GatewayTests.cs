@@ -1,9 +1,7 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Http.Resilience;
@@ -23,6 +21,7 @@ public abstract partial class GatewayTests(World world, bool byAddCcr) : IAsyncL
     private readonly int _row = world.NewRow();
     private readonly TaskCompletionSource _atWork = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly AbortWatch _watch = new();
     private string _name = world.NewName("osaka");
     private WebApplication _service = null!;
     private Gateways _gateways = null!;
@@ -117,17 +116,11 @@ public abstract partial class GatewayTests(World world, bool byAddCcr) : IAsyncL
     public async Task An_attempt_that_times_out_is_finished_for_the_retry()
     {
         using CancellationTokenSource timeout = new();
-        _first = (http, next) =>
-        {
-            http.Features.GetRequiredFeature<IConnectionLifetimeFeature>().ConnectionClosed
-                .Register(() => _gate.TrySetResult());
-            return next(http);
-        };
         _endpoint = async http =>
         {
             await TestService.AddAsync(world.Stock, _row, http.RequestAborted);
             _atWork.SetResult();
-            await _gate.Task;
+            await _watch.Aborted.WaitAsync(Limit);
             await http.Response.WriteAsJsonAsync("done"); // writes nothing once the request is aborted
         };
         _gateways.Handle = attempt => attempt.Number == 1 ? TimeOutAsync(attempt) : attempt.PassAsync();
@@ -246,6 +239,7 @@ public abstract partial class GatewayTests(World world, bool byAddCcr) : IAsyncL
         _ = byAddCcr
             ? builder.Services.AddCcr(ccr => ccr.UseNode(node).ServeAs(name))
             : builder.Services.AddCcrService(options => (options.Name, options.NodeData) = (name, node));
+        _watch.AddTo(builder.Services);
         WebApplication app = builder.Build();
         app.Use((http, next) => _first(http, next));
         if (!byAddCcr)
