@@ -23,11 +23,11 @@ public sealed class Gate : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    /// <summary>Ends when a statement with these words was sent. It never arrives, nor does a later such one.</summary>
-    public Task SwallowAsync(string words) => Set(new Trap(words, Arrives: false));
+    /// <summary>Ends when a statement with any of these words was sent. No such statement arrives.</summary>
+    public Task SwallowAsync(params string[] words) => Set(new Trap(words, Arrives: false));
 
     /// <summary>A statement with these words is carried out, and its connection breaks before the answer.</summary>
-    public Task LoseAnswerAsync(string words) => Set(new Trap(words, Arrives: true));
+    public Task LoseAnswerAsync(string words) => Set(new Trap([words], Arrives: true));
 
     /// <summary>Ends all connections, and takes no more.</summary>
     public void Shut()
@@ -86,7 +86,7 @@ public sealed class Gate : IDisposable
 
         bool Passes(string sent)
         {
-            if (_trap is not { } trap || !sent.Contains(trap.Words, StringComparison.Ordinal))
+            if (_trap is not { } trap || !trap.Words.Any(words => sent.Contains(words, StringComparison.Ordinal)))
             {
                 return true;
             }
@@ -96,7 +96,7 @@ public sealed class Gate : IDisposable
         }
     }
 
-    private sealed record Trap(string Words, bool Arrives)
+    private sealed record Trap(string[] Words, bool Arrives)
     {
         public TaskCompletionSource Sprung { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
