@@ -9,7 +9,7 @@ where dotnet >nul 2>nul || (
   exit /b 2
 )
 set "PROJECT="
-if /i "%COMMAND%"=="demo" set "PROJECT=src\Demo"
+if /i "%COMMAND%"=="demo" set "PROJECT=demo\Program"
 if /i "%COMMAND%"=="up" set "PROJECT=src\Node"
 if /i "%COMMAND%"=="ctl" set "PROJECT=src\Ccrctl"
 if "%PROJECT%"=="" (

@@ -4,7 +4,7 @@
 # runs have left does not.
 changed() {
   [ -f "$1" ] || return 0
-  [ -n "$(find src asn1 bench samples tests eng Ccr.sln Directory.* global.json \
+  [ -n "$(find src asn1 bench demo samples tests eng Ccr.sln Directory.* global.json \
     -path "tests/*.md" -prune \
     -o -newer "$1" -print 2>/dev/null | head -n 1)" ]
 }

@@ -61,7 +61,7 @@ analyze() {
 lint_csharp() {
   check "C# analyzers" analyze
   check "dotnet format whitespace" \
-    dotnet format whitespace . --folder --verify-no-changes --include src tests bench samples
+    dotnet format whitespace . --folder --verify-no-changes --include src tests bench demo samples
   check "dotnet format style" env Configuration=Release DOTNET_TieredPGO=0 \
     dotnet format style Ccr.sln --no-restore --verify-no-changes --diagnostics IMPORTS
 }

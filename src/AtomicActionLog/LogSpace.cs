@@ -11,10 +11,6 @@ internal sealed class LogSpace(long limitBytes, LogGeometry geometry)
 {
     private const int GainPart = 16;
 
-    /// <summary>Octets on the disk.</summary>
-    internal static long UsedBy(long tail, int firstSegment, LogGeometry geometry) =>
-        tail - geometry.StartOf(firstSegment);
-
     /// <summary>With more live bytes, new actions are refused.</summary>
     internal long LiveBytesMax => limitBytes / 4;
 

@@ -11,8 +11,6 @@ internal sealed class TokenReader(string module, List<Token> tokens)
 
     internal Token Peek => tokens[_at];
 
-    internal Token PeekAt(int ahead) => tokens[int.Min(_at + ahead, tokens.Count - 1)];
-
     internal Token Next()
     {
         Token token = tokens[_at];

@@ -130,15 +130,6 @@ internal sealed class SessionTable(TimeProvider time)
         }
     }
 
-    /// <summary>Closes all.</summary>
-    public void CloseAll(string reason)
-    {
-        foreach (Session session in _sessions.Values)
-        {
-            session.Connection.Close(reason);
-        }
-    }
-
     private bool TryMove(Session session, SessionPlace place, int most)
     {
         lock (_lock)

@@ -1,4 +1,5 @@
 using System.Text;
+using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;

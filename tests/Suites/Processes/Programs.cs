@@ -19,7 +19,7 @@ internal static class Programs
     public static string Root { get; } = ThisBuild.RepositoryRoot;
 
     /// <summary>Runs a program of src to its end.</summary>
-    /// <param name="folder">Its project's folder in src: "Demo".</param>
+    /// <param name="folder">Its project's directory in src, or "Demo".</param>
     /// <param name="workingFolder">Where it runs.</param>
     /// <param name="args">Its arguments.</param>
     public static async Task<Finished> RunAsync(string folder, string workingFolder, params string[] args)
@@ -56,7 +56,8 @@ internal static class Programs
     /// <summary>bin/PROJECT/CONFIGURATION/ASSEMBLY.dll, beside bin/Ccr.Processes/CONFIGURATION.</summary>
     public static string PathOf(string folder)
     {
-        string project = Directory.GetFiles(Path.Combine(Root, "src", folder), "*.csproj").Single();
+        string directory = Path.Combine(Root, folder == "Demo" ? "demo/Program" : $"src/{folder}");
+        string project = Directory.GetFiles(directory, "*.csproj").Single();
         Match assembly = Regex.Match(File.ReadAllText(project), "<AssemblyName>(.*)</AssemblyName>");
         string here = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
         string bin = Path.GetDirectoryName(Path.GetDirectoryName(here))!;

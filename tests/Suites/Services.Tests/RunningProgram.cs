@@ -16,7 +16,7 @@ internal sealed class RunningProgram : IDisposable
         string name, string folder, string[] args, params (string Name, string Value)[] environment)
     {
         string library = Path.Combine(AppContext.BaseDirectory, name + ".dll");
-        string native = Environment.GetEnvironmentVariable("CCR_NATIVE") ?? ""; // as in src/Demo
+        string native = Environment.GetEnvironmentVariable("CCR_NATIVE") ?? ""; // as in demo/Processes
         string[] command = native.Length == 0 ? ["dotnet", library] : [Path.Combine(native, name)];
         ProcessStartInfo start = new(command[0], [.. command[1..], .. args])
         {

@@ -6,7 +6,7 @@ public sealed class StyleTests
     private static IEnumerable<SourceFile> Written => Repository.Files.Where(f => !f.IsIn("tests/Suites/Tidy"));
 
     private static IEnumerable<SourceFile> Product =>
-        Repository.CSharp.Where(f => f.IsIn("src") || f.IsIn("bench") || f.IsIn("samples"));
+        Repository.CSharp.Where(f => f.IsIn("src") || f.IsIn("demo") || f.IsIn("bench") || f.IsIn("samples"));
 
     [Fact]
     public void Lines_fit_120_columns() => Finding.None(Repository.Files.SelectMany(StyleRules.LongLines));

@@ -9,7 +9,7 @@ namespace Ccr.Tidy;
 public sealed partial class VisibleTypesTests
 {
     /// <summary>Executables, and libraries that no application gets with the package Ccr.</summary>
-    private static readonly string[] Exempt = ["Artemis", "Asn1", "Ccrctl", "Demo", "Node", "Services"];
+    private static readonly string[] Exempt = ["Artemis", "Asn1", "Ccrctl", "Node", "Services"];
 
     private static readonly string[] Visible =
     [

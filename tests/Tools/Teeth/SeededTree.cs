@@ -16,7 +16,7 @@ internal sealed class SeededTree(string repository, string root)
 
     private static readonly string[] Folders =
         ["src", "asn1", "eng", "tests/Libraries", "tests/Suites/AtomicActions.Tests", "tests/Suites/LogDamage",
-            "tests/Tools/Simulation"];
+            "tests/Tools/Simulation", "demo/Processes"];
 
     private static readonly string[] Files =
         ["Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "global.json"];

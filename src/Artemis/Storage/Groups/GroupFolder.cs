@@ -238,8 +238,6 @@ public sealed partial class GroupFolder
 
     internal string PlanOf(int innerPid) => Path.Combine(Plans, innerPid.ToString(CultureInfo.InvariantCulture));
 
-    internal void NoMember() => File.Delete(MemberFile);
-
     private static string? TooLong(string socket) => Encoding.UTF8.GetByteCount(socket) > SocketBytesMax
         ? $"'{socket}' is longer than the {SocketBytesMax} bytes that a socket path allows. Choose a shorter --dir."
         : null;

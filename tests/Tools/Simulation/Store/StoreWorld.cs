@@ -1,3 +1,4 @@
+using Ccr.CcrManager;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 

@@ -1,6 +1,6 @@
 using Ccr.Client;
 
-namespace Ccr.Resources.Databases;
+namespace Ccr.CcrManager;
 
 /// <summary>
 /// A temporary directory for a manager's trace and its socket, through which ccrctl reaches it. Where none can be

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Resources.Databases;
