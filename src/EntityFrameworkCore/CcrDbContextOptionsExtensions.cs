@@ -15,7 +15,8 @@ public static class CcrDbContextOptionsExtensions
     /// </summary>
     /// <param name="options">Options with a provider: call UseNpgsql() or UseMySql(version) first.</param>
     /// <param name="database">
-    /// For example CcrRuntime.Database("orders"). It replaces any connection string given to the provider.
+    /// For example CcrRuntime.Database("orders"). It replaces a connection string that the provider was given before.
+    /// A later choice of database replaces it in turn.
     /// </param>
     /// <exception cref="InvalidOperationException">No relational provider was chosen before.</exception>
     public static DbContextOptionsBuilder UseCcr(this DbContextOptionsBuilder options, XaDatabase database)
@@ -28,7 +29,7 @@ public static class CcrDbContextOptionsExtensions
                 "UseCcr must come after the provider: write options.UseNpgsql().UseCcr(database), or "
                 + "options.UseMySql(version).UseCcr(database).");
 
-        CcrOptionsExtension ccr = CcrOptionsExtension.For(database);
+        CcrOptionsExtension ccr = CcrOptionsExtension.For(database, provider, options.Options);
         IDbContextOptionsBuilderInfrastructure builder = options;
         builder.AddOrUpdateExtension(provider.WithConnectionString(null).WithConnection(ccr.Placeholder));
         builder.AddOrUpdateExtension(ccr);

@@ -1,43 +1,69 @@
+using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Runtime.CompilerServices;
 using Ccr.Resources.Xa;
+using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.EntityFrameworkCore;
 
-/// <summary>Wraps two services of the provider: the context's connection, and the creator of the database.</summary>
+/// <summary>Wraps the provider's services for the connection, for creating the database, and for retries.</summary>
 internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptionsExtension
 {
     private static readonly ConditionalWeakTable<XaDatabase, CcrOptionsExtension> Known = [];
 
-    public XaDatabase Database => database;
+    private readonly ConcurrentDictionary<string, bool> _warnings = new();
 
-    /// <summary>
-    /// The connection in the options. No context opens it. It makes the provider clone the live one, with its password,
-    /// to create or drop the database.
-    /// </summary>
-    public DbConnection Placeholder => field ??= Source.CreateConnection();
+    public XaDatabase Database => Source.Database;
 
-    public DbDataSource Source { get; } = database.CreateDataSource();
+    /// <summary>The connection in the options. No context opens it. If it is gone, a later call has chosen.</summary>
+    public DbConnection Placeholder { get; } = JoiningDataSource.Of(database).CreateConnection();
+
+    public JoiningDataSource Source { get; } = JoiningDataSource.Of(database);
+
+    /// <summary>True if the provider was given another database before UseCcr.</summary>
+    public bool ReplacesAnother { get; private init; }
 
     /// <inheritdoc/>
     public DbContextOptionsExtensionInfo Info => field ??= new ExtensionInfo(this);
 
+    private CcrOptionsExtension Replacing => field ??= new(Database) { ReplacesAnother = true };
+
     /// <summary>AddDbContext builds its options for each request.</summary>
-    public static CcrOptionsExtension For(XaDatabase database) => Known.GetValue(database, static one => new(one));
+    public static CcrOptionsExtension For(
+        XaDatabase database, RelationalOptionsExtension provider, IDbContextOptions options)
+    {
+        CcrOptionsExtension usual = Known.GetValue(database, static one => new(one));
+        string? earlier = ContextConnection.SourceIn(provider)?.ConnectionString ?? provider.ConnectionString
+            ?? (provider.Connection == options.FindExtension<CcrOptionsExtension>()?.Placeholder
+                ? null
+                : provider.Connection?.ConnectionString);
+        try
+        {
+            return string.IsNullOrWhiteSpace(earlier) || usual.Source.Find(earlier) == usual.Source
+                ? usual
+                : usual.Replacing;
+        }
+        catch (ArgumentException)
+        {
+            return usual; // it is no connection string of this driver, so it names no other database
+        }
+    }
+
+    public bool IsFirst(string warning) => _warnings.TryAdd(warning, true);
 
     /// <summary>The services are shared by contexts of different databases, so they ask each for its options.</summary>
     public void ApplyServices(IServiceCollection services)
     {
+        services.AddScoped<ContextConnection>();
+        Wrap<IInterceptors>(services, static (context, interceptors) => new ContextInterceptors(context, interceptors));
         Wrap<IRelationalConnection>(services, static (context, connection) =>
-        {
-            connection.SetDbConnection(Of(context).Source.CreateConnection(), contextOwnsConnection: true);
-            return connection;
-        });
+            context.GetRequiredService<ContextConnection>().Attach(connection));
         Wrap<IRelationalDatabaseCreator>(
-            services, static (context, creator) => new DriverDatabaseCreator(context, creator, Of(context).Database));
+            services, static (context, creator) => new DriverDatabaseCreator(context, creator, Of(context)));
+        Wrap<IExecutionStrategyFactory>(services, static (_, factory) => new RetryingStrategy.Factory(factory));
     }
 
     /// <inheritdoc/>

@@ -1,71 +1,90 @@
+using System.Data.Common;
 using System.Reflection;
 using Ccr.Resources.Xa;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Finds, creates and drops the database over a connection of the driver's own class, to which providers cast. None of
-/// this can be part of a transaction. Tables are handled over the context's connection.
+/// Finds, creates and drops the database that the context queries. Providers cast the connection to the driver's class
+/// for that, so a joining connection is replaced by one. Tables are handled over the context's connection.
 /// </summary>
 /// <param name="context">The services of the context.</param>
 /// <param name="provider">The provider's creator, on the context's connection.</param>
-/// <param name="database">The database.</param>
+/// <param name="ccr">What UseCcr was given.</param>
 internal sealed class DriverDatabaseCreator(
-    IServiceProvider context, IRelationalDatabaseCreator provider, XaDatabase database)
+    IServiceProvider context, IRelationalDatabaseCreator provider, CcrOptionsExtension ccr)
     : RelationalDatabaseCreator(context.GetRequiredService<RelationalDatabaseCreatorDependencies>())
 {
+    /// <summary>The connection of the last Exists, whose string an interceptor may have changed on opening.</summary>
+    private (DbConnection Driver, JoiningConnection For, string ConnectionString)? _probed;
+
+    private IRelationalCommand? TableQuery => ccr.Database.Dialect.ApplicationTableQuery is { } sql
+        ? context.GetRequiredService<IRawSqlCommandBuilder>().Build(sql)
+        : null;
+
+    private RelationalCommandParameterObject OnContext => new(
+        Dependencies.Connection, null, null, Dependencies.CurrentContext.Context, Dependencies.CommandLogger,
+        CommandSource.Migrations);
+
     /// <inheritdoc/>
     public override bool Exists()
     {
-        using IRelationalConnection connection = Connect();
+        using IRelationalConnection? connection = Connect(isNew: true);
         return CreatorOn(connection).Exists();
     }
 
     /// <inheritdoc/>
     public override async Task<bool> ExistsAsync(CancellationToken cancellationToken = default)
     {
-        using IRelationalConnection connection = Connect();
+        using IRelationalConnection? connection = Connect(isNew: true);
         return await CreatorOn(connection).ExistsAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public override void Create()
     {
-        using IRelationalConnection connection = Connect();
+        using IRelationalConnection? connection = Connect();
         CreatorOn(connection).Create();
     }
 
     /// <inheritdoc/>
     public override async Task CreateAsync(CancellationToken cancellationToken = default)
     {
-        using IRelationalConnection connection = Connect();
+        using IRelationalConnection? connection = Connect();
         await CreatorOn(connection).CreateAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public override void Delete()
     {
-        ClearPool();
-        using IRelationalConnection connection = Connect();
+        BeforeDelete();
+        using IRelationalConnection? connection = Connect();
         CreatorOn(connection).Delete();
     }
 
     /// <inheritdoc/>
     public override async Task DeleteAsync(CancellationToken cancellationToken = default)
     {
-        ClearPool();
-        using IRelationalConnection connection = Connect();
+        BeforeDelete();
+        using IRelationalConnection? connection = Connect();
         await CreatorOn(connection).DeleteAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <inheritdoc/>
-    public override bool HasTables() => provider.HasTables();
+    /// <summary>Ccr's own tables do not count.</summary>
+    public override bool HasTables() => provider.HasTables() && (TableQuery is not { } query
+        || Dependencies.ExecutionStrategy.Execute(() => query.ExecuteScalar(OnContext)) is not null);
 
     /// <inheritdoc/>
-    public override Task<bool> HasTablesAsync(CancellationToken cancellationToken = default) =>
-        provider.HasTablesAsync(cancellationToken);
+    public override async Task<bool> HasTablesAsync(CancellationToken cancellationToken = default) =>
+        await provider.HasTablesAsync(cancellationToken).ConfigureAwait(false) && (TableQuery is not { } query
+            || await Dependencies.ExecutionStrategy
+                .ExecuteAsync(cancel => query.ExecuteScalarAsync(OnContext, cancel), cancellationToken)
+                .ConfigureAwait(false) is not null);
 
     /// <inheritdoc/>
     public override void CreateTables() => provider.CreateTables();
@@ -77,20 +96,52 @@ internal sealed class DriverDatabaseCreator(
     /// <inheritdoc/>
     public override string GenerateCreateScript() => provider.GenerateCreateScript();
 
-    private IRelationalConnection Connect()
+    /// <summary>Null if the provider can use the context's own connection.</summary>
+    private IRelationalConnection? Connect(bool isNew = false)
     {
         IRelationalConnection own = Dependencies.Connection;
-        IRelationalConnection other = (IRelationalConnection)ActivatorUtilities.CreateInstance(context, own.GetType());
-        other.SetDbConnection(database.Source.CreateConnection(), contextOwnsConnection: true);
+        if (own.DbConnection is not JoiningConnection joining)
+        {
+            return null;
+        }
+
+        if (isNew || _probed?.For != joining || _probed.Value.ConnectionString != joining.ConnectionString)
+        {
+            _probed = (joining.CreateDriverConnection(), joining, joining.ConnectionString);
+        }
+
+        // With a connection in its options, the provider clones that one, with its password, to reach the server.
+        DbConnection driver = _probed.Value.Driver;
+        var dependencies = context.GetRequiredService<RelationalConnectionDependencies>();
+        DbContextOptions options = (DbContextOptions)dependencies.ContextOptions;
+        options = options.WithExtension(
+            RelationalOptionsExtension.Extract(options).WithConnectionString(null).WithConnection(driver));
+        IRelationalConnection other = (IRelationalConnection)ActivatorUtilities.CreateInstance(
+            context, own.GetType(), dependencies with { ContextOptions = options });
+        other.SetDbConnection(driver, contextOwnsConnection: false);
+        other.ConnectionString = driver.ConnectionString; // makes the provider forget any data source
         other.CommandTimeout = own.CommandTimeout;
         return other;
     }
 
-    private IRelationalDatabaseCreator CreatorOn(IRelationalConnection connection) =>
-        (IRelationalDatabaseCreator)ActivatorUtilities.CreateInstance(context, provider.GetType(), connection);
+    private IRelationalDatabaseCreator CreatorOn(IRelationalConnection? connection) => connection is null
+        ? provider
+        : (IRelationalDatabaseCreator)ActivatorUtilities.CreateInstance(context, provider.GetType(), connection);
 
-    /// <summary>The provider for PostgreSQL clears only the pools that it knows, and Ccr's is not among them.</summary>
-    private void ClearPool() => database.Source.GetType()
-        .GetMethod("Clear", BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic, Type.EmptyTypes)
-        ?.Invoke(database.Source, null);
+    private void BeforeDelete()
+    {
+        DbDataSource? pool = (Dependencies.Connection.DbConnection as JoiningConnection)?.Pool;
+        if (ccr.ReplacesAnother && pool == ccr.Database.Source)
+        {
+            throw new InvalidOperationException(
+                $"The provider was given one database, and UseCcr another ({ccr.Database.Name}), so nothing was "
+                + "dropped. Remove the provider's connection string, or give the same one to Ccr.");
+        }
+
+        // The provider for PostgreSQL clears only the pools that it knows, and Ccr's is not among them.
+        pool ??= ccr.Source.Find(Dependencies.Connection.DbConnection.ConnectionString)?.Database.Source;
+        pool?.GetType()
+            .GetMethod("Clear", BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic, Type.EmptyTypes)
+            ?.Invoke(pool, null);
+    }
 }

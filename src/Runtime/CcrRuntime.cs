@@ -30,6 +30,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
         _parts = new RunningParts(setup, lifetime);
         _started = new Lazy<Task<RunningParts>>(StartApart);
         Health = ApplicationHealth.MonitorOf(this);
+        Host = new DatabaseHost(setup.Databases.Values, () => PartsAsync(CancellationToken.None));
     }
 
     /// <summary>The session with the manager.</summary>
@@ -45,6 +46,8 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
     public string NodeFolder => Parts.Replica?.NodeFolder ?? Parts.Layout.Root;
 
     internal CcrSetup Setup { get; }
+
+    internal DatabaseHost Host { get; }
 
     /// <summary>What is wrong with the program's manager, log store and databases.</summary>
     internal HealthMonitor Health { get; }

@@ -45,6 +45,7 @@ public static class CcrServiceCollectionExtensions
         services.AddHostedService<CcrLifetime>();
         services.TryAddSingleton(provider => RuntimeOf(provider).Client);
         services.TryAddSingleton(provider => RuntimeOf(provider).Transactions);
+        services.AddSingleton(provider => RuntimeOf(provider).Host);
         services.AddKeyedSingleton(KeyedService.AnyKey, (provider, name) => RuntimeOf(provider).Database($"{name}"));
         services.AddHealthChecks().AddCheck<CcrHealthCheck>("ccr", tags: ["ready"]);
         services.AddSingleton(provider => ApplicationConsole.Create(provider));

@@ -9,6 +9,12 @@ namespace Ccr.Resources.Xa;
 /// </content>
 public abstract partial class XaDialect
 {
+    /// <summary>Null if connections that share a session share its settings too.</summary>
+    internal virtual SettingsSql? SessionSettings => null;
+
+    /// <summary>Returns a row if the database has a table or view that is not Ccr's. Null if unknown.</summary>
+    internal virtual string? ApplicationTableQuery => null;
+
     /// <summary>True where <see cref="DecisionTable"/> works: it can decide for others (ADR 0012).</summary>
     public virtual bool CanDecide => false;
 

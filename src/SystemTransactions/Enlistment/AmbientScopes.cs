@@ -27,7 +27,7 @@ internal static class AmbientScopes
                 CcrAmbient.AddSource(static () => Find(null));
                 XaActions.ActionOfScope = Find;
                 XaActions.BegunActionOfScope = FindBegun;
-                EfCoreCommands.ReportOthers(OnStockCommand);
+                EfCoreCommands.ReportTo(OnStockCommand, Warn);
             }
         }
     }
@@ -49,6 +49,16 @@ internal static class AmbientScopes
         }
     }
 
+    private static void Warn(XaDatabase database, string line)
+    {
+        CcrTransactions[] live = Volatile.Read(ref s_live);
+        (Array.Find(live, one => Serves(one, database)) ?? live.FirstOrDefault())?.Log(line);
+    }
+
+    private static bool Serves(CcrTransactions transactions, XaDatabase? database) => database is not null
+        && (transactions.Databases.Contains(database)
+            || (DatabaseHost.Of(database)?.Databases is [{ } first, ..] && transactions.Databases.Contains(first)));
+
     private static AtomicAction? FindBegun() =>
         Transaction.Current is { } scope && Array.Exists(Volatile.Read(ref s_live), one => one.Has(scope))
             ? Find(null)
@@ -63,7 +73,7 @@ internal static class AmbientScopes
         }
 
         CcrTransactions? owner = Array.Find(live, one => one.Has(transaction)) ?? (live.Length == 1 ? live[0] : null)
-            ?? (Array.FindAll(live, one => one.Databases.Contains(database)) is [{ } only] ? only : null);
+            ?? (Array.FindAll(live, one => Serves(one, database)) is [{ } only] ? only : null);
         return owner is null
             ? throw new InvalidOperationException(ErrorMessages.WhichOne)
             : Blocking.Run(owner.ActionAsync(transaction));

@@ -75,6 +75,15 @@ internal static class EnlistedDrivers
             ? new TransactionAbortedException(ErrorMessages.DriverWithoutAssist, reason)
             : reason);
 
+    /// <summary>When PREPARE fails, Npgsql may throw an error of its own cleanup instead of the server's.</summary>
+    public static void ExplainAssistedFailure(Transaction transaction) => Known?.ReplaceReason(transaction, reason =>
+        reason is NotSupportedException or InvalidOperationException && reason.Source == "Npgsql"
+            ? new TransactionAbortedException(
+                "A connection that Npgsql has enlisted could not prepare its transaction. A standby cannot do that: "
+                + "set Enlist=false in the connection string of a standby, and of any database that Assist does not "
+                + "name. The server's log has the cause.", reason)
+            : reason);
+
     /// <summary>
     /// Answers for connections of Npgsql whose first phase threw an exception: the runtime waits for their vote, and
     /// would never tell them that the transaction is rolled back. One that is at work will vote.

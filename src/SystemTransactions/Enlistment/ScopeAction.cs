@@ -120,6 +120,10 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         {
             EnlistedDrivers.ExplainFailure(Transaction);
         }
+        else
+        {
+            EnlistedDrivers.ExplainAssistedFailure(Transaction);
+        }
 
         _ = RollbackAsync(singlePhaseEnlistment, isAbrupt: !AbruptEnd.IsEndOfScope(Transaction));
     }

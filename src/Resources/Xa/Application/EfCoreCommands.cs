@@ -8,8 +8,8 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// Sees the commands that EF Core executes on a driver's connection, through its diagnostic events. A context that was
-/// given <see cref="XaDatabase.Source"/> would write outside the current transaction, so its writes are rejected. The
-/// source cannot do that itself: it is of the driver's class, and plain SQL on it is meant to run outside.
+/// given <see cref="XaDatabase.Source"/> writes outside the current transaction, which gets one warning. The
+/// source cannot see that itself: it is of the driver's class, and plain SQL on it is meant to run outside.
 /// </summary>
 internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
@@ -17,10 +17,12 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     private const string Executing = $"{EfCore}.Database.Command.CommandExecuting";
 
     private static readonly ConditionalWeakTable<DbDataSource, XaDatabase> Sources = [];
+    private static readonly ConditionalWeakTable<XaDatabase, object?> Warned = [];
     private static readonly Lazy<IDisposable> Subscription =
         new(static () => DiagnosticListener.AllListeners.Subscribe(new EfCoreCommands()));
 
     private static volatile Action<DbConnection, Transaction>? s_inScope;
+    private static volatile Action<XaDatabase, string>? s_warn;
 
     /// <summary>For a source whose enlisting Ccr has turned off, and not the application.</summary>
     public static void Guard(XaDatabase database)
@@ -29,10 +31,10 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         _ = Subscription.Value;
     }
 
-    /// <summary>Sets who is told of commands on other connections in a scope.</summary>
-    public static void ReportOthers(Action<DbConnection, Transaction> inScope)
+    /// <summary>Sets who is told of commands on other connections in a scope, and who logs warnings.</summary>
+    public static void ReportTo(Action<DbConnection, Transaction> inScope, Action<XaDatabase, string> warn)
     {
-        s_inScope = inScope;
+        (s_inScope, s_warn) = (inScope, warn);
         _ = Subscription.Value;
     }
 
@@ -57,13 +59,10 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
 
         if (DriverTraits.SourceOf(connection) is { } source && Sources.TryGetValue(source, out XaDatabase? database))
         {
-            if (JoinedBranch.IsWithinTransaction && Writes(value.Value) && !IsBranchSession(database, connection))
+            if (JoinedBranch.IsWithinTransaction && Writes(value.Value) && !IsBranchSession(database, connection)
+                && Warned.TryAdd(database, null))
             {
-                throw new InvalidOperationException(
-                    $"This DbContext uses the Source of {database.Name}, whose connections are outside every "
-                    + "transaction, so nothing was written. Register it with UseCcr of the package "
-                    + "Ccr.EntityFrameworkCore. To write outside the transaction on purpose, use "
-                    + "TransactionScopeOption.Suppress, or CcrAmbient.EnterNothing() in an action.");
+                Warn(database);
             }
         }
         else if (scope is not null)
@@ -94,6 +93,23 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         {
             scope = null;
             return false;
+        }
+    }
+
+    private static void Warn(XaDatabase database)
+    {
+        string line = $"A DbContext has written through the Source of {database.Name} during a transaction. That "
+            + "write is not managed by Ccr. To make it part of the transaction, register the context with UseCcr of "
+            + "the package Ccr.EntityFrameworkCore. If it is meant so, use TransactionScopeOption.Suppress. This is "
+            + "logged once.";
+        if (s_warn is { } warn)
+        {
+            warn(database, line);
+        }
+        else
+        {
+            XaActions.BegunAction?.Client.Log(line);
+            CcrAmbient.Branch?.ServerOptions.Log?.Invoke(line);
         }
     }
 

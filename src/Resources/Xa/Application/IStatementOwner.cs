@@ -15,6 +15,9 @@ internal interface IStatementOwner
     /// <summary>True if it never works within another connection's transaction, nor another within its own.</summary>
     bool IsStrict => false;
 
+    /// <summary>Its settings in the branch that it has joined; null for the branch's own connection.</summary>
+    ConnectionSettings? Settings => null;
+
     /// <summary>Where a statement is executed now. Throws if that would be the wrong transaction.</summary>
     StatementRoute RouteFor(ManagedStatement statement);
 

@@ -1,3 +1,4 @@
+using System.Data;
 using System.Transactions;
 using Ccr.Client;
 
@@ -6,14 +7,23 @@ namespace Ccr.Resources.Xa;
 /// <summary>The branch that a <see cref="JoiningConnection"/> has joined, and the transaction that it is in.</summary>
 /// <param name="connection">The branch's connection.</param>
 /// <param name="scope">The transaction of a TransactionScope; null for an entered action or a service's caller.</param>
-internal sealed class JoinedBranch(XaConnection connection, Transaction? scope)
+/// <param name="before">The branch that the same connection has joined last.</param>
+internal sealed class JoinedBranch(XaConnection connection, Transaction? scope, JoinedBranch? before = null)
 {
     private readonly TransactionInformation? _information = scope?.TransactionInformation;
     private readonly object? _entered = scope is null ? Entered : null;
 
+    /// <summary>An earlier branch that is still open, such as that of an outer scope.</summary>
+    private readonly JoinedBranch? _outer = OuterOf(before, connection);
+
     public static bool IsWithinTransaction => Transaction.Current is not null || Entered is not null;
 
-    public XaConnection Connection => connection;
+    /// <summary>True in an entered action, or in the transaction of a service's caller.</summary>
+    public static bool IsWithinAction => CcrAmbient.IsEntered && Entered is not null;
+
+    public XaConnection Connection { get; } = connection;
+
+    public ConnectionSettings Settings { get; } = before?.Find(connection)?.Settings ?? new();
 
     /// <summary>Null without a scope.</summary>
     public TransactionStatus? Status => _information is null ? null : ScopeStatus.Of(_information);
@@ -44,4 +54,26 @@ internal sealed class JoinedBranch(XaConnection connection, Transaction? scope)
         + "connection (AddDbContextPool, AddDbContextFactory), register the context with UseCcr of the package "
         + "Ccr.EntityFrameworkCore. If the scope is lost after await, give it "
         + "TransactionScopeAsyncFlowOption.Enabled.");
+
+    private static JoinedBranch? OuterOf(JoinedBranch? earlier, XaConnection branch)
+    {
+        while (earlier is not null
+            && (earlier.Connection == branch || earlier.Connection.State == ConnectionState.Closed))
+        {
+            earlier = earlier._outer;
+        }
+
+        return earlier;
+    }
+
+    private JoinedBranch? Find(XaConnection branch)
+    {
+        JoinedBranch? found = this;
+        while (found is not null && found.Connection != branch)
+        {
+            found = found._outer;
+        }
+
+        return found;
+    }
 }

@@ -11,16 +11,16 @@ namespace Ccr.Resources.Xa;
 /// A connection that is made closed, and joins the current transaction each time it is opened, as a driver's does. It
 /// then stands for the branch's <see cref="XaConnection"/>; outside a transaction, for a connection of the driver.
 /// </summary>
-internal class JoiningConnection : DbConnection, IStatementOwner
+internal partial class JoiningConnection : DbConnection, IStatementOwner
 {
     private static readonly StateChangeEventArgs Opened = new(ConnectionState.Closed, ConnectionState.Open);
     private static readonly StateChangeEventArgs Closed = new(ConnectionState.Open, ConnectionState.Closed);
 
-    private readonly XaDatabase _database;
-    private readonly DbConnection _alone;
-    private readonly OwnSession _session;
     private readonly XaStatements _statements;
-    private readonly string? _shownString;
+    private XaDatabase _database;
+    private DbConnection _alone;
+    private OwnSession _session;
+    private string? _shownString;
     private volatile JoinedBranch? _joined;
     private JoinedBranch? _lastJoined;
     private JoiningTransaction? _transaction;
@@ -31,11 +31,9 @@ internal class JoiningConnection : DbConnection, IStatementOwner
     {
         GC.SuppressFinalize(this);
         _database = database;
-        _alone = alone;
         _shownString = shownString;
-        _session = new OwnSession(alone);
         _statements = new XaStatements(database.Name, branch: null, database.Time);
-        alone.StateChange += (_, _) => ReportState(alone.State == ConnectionState.Open);
+        Attach(alone);
     }
 
     /// <inheritdoc/>
@@ -50,10 +48,10 @@ internal class JoiningConnection : DbConnection, IStatementOwner
                 EfCoreCaller.ThrowIfAdministering(_database.Name);
             }
 
-            return _shownString ?? _alone.ConnectionString;
+            return (_otherString is null ? _shownString : null) ?? _alone.ConnectionString;
         }
 
-        set => throw XaConnection.FixedSettings(_database.Name, ConnectionString, value);
+        set => Retarget(value);
     }
 
     /// <inheritdoc/>
@@ -79,6 +77,8 @@ internal class JoiningConnection : DbConnection, IStatementOwner
     string IStatementOwner.Name => _database.Name;
 
     bool IStatementOwner.IsStrict => _shownString is not null;
+
+    ConnectionSettings? IStatementOwner.Settings => _lastJoined?.Settings;
 
     /// <inheritdoc/>
     protected override DbProviderFactory? DbProviderFactory => XaProviderFactory.Of(_alone);
@@ -151,7 +151,11 @@ internal class JoiningConnection : DbConnection, IStatementOwner
     /// <summary>One that was opened before the current transaction goes on in the session of its branch.</summary>
     public override void EnlistTransaction(Transaction? transaction)
     {
-        if (_joined is { } joined && IsOpen)
+        if (_isUnmanaged)
+        {
+            _alone.EnlistTransaction(transaction);
+        }
+        else if (_joined is { } joined && IsOpen)
         {
             joined.Connection.EnlistTransaction(transaction);
         }
@@ -263,7 +267,8 @@ internal class JoiningConnection : DbConnection, IStatementOwner
 
     /// <summary>
     /// The branch of the current transaction; null outside a transaction. Checked for each statement, because an open
-    /// connection may be used in an inner scope or by another request.
+    /// connection may be used in an inner scope or by another request. Plain SQL on a connection from CreateConnection
+    /// stays in that connection's transaction, as it does with a driver.
     /// </summary>
     private XaConnection? BranchForWork()
     {
@@ -274,11 +279,12 @@ internal class JoiningConnection : DbConnection, IStatementOwner
                     $"The connection to {_database.Name} was closed when its transaction ended ({joined.Status}): open "
                     + "it again for further work.")
                 : !joined.IsCurrent && joined.Connection.State == ConnectionState.Open
+                    && (_shownString is not null || EfCoreCaller.IsCalling)
                     ? throw JoinedBranch.NotCurrent(_database.Name)
                     : joined.Connection; // a branch that is over gives its own reason
         }
 
-        if (!JoinedBranch.IsWithinTransaction)
+        if (_isUnmanaged || !JoinedBranch.IsWithinTransaction)
         {
             return null;
         }
@@ -339,11 +345,17 @@ internal class JoiningConnection : DbConnection, IStatementOwner
         }
 
         Close();
+        if (_isUnmanaged)
+        {
+            _opensUnmanaged!();
+            return false;
+        }
+
         if (Transaction.Current is not null && XaActions.ActionFor(_database) is null)
         {
             throw new InvalidOperationException(
                 $"The connection to {_database.Name} cannot join this TransactionScope. " + (CcrAmbient.Branch is null
-                    ? "Ccr is not running: start the host, or create a CcrTransactions, before the scope."
+                    ? "Ccr is not running: call AddCcr, and start the host before the scope."
                     : "The request already runs in its caller's transaction: remove the scope."));
         }
 
@@ -358,16 +370,17 @@ internal class JoiningConnection : DbConnection, IStatementOwner
             branch.EnlistTransaction(scope); // throws if an entered action hides the scope
         }
 
-        _joined = _lastJoined = new JoinedBranch(branch, scope);
+        _joined = _lastJoined = new JoinedBranch(branch, scope, _lastJoined);
+        branch.Statements.Settings?.Open(_lastJoined.Settings);
         branch.Ending += OnBranchEnding;
         ReportState(isOpen: true);
     }
 
     private void Leave()
     {
-        if (_joined is { } joined)
+        if (Interlocked.Exchange(ref _joined, null) is { } joined)
         {
-            _joined = null;
+            joined.Connection.Statements.Settings?.Close(joined.Settings);
             joined.Connection.Ending -= OnBranchEnding;
             ReportState(isOpen: false);
         }

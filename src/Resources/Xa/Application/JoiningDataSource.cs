@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 
 namespace Ccr.Resources.Xa;
 
@@ -7,10 +8,50 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
 {
     private const string Setting = ";Enlist=False";
 
+    private static readonly ConditionalWeakTable<XaDatabase, JoiningDataSource> Known = [];
+
     /// <summary>Without Enlist=false, from which EF Core would conclude that it need not check for a scope.</summary>
-    public override string ConnectionString { get; } =
-        $";{database.Source.ConnectionString}".Replace(Setting, "", StringComparison.OrdinalIgnoreCase).TrimStart(';');
+    public override string ConnectionString { get; } = WithoutSetting(database.Source.ConnectionString);
+
+    /// <summary>The string that the application gave to Ccr, with its password.</summary>
+    public string FullString =>
+        field ??= WithoutSetting(database.Registration?.ConnectionString ?? ConnectionString);
+
+    public XaDatabase Database => database;
+
+    public DbProviderFactory Driver => field ??= FindDriver();
+
+    /// <summary>The data source's own settings may differ from the string that it was made from.</summary>
+    private string[] Targets =>
+        field ??= [ConnectionTarget.Of(Driver, FullString), ConnectionTarget.Of(Driver, ConnectionString)];
+
+    public static JoiningDataSource Of(XaDatabase database) => Known.GetValue(database, static one => new(one));
+
+    public bool Has(string? connectionString) => connectionString == FullString || connectionString == ConnectionString;
+
+    /// <summary>The database that a string names: this one, another one of its runtime, or null.</summary>
+    public JoiningDataSource? Find(string? connectionString)
+    {
+        if (Has(connectionString))
+        {
+            return this;
+        }
+
+        string target = ConnectionTarget.Of(Driver, connectionString);
+        return (DatabaseHost.Of(database)?.Databases ?? []).Select(Of).Prepend(this)
+            .FirstOrDefault(one => one.Driver == Driver && one.Targets.Contains(target));
+    }
 
     /// <inheritdoc/>
     protected override DbConnection CreateDbConnection() => JoiningConnection.To(database, ConnectionString);
+
+    private static string WithoutSetting(string text) =>
+        $";{text}".Replace(Setting, "", StringComparison.OrdinalIgnoreCase)
+            .Replace("; Enlist=False", "", StringComparison.OrdinalIgnoreCase).TrimStart(';');
+
+    private DbProviderFactory FindDriver()
+    {
+        using DbConnection connection = database.Source.CreateConnection();
+        return DbProviderFactories.GetFactory(connection)!;
+    }
 }

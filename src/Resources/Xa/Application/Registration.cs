@@ -12,6 +12,8 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
 {
     private volatile ManagerIdentity? _at;
 
+    public string ConnectionString => connection;
+
     /// <summary>It is repeated for each start of the manager, which may be of another version.</summary>
     public bool IsAt(ManagerIdentity? manager) => _at is { } at && at == manager;
 

@@ -109,8 +109,16 @@ public static class XaActions
     }
 
     /// <summary>The action that the running code works for. Of several hosts in a process, the database's.</summary>
-    internal static AtomicAction? ActionFor(XaDatabase database) =>
-        (CcrAmbient.IsEntered ? null : ActionOfScope?.Invoke(database)) ?? CcrAmbient.Action;
+    internal static AtomicAction? ActionFor(XaDatabase database)
+    {
+        if (CcrAmbient.IsEntered)
+        {
+            return CcrAmbient.Action;
+        }
+
+        DatabaseHost.Of(database)?.Start();
+        return ActionOfScope?.Invoke(database) ?? CcrAmbient.Action;
+    }
 
     /// <summary>The same, without making Ccr take part in a scope.</summary>
     internal static AtomicAction? BegunAction =>

@@ -83,6 +83,9 @@ public class XaConnection : DbConnection, IStatementOwner
     /// <summary>Makes the branch's action rollback-only.</summary>
     internal Action<Refusal>? Refuse { get; set; }
 
+    private static bool ShowsItself =>
+        AppContext.TryGetSwitch("Ccr.Resources.Xa.UseManagedCommandConnection", out bool isOn) && isOn;
+
     /// <summary>A guarded connection of the driver's class on the same session; null if the driver has none.</summary>
     private DbConnection? Lent => _lent ??= LentConnection.CopyOf(this, Scope);
 
@@ -220,7 +223,7 @@ public class XaConnection : DbConnection, IStatementOwner
         // Programs of the first release cast command.Connection. They have no databases that register themselves.
         return _branch.Where.UseDriverCommands ? (Lent ?? Inner).CreateCommand()
             : Lent is { } lent && DriverSubclass.For(lent) is { } driver
-                ? driver.CreateCommand(this, lent, showsLent: _branch.Where.Registration is null)
+                ? driver.CreateCommand(this, lent, showsLent: _branch.Where.Registration is null && !ShowsItself)
             : new XaCommand(this, CreateCommandOn(Inner));
     }
 

@@ -17,9 +17,11 @@ internal sealed class XaProviderFactory(DbProviderFactory driver) : DbProviderFa
     /// <inheritdoc/>
     public override bool CanCreateDataAdapter => driver.CanCreateDataAdapter;
 
-    public static DbProviderFactory? Of(DbConnection session) => DbProviderFactories.GetFactory(session) is { } driver
-        ? Known.GetValue(driver, static one => new XaProviderFactory(one))
-        : null;
+    /// <summary>The drivers' factories are sealed, so code that tests for their class needs the switch.</summary>
+    public static DbProviderFactory? Of(DbConnection session) =>
+        DbProviderFactories.GetFactory(session) is not { } driver ? null
+        : AppContext.TryGetSwitch("Ccr.Resources.Xa.UseDriverFactory", out bool isOn) && isOn ? driver
+        : Known.GetValue(driver, static one => new XaProviderFactory(one));
 
     /// <inheritdoc/>
     public override DbCommand? CreateCommand() =>

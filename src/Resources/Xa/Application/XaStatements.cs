@@ -30,6 +30,9 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     public SavepointStack Savepoints { get; } = new(database);
 
+    public SharedSettings? Settings { get; } =
+        branch?.Where.Dialect.SessionSettings is { } sql ? new(branch, sql) : null;
+
     public bool HasOpenReader => _reader is { IsClosed: false };
 
     /// <summary>A library gets a driver's connection on the session. Its statements take no turns.</summary>
@@ -40,6 +43,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         {
             Blocking.Run(WaitForTransactionAsync(owner: null, CancellationToken.None));
             Savepoints.Lends(lent);
+            Settings?.Lend();
         }
         finally
         {
@@ -65,6 +69,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             }
 
             Begin(statement, by);
+            Blocking.Run(ApplySettingsAsync(statement, owner, blocks: true, CancellationToken.None));
             return Keep(execute(statement), by);
         }
         catch (Exception e) when (branch?.Explain(e) is { } ended)
@@ -92,6 +97,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             }
 
             Begin(statement, by);
+            await ApplySettingsAsync(statement, owner, blocks: false, cancellation).ConfigureAwait(false);
             return Keep(await execute(statement, cancellation).ConfigureAwait(false), by);
         }
         catch (Exception e) when (branch?.Explain(e) is { } ended)
@@ -218,6 +224,10 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Savepoints.Executes(by.Owner);
         }
     }
+
+    private ValueTask<bool> ApplySettingsAsync(
+        object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancellation) =>
+        Settings is null ? default : Settings.ApplyAsync(statement, owner, blocks, cancellation);
 
     private T Keep<T>(T result, ManagedStatement? by)
     {

@@ -6,6 +6,15 @@ namespace Ccr.Resources.Xa;
 // Independence from the session's settings, and semi-synchronous replication.
 public sealed partial class MySqlDialect
 {
+    internal override SettingsSql SessionSettings => MySqlSettings.Instance;
+
+    internal override string ApplicationTableQuery => """
+        SELECT 1 FROM information_schema.tables
+        WHERE table_schema = DATABASE() AND table_type <> 'VIEW'
+            AND table_name NOT IN ('ccr_slots', 'ccr_log', 'ccr_decisions')
+        LIMIT 1
+        """;
+
     // With completion_type a bare COMMIT or ROLLBACK begins another transaction, or closes the connection.
     internal const string Commit = "COMMIT AND NO CHAIN NO RELEASE", Rollback = "ROLLBACK AND NO CHAIN NO RELEASE";
 

@@ -6,6 +6,18 @@ namespace Ccr.Resources.Xa;
 // What PostgreSQL has that other kinds do not.
 public sealed partial class PostgreSqlDialect
 {
+    internal override SettingsSql SessionSettings => PostgreSqlSettings.Instance;
+
+    internal override string ApplicationTableQuery => """
+        SELECT 1 FROM pg_catalog.pg_class c
+        WHERE relkind IN ('r', 'p', 'v', 'm', 'f')
+            AND relnamespace::regnamespace::text NOT IN ('pg_catalog', 'information_schema')
+            AND NOT (relnamespace::regnamespace::text = 'ccr' AND relname IN ('slots', 'log', 'decisions'))
+            AND c.oid NOT IN (
+                SELECT objid FROM pg_catalog.pg_depend WHERE classid = 'pg_class'::regclass AND deptype IN ('e', 'x'))
+        LIMIT 1
+        """;
+
     private const string NoStatement = "26000"; // prepared in this session
 
     // The cluster's identifier is made when the cluster is; a database's number is never used again in it. A cluster

@@ -42,6 +42,34 @@ public sealed partial class LibraryTests
     }
 
     [Theory]
+    [InlineData("options")]
+    [InlineData("source")]
+    [InlineData("string")]
+    public async Task A_MySQL_context_creates_and_drops_the_database_that_was_chosen_last(string way)
+    {
+        string name = $"later{_rows[0]}", text = fixture.Stock.ConnectionString(name, "AllowUserVariables=true");
+        await using MySqlConnector.MySqlDataSource source = new(text);
+        DbContextOptionsBuilder options = Configure(new(), fixture.Database("stock"), Registration.UseCcr);
+        await using Rows context = new((way switch
+        {
+            "options" => options.UseMySql(text, MariaDb),
+            "source" => options.UseMySql(source, MariaDb),
+            _ => options,
+        }).Options);
+        if (way == "string")
+        {
+            context.Database.SetConnectionString(text);
+        }
+
+        Assert.True(await context.Database.EnsureCreatedAsync());
+        await fixture.Stock.ExecuteAsync($"RENAME TABLE {name}.t TO {name}.ccr_log");
+        Assert.True(await context.Database.EnsureCreatedAsync());
+        Assert.False(await context.Database.EnsureCreatedAsync());
+        Assert.True(await context.Database.EnsureDeletedAsync());
+        Assert.Equal("", await fixture.Stock.ScalarAsync($"SHOW DATABASES LIKE '{name}'"));
+    }
+
+    [Theory]
     [InlineData(Registration.UseCcr)]
     [InlineData(Registration.CreateConnection)]
     public async Task A_migration_in_a_scope_is_rejected(Registration registration)

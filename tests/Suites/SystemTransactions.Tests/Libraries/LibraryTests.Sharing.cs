@@ -62,7 +62,7 @@ public sealed partial class LibraryTests
     [InlineData("stock")]
     public async Task A_statement_is_rejected_outside_the_transaction_that_its_connection_has_joined(string database)
     {
-        await using DbConnection connection = fixture.Database(database).CreateConnection();
+        await using DbConnection connection = fixture.Database(database).CreateDataSource().CreateConnection();
         using (TransactionScope outer = Scope())
         {
             await connection.OpenAsync();
@@ -140,8 +140,36 @@ public sealed partial class LibraryTests
             }
         });
 
-    [Fact]
-    public async Task A_read_from_a_standby_that_enlists_by_itself_names_the_setting()
+    [Theory]
+    [InlineData("USE information_schema", "USE mysql", "DATABASE()")]
+    [InlineData("SET @a = IF(1, 'x, b=', 2), @Tenant := 1", "/* c */ set @tenant='two'", "CONCAT('=', @tenant)")]
+    [InlineData("SET time_zone = '+01:00'", "SET @@session.time_zone = '+02:00'", "@@time_zone")]
+    [InlineData("SET SESSION sql_select_limit = 5", "SET sql_select_limit = 6", "@@sql_select_limit")]
+    [InlineData("SET ROLE north", "SET ROLE south", "CURRENT_ROLE()")]
+    public async Task Connections_to_MySQL_keep_their_own_settings(string first, string second, string value)
+    {
+        await fixture.Stock.ExecuteAsync(
+            "CREATE ROLE IF NOT EXISTS north, south; GRANT north TO CURRENT_USER; GRANT south TO CURRENT_USER");
+        XaDatabase stock = fixture.Database("stock");
+        using TransactionScope scope = Scope();
+        await using DbConnection one = stock.CreateConnection(), two = stock.CreateConnection();
+        await using DbConnection neither = stock.CreateConnection();
+        DbConnection[] all = [neither, one, two];
+        Array.ForEach(all, connection => connection.Open());
+
+        string?[] own = [Ask(neither), Ask(one, $"{first};"), Ask(two, $"{second};")];
+
+        Assert.Distinct(own);
+        Assert.Equal(own, all.Select(connection => Ask(connection)));
+        Assert.Equal(own[0], Ask(neither));
+
+        string? Ask(DbConnection on, string before = "") => on.ExecuteScalar<string>($"{before} SELECT {value}");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_read_from_a_standby_that_enlists_by_itself_names_the_setting(bool isAssisted)
     {
         await using PostgreSqlCluster standby = await PostgreSqlCluster.StartNewAsync();
         await standby.StopAsync();
@@ -149,6 +177,7 @@ public sealed partial class LibraryTests
         Exception told = await Assert.ThrowsAsync<TransactionAbortedException>(async () =>
         {
             using TransactionScope scope = Scope();
+            await (isAssisted ? fixture.Ccr.AssistAsync(["orders"]) : default);
             await (await fixture.Ccr.OpenAsync("orders")).RunAsync(InsertFirst);
             await using (NpgsqlConnection replica = new(standby.ConnectionString()))
             {

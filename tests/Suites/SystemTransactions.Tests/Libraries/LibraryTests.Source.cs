@@ -15,7 +15,7 @@ public sealed partial class LibraryTests
     [InlineData("orders", false)]
     [InlineData("stock", true)]
     [InlineData("stock", false)]
-    public async Task A_context_on_Source_writes_only_outside_a_transaction(string name, bool isOpenBefore)
+    public async Task A_context_on_Source_writes_outside_the_transaction_and_warns_once(string name, bool isOpenBefore)
     {
         XaDatabase database = MadeByCcr(name);
         await using DbDataSource source = database.Source;
@@ -27,35 +27,30 @@ public sealed partial class LibraryTests
             await context.Database.OpenConnectionAsync();
         }
 
-        await using (AtomicAction action = await fixture.Client.BeginAsync())
-        {
-            using IDisposable entered = CcrAmbient.Enter(action);
-            await RejectsWritesAsync();
-        }
-
-        using (Scope())
-        {
-            await RejectsWritesAsync();
-        }
-
-        Assert.Empty(await context.FindAsync(_rows));
-        await context.InsertAsync(_rows[0]);
+        int before = Warnings();
         using (Scope())
         using (Inner(TransactionScopeOption.Suppress))
         {
-            await context.InsertAsync(_rows[1..]);
+            await context.InsertAsync(_rows[0]);
         }
 
-        Assert.Equal(_rows, await context.FindAsync(_rows));
-
-        async Task RejectsWritesAsync()
+        Assert.Equal(before, Warnings());
+        await using (AtomicAction action = await fixture.Client.BeginAsync())
         {
-            Assert.Contains("UseCcr", await RejectedAsync(() => context.InsertAsync(_rows)));
-            Assert.Contains("UseCcr", await RejectedAsync(() => context.Database.ExecuteSqlRawAsync(InsertFirst)));
-            Assert.Contains(
-                "UseCcr", await RejectedAsync(() => context.Set<Thing>().Where(t => t.Id < 0).ExecuteDeleteAsync()));
-            Assert.Empty(await context.FindAsync(_rows));
+            using IDisposable entered = CcrAmbient.Enter(action);
+            await context.InsertAsync(_rows[1]);
         }
+
+        using (Scope())
+        {
+            await context.InsertAsync(_rows[2]);
+        }
+
+        // The provider for MySQL enlists its connection in a scope, whatever the connection string says.
+        Assert.Equal(name == "orders" ? _rows : _rows[..2], await context.FindAsync(_rows));
+        Assert.Equal(before + 1, Warnings());
+
+        int Warnings() => fixture.Log.Count(line => line.Contains("through the Source", StringComparison.Ordinal));
     }
 
     [Fact]

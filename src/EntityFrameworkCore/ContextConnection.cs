@@ -1,0 +1,148 @@
+using System.Data;
+using System.Data.Common;
+using System.Transactions;
+using Ccr.Resources.Xa;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.EntityFrameworkCore;
+
+/// <summary>
+/// Chooses the connection of one context. The last choice wins, as in EF Core. If it names a database of Ccr, the
+/// context gets a joining connection. Otherwise it keeps the provider's (docs/adr/0018).
+/// </summary>
+internal sealed class ContextConnection(IServiceProvider context, IDbContextOptions options) : DbConnectionInterceptor
+{
+    private readonly CcrOptionsExtension _ccr = options.FindExtension<CcrOptionsExtension>()!;
+    private readonly RelationalOptionsExtension _provider = RelationalOptionsExtension.Extract(options);
+    private IRelationalConnection? _connection;
+    private DbDataSource? _laterSource;
+
+    /// <summary>True if the provider was given a connection string, a connection or a source after UseCcr.</summary>
+    public bool HasLaterChoice => _provider.Connection != _ccr.Placeholder || SourceIn(_provider) is not null;
+
+    private JoiningDataSource Home => _ccr.Source;
+
+    private ILogger Logger => context.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.EntityFrameworkCore");
+
+    public static DbDataSource? SourceIn(RelationalOptionsExtension provider) =>
+        DriverTraits.Property(provider, "DataSource") as DbDataSource;
+
+    /// <summary>Sets up the connection service that the provider has just made.</summary>
+    public IRelationalConnection Attach(IRelationalConnection connection)
+    {
+        _connection = connection;
+        if (DatabaseHost.Of(Home.Database)?.Databases.Contains(Home.Database) != true)
+        {
+            options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider?.GetService<DatabaseHost>()
+                ?.Adopt(Home.Database);
+        }
+
+        if (ChosenBy(connection) is not { } source)
+        {
+            if (_laterSource is not null && connection.DbConnection == _ccr.Placeholder)
+            {
+                connection.SetDbConnection(null, contextOwnsConnection: true); // EF Core takes one from the source
+            }
+
+            return connection;
+        }
+
+        ProviderDataSource.Check(_provider, source);
+        if (_ccr.ReplacesAnother && !HasLaterChoice && _ccr.IsFirst(nameof(ContextLog.ConnectionStringReplaced)))
+        {
+            ContextLog.ConnectionStringReplaced(Logger, connection.Context.GetType().Name, Home.Database.Name);
+        }
+
+        // Interceptors are asked when EF Core first needs the connection. The tenant may not be known before that.
+        bool isIntercepted =
+            context.GetRequiredService<IInterceptors>().Aggregate<IDbConnectionInterceptor>() is not null;
+        connection.SetDbConnection(isIntercepted ? null : Create(), contextOwnsConnection: true);
+        connection.ConnectionString = source.FullString;
+        return connection;
+    }
+
+    /// <summary>Runs after the application's interceptors.</summary>
+    public override InterceptionResult<DbConnection> ConnectionCreating(
+        ConnectionCreatingEventData eventData, InterceptionResult<DbConnection> result)
+    {
+        if (eventData.ConnectionId != _connection?.ConnectionId)
+        {
+            return result; // for CREATE DATABASE or DROP DATABASE
+        }
+
+        string? chosen = _connection.ConnectionString;
+        if (result is { HasResult: true, Result: var supplied })
+        {
+            chosen = IsDrivers(supplied) && supplied.State == ConnectionState.Closed
+                ? Home.Find(supplied.ConnectionString)?.FullString
+                : null;
+        }
+        else if (HasLaterChoice || DriverTraits.Property(_connection, "DbDataSource") is not null)
+        {
+            chosen = Home.Find(chosen)?.FullString;
+        }
+
+        if (chosen is null)
+        {
+            return result;
+        }
+
+        JoiningConnection joining = Create();
+        joining.ConnectionString = chosen;
+        return InterceptionResult<DbConnection>.SuppressWithResult(joining);
+    }
+
+    /// <inheritdoc/>
+    public override InterceptionResult ConnectionOpening(
+        DbConnection connection, ConnectionEventData eventData, InterceptionResult result)
+    {
+        if (eventData.ConnectionId == _connection?.ConnectionId && IsDrivers(connection))
+        {
+            OpensUnmanaged();
+        }
+
+        return result;
+    }
+
+    /// <inheritdoc/>
+    public override ValueTask<InterceptionResult> ConnectionOpeningAsync(
+        DbConnection connection, ConnectionEventData eventData, InterceptionResult result,
+        CancellationToken cancellationToken = default) => new(ConnectionOpening(connection, eventData, result));
+
+    private JoiningDataSource? ChosenBy(IRelationalConnection connection)
+    {
+        _laterSource = SourceIn(_provider);
+        return _laterSource is JoiningDataSource joining ? joining
+            : _laterSource is not null ? Home.Find(_laterSource.ConnectionString)
+            : _provider.Connection is null ? Home.Find(connection.ConnectionString)
+            : _provider.Connection == _ccr.Placeholder ? Home
+            : null;
+    }
+
+    private JoiningConnection Create() =>
+        JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OpensUnmanaged);
+
+    private bool IsDrivers(DbConnection connection) => connection.GetType().Assembly == Home.Driver.GetType().Assembly;
+
+    /// <summary>A driver enlists in a scope by itself, but knows nothing of Ccr's other transactions.</summary>
+    private void OpensUnmanaged()
+    {
+        string name = _connection!.Context.GetType().Name;
+        if (JoinedBranch.IsWithinAction)
+        {
+            throw new InvalidOperationException(
+                $"{name} was pointed from {Home.Database.Name} to a connection that Ccr does not manage, so it cannot "
+                + "join this transaction, and nothing was executed. Pass that database to UseCcr. To work outside the "
+                + "transaction, use CcrAmbient.EnterNothing().");
+        }
+
+        if (Transaction.Current is not null && _ccr.IsFirst(nameof(ContextLog.ContextNotManaged)))
+        {
+            ContextLog.ContextNotManaged(Logger, name, Home.Database.Name);
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Ccr.EntityFrameworkCore;
+
+/// <summary>
+/// Puts <see cref="ContextConnection"/> after the application's connection interceptors. An ordinary context has none,
+/// and gets none, because EF Core then skips its connection events.
+/// </summary>
+internal sealed class ContextInterceptors(IServiceProvider context, IInterceptors application) : IInterceptors
+{
+    private IInterceptor? _ofConnections;
+    private bool _isResolved;
+
+    /// <inheritdoc/>
+    public TInterceptor? Aggregate<TInterceptor>()
+        where TInterceptor : class, IInterceptor
+    {
+        if (typeof(TInterceptor) != typeof(IDbConnectionInterceptor))
+        {
+            return application.Aggregate<TInterceptor>();
+        }
+
+        if (!_isResolved)
+        {
+            ContextConnection own = context.GetRequiredService<ContextConnection>();
+            _ofConnections = application.Aggregate<IDbConnectionInterceptor>() is { } others ? Chain(others, own)
+                : own.HasLaterChoice ? own
+                : null;
+            _isResolved = true;
+        }
+
+        return (TInterceptor?)_ofConnections;
+    }
+
+    /// <summary>An aggregator keeps its first result, so this takes a new one.</summary>
+    private IInterceptor? Chain(params IInterceptor[] interceptors)
+    {
+        Type aggregator = context.GetServices<IInterceptorAggregator>()
+            .Last(one => one.InterceptorType == typeof(IDbConnectionInterceptor)).GetType();
+        return ((IInterceptorAggregator)Activator.CreateInstance(aggregator)!).AggregateInterceptors(interceptors);
+    }
+}

@@ -1,0 +1,79 @@
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+
+namespace Ccr.Resources.Xa;
+
+/// <content>The database that it connects to. The connection of a DbContext takes another connection string.</content>
+internal partial class JoiningConnection
+{
+    private JoiningDataSource? _home;
+    private Action? _opensUnmanaged;
+
+    /// <summary>The string for work outside a transaction; null for Ccr's data source.</summary>
+    private string? _otherString;
+
+    /// <summary>Its string names no database of Ccr, so it behaves as the driver's connection does.</summary>
+    private bool _isUnmanaged;
+
+    /// <summary>The pool that it uses outside a transaction; null for one of the driver's own.</summary>
+    public DbDataSource? Pool => _otherString is null ? _database.Source : null;
+
+    /// <param name="source">The database that UseCcr was given.</param>
+    /// <param name="opensUnmanaged">Called before it is opened to a database that is not Ccr's.</param>
+    public static JoiningConnection ForContext(JoiningDataSource source, Action opensUnmanaged)
+    {
+        JoiningConnection connection = To(source.Database, source.ConnectionString);
+        (connection._home, connection._opensUnmanaged) = (source, opensUnmanaged);
+        return connection;
+    }
+
+    /// <summary>A closed connection of the driver's class, to the same database.</summary>
+    public DbConnection CreateDriverConnection()
+    {
+        if (Pool is { } pool)
+        {
+            return pool.CreateConnection();
+        }
+
+        DbConnection connection = _home!.Driver.CreateConnection()!;
+        connection.ConnectionString = _otherString;
+        return connection;
+    }
+
+    private void Retarget(string? connectionString)
+    {
+        if (_home is null)
+        {
+            throw XaConnection.FixedSettings(_database.Name, ConnectionString, connectionString);
+        }
+
+        JoiningDataSource? found = _home.Find(connectionString);
+        string? other = found?.Has(connectionString) == true ? null : connectionString ?? "";
+        JoiningDataSource source = found ?? _home;
+        if (other == _otherString && source.Database == _database)
+        {
+            return;
+        }
+
+        if (IsOpen)
+        {
+            throw new InvalidOperationException(
+                $"The connection to {Database} is open: close it before you change its connection string.");
+        }
+
+        Close();
+        _alone.Dispose();
+        (_database, _otherString, _isUnmanaged) = (source.Database, other, found is null);
+        _shownString = source.ConnectionString;
+        Attach(CreateDriverConnection());
+    }
+
+    [MemberNotNull(nameof(_alone), nameof(_session))]
+    private void Attach(DbConnection alone)
+    {
+        _alone = alone;
+        _session = new OwnSession(alone);
+        alone.StateChange += (_, _) => ReportState(alone.State == ConnectionState.Open);
+    }
+}

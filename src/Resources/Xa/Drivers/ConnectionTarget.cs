@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>The parts of a connection string that decide which tables and rows a statement reaches.</summary>
+internal static class ConnectionTarget
+{
+    private static readonly string[] Keys =
+        ["Host", "Server", "Port", "Database", "Username", "User ID", "Search Path", "Options"];
+
+    private static readonly ConcurrentDictionary<Type, FieldInfo?> Initializers = new();
+
+    /// <summary>Equal for two strings that name one server, database, user and search path.</summary>
+    /// <exception cref="ArgumentException">The driver cannot parse it.</exception>
+    public static string Of(DbProviderFactory driver, string? connectionString)
+    {
+        DbConnectionStringBuilder settings = driver.CreateConnectionStringBuilder()!;
+        settings.ConnectionString = connectionString;
+        return string.Join('\n', Keys.Select(key =>
+            (key, settings.TryGetValue(key, out object? value) ? $"{value}" : "") switch
+            {
+                ("Host" or "Server", "127.0.0.1") => "LOCALHOST",
+                ("Host" or "Server", string host) => host is ['/', ..] ? host : host.ToUpperInvariant(),
+                ("Port", "") => $"{settings[key]}",
+                (_, string other) => other,
+            }));
+    }
+
+    /// <summary>True for an Npgsql data source, or its builder, with UsePhysicalConnectionInitializer.</summary>
+    public static bool HasInitializer(object source) =>
+        Initializers.GetOrAdd(source.GetType(), FindInitializer)?.GetValue(source) is { } value
+        && (value is Delegate || HasInitializer(value));
+
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "The driver's assembly is kept whole.")]
+    private static FieldInfo? FindInitializer(Type type) =>
+        Array.Find(
+            type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic),
+            static field => field.Name == "_internalBuilder"
+                || field.Name.Contains("ConnectionInitializer", StringComparison.OrdinalIgnoreCase))
+        ?? (type.BaseType is { } parent ? FindInitializer(parent) : null);
+}

@@ -1,0 +1,57 @@
+using Ccr.Client;
+using Ccr.Resources.Xa;
+using Npgsql;
+
+namespace Ccr.EfCore.Tests;
+
+/// <summary>Uses of connections that were right on 0.2.0.</summary>
+[Collection("PostgreSQL")]
+public sealed class ReleasedProgramTests(Server server)
+{
+    [Theory]
+    [InlineData(TransactionScopeOption.Suppress)]
+    [InlineData(TransactionScopeOption.RequiresNew)]
+    public async Task Plain_SQL_in_an_inner_scope_stays_in_its_connections_transaction(TransactionScopeOption option)
+    {
+        await using Shop shop = new(server, usesCcr: true);
+        await shop.StartAsync();
+        await Shop.CommitAsync(async () =>
+        {
+            await using DbConnection connection = shop.Ccr.CreateConnection("orders");
+            await connection.OpenAsync();
+            await connection.ExecuteAsync("INSERT INTO sales VALUES (1)");
+            using TransactionScope inner = Shop.Scope(option);
+            await connection.ExecuteAsync("INSERT INTO sales SELECT id + 1 FROM sales");
+        });
+
+        Assert.Equal("orders(sales=1,2)", await shop.OutcomeAsync());
+    }
+
+    [Fact]
+    public async Task Switches_bring_back_the_drivers_factory_and_the_commands_managed_connection()
+    {
+        await using Shop shop = new(server, usesCcr: true);
+        await shop.StartAsync();
+        await using AtomicAction action = await shop.Ccr.BeginAsync();
+        XaConnection managed = await action.OpenAsync(
+            new XaDatabase("orders", shop.Ccr.Database("orders").Source, PostgreSqlDialect.Instance));
+        Switch(true);
+        try
+        {
+            Assert.IsType<NpgsqlFactory>(DbProviderFactories.GetFactory(managed));
+            await using DbCommand command = managed.CreateCommand();
+            await using DbTransaction local = await command.Connection!.BeginTransactionAsync();
+            Assert.Same(managed, local.Connection);
+        }
+        finally
+        {
+            Switch(false);
+        }
+
+        static void Switch(bool isOn)
+        {
+            AppContext.SetSwitch("Ccr.Resources.Xa.UseDriverFactory", isOn);
+            AppContext.SetSwitch("Ccr.Resources.Xa.UseManagedCommandConnection", isOn);
+        }
+    }
+}
