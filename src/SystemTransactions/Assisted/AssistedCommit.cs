@@ -20,6 +20,7 @@ internal sealed class AssistedCommit(CcrTransactions owner, AssistedWork work, S
 
     public void Run()
     {
+        using BlockedThreads.Region blocked = BlockedThreads.Enter();
         CcrOutcome outcome;
         try
         {

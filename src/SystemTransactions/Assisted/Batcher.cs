@@ -107,42 +107,18 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
 
     private enum Call
     {
-        None,
         Served,
         Lead,
     }
 
     private sealed class Seat(T one)
     {
-        private readonly object _monitor = new();
-        private readonly TaskCompletionSource _told = new();
-        private Call _call;
+        private readonly TaskCompletionSource<Call> _told = new();
 
         public T One { get; } = one;
 
-        public void Tell(Call call)
-        {
-            lock (_monitor)
-            {
-                _call = call;
-                _told.TrySetResult();
-                Monitor.Pulse(_monitor);
-            }
-        }
+        public void Tell(Call call) => _told.TrySetResult(call);
 
-        public Call WaitUntilServed()
-        {
-            lock (_monitor)
-            {
-                if (_call == Call.None)
-                {
-                    Monitor.Wait(_monitor, Blocking.ShortWaitMs);
-                }
-            }
-
-            // The leader may need the thread pool, which replaces this thread quickly only if it waits for a task.
-            _told.Task.Wait(Timeout.Infinite);
-            return _call;
-        }
+        public Call WaitUntilServed() => Blocking.Run(new ValueTask<Call>(_told.Task));
     }
 }

@@ -42,6 +42,7 @@ internal static class BlockingCalls
 
             try
             {
+                using BlockedThreads.Region blocked = BlockedThreads.Enter();
                 action();
             }
             catch (Exception e)

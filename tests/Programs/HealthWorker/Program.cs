@@ -11,7 +11,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 
-ThreadPool.SetMinThreads(8, 8); // the end of a scope blocks its thread
 WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(
     [.. args, "environment=Development", "hostBuilder:reloadConfigOnChange=false", "Logging:LogLevel:Microsoft=None"]);
 builder.Services.AddCcr();

@@ -22,7 +22,6 @@ internal sealed class Replica(CcrRuntime ccr, IConfiguration settings, string mo
 
     public async Task RunAsync()
     {
-        ThreadPool.SetMinThreads(8, 8); // the end of a scope blocks its thread
         Environment.SetEnvironmentVariable("CCR_FAILPOINT", null); // only the first manager stops there
         while (Console.ReadLine()?.Split(' ') is [string first, .. string[] databases])
         {

@@ -9,7 +9,6 @@ public sealed class Servers : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        ThreadPool.SetMinThreads(16, 16); // the end of a scope blocks its thread
         Task<MariaDbInstance> maria = MariaDbInstance.StartNewAsync();
         PostgreSql = await PostgreSqlCluster.StartNewAsync();
         MariaDb = await maria;

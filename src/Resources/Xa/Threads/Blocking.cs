@@ -3,20 +3,20 @@ using System.Runtime.CompilerServices;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// What a synchronous method of ADO.NET's kind has to do: block its caller. The work itself goes on without a
-/// synchronization context, so that it never needs the blocked thread.
+/// Blocks the caller of a synchronous method until asynchronous work has ended. The work runs without a
+/// synchronization context, and <see cref="BlockedThreads"/> makes sure that the thread pool can run it.
 /// </summary>
 internal static class Blocking
 {
-    /// <summary>After this time the work may be waiting for a thread of the pool.</summary>
-    public const int ShortWaitMs = 10;
+    /// <summary>A wait for a task lets the pool run the work that this thread has queued locally.</summary>
+    private const int TaskWaitMs = 50;
 
     public static void Run(Task work) => Run(WithResultAsync(work));
 
     /// <summary>Takes a semaphore whose holder may need the thread pool.</summary>
     public static void Enter(SemaphoreSlim semaphore)
     {
-        if (!semaphore.Wait(ShortWaitMs))
+        if (!semaphore.Wait(0))
         {
             Run(semaphore.WaitAsync());
         }
@@ -27,16 +27,20 @@ internal static class Blocking
         ConfiguredValueTaskAwaitable<T>.ConfiguredValueTaskAwaiter waiting = work.ConfigureAwait(false).GetAwaiter();
         if (!waiting.IsCompleted)
         {
-            using ManualResetEventSlim done = new(false, spinCount: 0); // what is waited for needs the processors
+            using BlockedThreads.Region region = BlockedThreads.Enter(needsPool: true);
+            ManualResetEventSlim done = new(false, spinCount: 0); // the work needs the processors
             TaskCompletionSource finished = new();
             waiting.UnsafeOnCompleted(() =>
             {
-                done.Set();
                 finished.SetResult();
+                done.Set();
             });
-            if (!done.Wait(ShortWaitMs))
+            if (ThreadLimits.AreFixed || !done.Wait(TaskWaitMs))
             {
-                finished.Task.Wait(Timeout.Infinite); // the pool replaces a thread quickly only if it waits for a task
+                while (!finished.Task.Wait(ThreadLimits.AreFixed ? TaskWaitMs : Timeout.Infinite))
+                {
+                    // The pool reads fixed limits again only when a wait for a task begins.
+                }
             }
         }
 
