@@ -39,6 +39,22 @@ public sealed class ContentTests
         });
     }
 
+    [Fact]
+    public async Task Each_package_depends_on_the_exact_version_of_its_siblings()
+    {
+        List<XElement> siblings = [];
+        foreach (string file in Directory.GetFiles(await Checkout.PackAsync("nuget"), "*.nupkg"))
+        {
+            using ZipArchive package = ZipFile.OpenRead(file);
+            string id = Path.GetFileName(file)[..^$".{Checkout.Version}.nupkg".Length];
+            siblings.AddRange(XDocument.Load(Read(package, $"{id}.nuspec")).Descendants().Where(
+                e => e.Name.LocalName == "dependency" && e.Attribute("id")!.Value.Split('.')[0] == "Ccr"));
+        }
+
+        Assert.NotEmpty(siblings);
+        Assert.All(siblings, one => Assert.Equal($"[{Checkout.Version}]", one.Attribute("version")!.Value));
+    }
+
     [Theory]
     [InlineData("", "./ccr pack DIR")]
     [InlineData("out rpm", "there is no part 'rpm'")]

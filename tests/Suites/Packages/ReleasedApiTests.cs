@@ -10,7 +10,7 @@ public sealed class ReleasedApiTests
     [Fact]
     public async Task Nothing_that_was_released_is_gone()
     {
-        const int MembersOfRelease = 6435;
+        const int MembersOfRelease = 6721;
         string source = Path.Combine(Checkout.Root, "src");
         string[] Listed(string name) =>
             [.. Directory.GetFiles(source, name, SearchOption.AllDirectories).SelectMany(File.ReadLines)];
@@ -20,6 +20,7 @@ public sealed class ReleasedApiTests
         {
             await CompareWithReleaseAsync("3e8b2c7");
             await CompareWithReleaseAsync("2f236be");
+            await CompareWithReleaseAsync("53056bd");
         }
     }
 
