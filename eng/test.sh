@@ -7,7 +7,7 @@ artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 . eng/changed.sh
 
 # The groups that take longest start first.
-longest="Hosting.Tests Packages SystemTransactions.Tests Databases.Tests Processes Artemis.Tests Http.Tests"
+longest="Hosting.Tests Load.Tests Packages SystemTransactions.Tests Databases.Tests Processes Artemis.Tests Http.Tests"
 # Their long tests time real processes, and wait half of the time. They run after the others, in two queues.
 queues=("Artemis.Groups Artemis.Processes" "DatabaseAttack Processes Files.Tests Histories.Tests Attack")
 # Wine is too slow on a busy machine. It runs last.
@@ -18,7 +18,7 @@ background=" Explorer.Tests Model Simulation.Tests Teeth.Tests "
 starting=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests "
 starting+="Cluster.Tests Embedded.Tests Health.Tests Hosting.Tests Http.Tests Services.Tests "
 # The long run repeats their default tests with MySQL and another PostgreSQL, as GROUP@conda: see CondaServers.cs.
-repeated=" Hosting.Tests SystemTransactions.Tests Databases.Tests Xa.Tests "
+repeated=" Hosting.Tests SystemTransactions.Tests Databases.Tests Xa.Tests Load.Tests "
 long='' only='' jobs=3 seed=${CCR_TEST_SEED:-0}
 
 usage() {

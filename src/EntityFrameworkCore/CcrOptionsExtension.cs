@@ -57,13 +57,15 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
     /// <summary>The services are shared by contexts of different databases, so they ask each for its options.</summary>
     public void ApplyServices(IServiceCollection services)
     {
+        RetryTracker.AddTo(services);
         services.AddScoped<ContextConnection>();
         Wrap<IInterceptors>(services, static (context, interceptors) => new ContextInterceptors(context, interceptors));
         Wrap<IRelationalConnection>(services, static (context, connection) =>
             context.GetRequiredService<ContextConnection>().Attach(connection));
         Wrap<IRelationalDatabaseCreator>(
             services, static (context, creator) => new DriverDatabaseCreator(context, creator, Of(context)));
-        Wrap<IExecutionStrategyFactory>(services, static (_, factory) => new RetryingStrategy.Factory(factory));
+        Wrap<IExecutionStrategyFactory>(services, static (context, factory) =>
+            new RetryingStrategy.Factory(factory, context.GetRequiredService<ICurrentDbContext>()));
     }
 
     /// <inheritdoc/>

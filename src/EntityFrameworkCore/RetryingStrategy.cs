@@ -1,9 +1,11 @@
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
+using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Ccr.EntityFrameworkCore;
@@ -12,10 +14,15 @@ namespace Ccr.EntityFrameworkCore;
 /// Lets EnableRetryOnFailure retry Ccr's transient errors, with its own limits and delays. The providers retry only
 /// their driver's exceptions and TimeoutException, so such an error passes through their strategy as the latter.
 /// </summary>
-internal sealed class RetryingStrategy(IExecutionStrategy provider) : IExecutionStrategy
+internal sealed class RetryingStrategy(IExecutionStrategy provider, ICurrentDbContext current) : IExecutionStrategy
 {
     /// <inheritdoc/>
-    public bool RetriesOnFailure => provider.RetriesOnFailure;
+    public bool RetriesOnFailure => Strategy.RetriesOnFailure;
+
+    /// <summary>RunAsync retries the whole transaction, and the provider's strategy would reject it.</summary>
+    private IExecutionStrategy Strategy => RunAttempt.Current is not null && Transaction.Current is not null
+        ? new NonRetryingExecutionStrategy(current.Context)
+        : provider;
 
     /// <inheritdoc/>
     public TResult Execute<TState, TResult>(
@@ -24,7 +31,7 @@ internal sealed class RetryingStrategy(IExecutionStrategy provider) : IExecution
     {
         try
         {
-            return provider.Execute(state, Attempt, verifySucceeded);
+            return Strategy.Execute(state, Attempt, verifySucceeded);
         }
         catch (Exception e) when (Unwrapped(e) is { } original)
         {
@@ -53,7 +60,7 @@ internal sealed class RetryingStrategy(IExecutionStrategy provider) : IExecution
     {
         try
         {
-            return await provider.ExecuteAsync(state, AttemptAsync, verifySucceeded, cancellationToken)
+            return await Strategy.ExecuteAsync(state, AttemptAsync, verifySucceeded, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (Unwrapped(e) is { } original)
@@ -93,13 +100,14 @@ internal sealed class RetryingStrategy(IExecutionStrategy provider) : IExecution
     };
 
     /// <summary>An application's own strategy is left alone: it decides for itself what it retries.</summary>
-    internal sealed class Factory(IExecutionStrategyFactory provider) : IExecutionStrategyFactory
+    internal sealed class Factory(IExecutionStrategyFactory provider, ICurrentDbContext current)
+        : IExecutionStrategyFactory
     {
         public IExecutionStrategy Create()
         {
             IExecutionStrategy strategy = provider.Create();
             return strategy is ExecutionStrategy && strategy.GetType().Assembly == provider.GetType().Assembly
-                ? new RetryingStrategy(strategy)
+                ? new RetryingStrategy(strategy, current)
                 : strategy;
         }
     }

@@ -40,6 +40,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         foreach (XaDatabase database in databases)
         {
             SourceCheck.DoesNotEnlist(database);
+            database.Related = _databases.Values;
             if (!_databases.TryAdd(database.Name, database))
             {
                 throw new ArgumentException($"The database '{database.Name}' is named twice.", nameof(databases));
@@ -117,6 +118,11 @@ public sealed class CcrTransactions : IAsyncDisposable
             databases.Dispose();
         }
 
+        foreach (XaDatabase database in Databases)
+        {
+            database.Pool.Driver.CloseUnpooled();
+        }
+
         return ValueTask.CompletedTask;
     }
 
@@ -139,6 +145,21 @@ public sealed class CcrTransactions : IAsyncDisposable
     /// <summary>The action of a transaction, opened when it is not yet.</summary>
     internal async ValueTask<AtomicAction> ActionAsync(Transaction transaction) =>
         (await ScopeAsync(transaction, CancellationToken.None).ConfigureAwait(false)).Action;
+
+    /// <summary>The action of a transaction, or null if it has none yet.</summary>
+    internal AtomicAction? FindAction(Transaction transaction) =>
+        _scopes.GetValueOrDefault(transaction) is { IsValueCreated: true, Value.IsCompletedSuccessfully: true } scope
+            ? Blocking.Run(new ValueTask<ScopeAction>(scope.Value)).Action
+            : null;
+
+    /// <summary>Enlists in a new transaction of RunAsync.</summary>
+    internal async ValueTask<ScopeAction> BeginAwaitedAsync(
+        Transaction transaction, DataIsolation level, CancellationToken cancellation)
+    {
+        ScopeAction scope = await ScopeAsync(transaction, cancellation).ConfigureAwait(false);
+        (scope.Action.Isolation, scope.Action.IsOfScope) = (level, false);
+        return scope;
+    }
 
     internal void Report(AtomicAction action, CcrOutcome outcome)
     {
@@ -234,7 +255,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         try
         {
             action = await Client.OpenAsync().ConfigureAwait(false);
-            action.Isolation = LevelOf(transaction.IsolationLevel);
+            (action.Isolation, action.IsOfScope) = (LevelOf(transaction.IsolationLevel), true);
             ScopeAction scope = new(this, transaction, action);
             scope.Enlist();
             return scope;

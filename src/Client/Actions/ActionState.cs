@@ -125,7 +125,17 @@ internal sealed class ActionState(AtomicActionId id)
         }
     }
 
-    /// <summary>Commitment is asked for; the outcome when it is known already.</summary>
+    /// <summary>The same, unless the commit or the rollback has begun.</summary>
+    public bool TryMarkRollbackOnly(Refusal why)
+    {
+        lock (Lock)
+        {
+            _rollbackOnly ??= _stage == Stage.Open ? why : null;
+            return _stage == Stage.Open;
+        }
+    }
+
+    /// <summary>The commit is requested; the outcome when it is known already.</summary>
     /// <exception cref="InvalidOperationException">Requests are outstanding, or it was closed before.</exception>
     public CcrOutcome? StartClosing()
     {

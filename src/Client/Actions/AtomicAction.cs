@@ -43,6 +43,9 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <summary>The default isolation level of the transaction's database branches.</summary>
     public System.Data.IsolationLevel Isolation { get; set; } = System.Data.IsolationLevel.Unspecified;
 
+    /// <summary>True if it belongs to a TransactionScope, which Ccr cannot retry.</summary>
+    internal bool IsOfScope { get; set; }
+
     internal ActionState State { get; }
 
     internal ActionAtManager AtManager { get; }

@@ -75,6 +75,9 @@ public static class CcrAmbient
         while (Interlocked.CompareExchange(ref _sources, [.. before, source], before) != before);
     }
 
+    /// <summary>Lets the sources answer again, for the rest of the calling asynchronous method.</summary>
+    internal static void Clear() => Entered.Value = null;
+
     /// <summary>One request in a branch. A request that never asks for the branch does no work in it.</summary>
     internal sealed class EnteredBranch(BranchContext branch)
     {

@@ -44,6 +44,8 @@ public sealed record CcrRetryOptions
 /// </summary>
 public static class CcrRetry
 {
+    private static readonly CcrRetryOptions Defaults = new();
+
     /// <summary>Returns true if the failure is transient, so that a new transaction may succeed.</summary>
     public static bool IsPassing(Refusal refusal) => refusal.Code is RefusalCode.Deadlock or RefusalCode.ServerLost
         or RefusalCode.NodeUnreachable or RefusalCode.RetryLater or RefusalCode.AssociationLost
@@ -61,21 +63,23 @@ public static class CcrRetry
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(work);
-        options ??= new CcrRetryOptions();
+        options ??= Defaults;
         _ = TimeLimit.Pause(options.PauseMin, nameof(options.PauseMin));
         _ = TimeLimit.Checked(options.PauseMax, nameof(options.PauseMax));
         List<Refusal> refusals = [];
-        while (true)
+        CcrOutcome? last = null;
+        await RetryLoop.RunAsync(AttemptAsync, options, cancellation).ConfigureAwait(false);
+        return new CcrRetryResult(last!, refusals);
+
+        async ValueTask<bool> AttemptAsync(int retries)
         {
-            CcrOutcome outcome = await OnceAsync(client, servers, work, options, refusals.Count, cancellation)
-                .ConfigureAwait(false);
-            if (outcome.IsCommitted || !IsPassing(outcome.Refusal!) || refusals.Count >= options.RetriesMax)
+            if (last is not null)
             {
-                return new CcrRetryResult(outcome, refusals);
+                refusals.Add(last.Refusal!);
             }
 
-            refusals.Add(outcome.Refusal!);
-            await Task.Delay(PauseBefore(refusals.Count, options), options.Time, cancellation).ConfigureAwait(false);
+            last = await OnceAsync(client, servers, work, options, retries, cancellation).ConfigureAwait(false);
+            return !last.IsCommitted && IsPassing(last.Refusal!) && retries < options.RetriesMax;
         }
     }
 

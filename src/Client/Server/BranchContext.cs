@@ -54,7 +54,11 @@ public sealed class BranchContext
     /// Rolls the branch back on the Server's initiative, for example after a deadlock. The resource's RollbackAsync is
     /// called, and then the manager is notified. Returns false, without effect, if the branch is prepared.
     /// </summary>
-    public bool Refuse(Refusal refusal) => _owner.Refuse(this, refusal);
+    public bool Refuse(Refusal refusal) => _owner.Refuse(
+        this, refusal.Code == RefusalCode.Resource && HadConflict ? new(RefusalCode.Deadlock, refusal.Text) : refusal);
+
+    /// <summary>A statement has met a serialization failure or a deadlock, so the caller may retry.</summary>
+    internal bool HadConflict { get; set; }
 
     /// <summary>Adds another Server to the transaction, below this branch.</summary>
     /// <exception cref="CcrRefusedException">That Server could not begin its branch. Roll this branch back.</exception>

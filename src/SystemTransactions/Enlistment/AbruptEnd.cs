@@ -92,7 +92,9 @@ internal static class AbruptEnd
     {
         try
         {
-            DbConnection other = await database.Source.OpenConnectionAsync().ConfigureAwait(false);
+            DbConnection other = database.Pool.IsFull
+                ? await database.Pool.Driver.OpenUnpooledAsync(default).ConfigureAwait(false)
+                : await database.Source.OpenConnectionAsync().ConfigureAwait(false);
             await using (other.ConfigureAwait(false))
             {
                 return await database.Dialect.EndBackendAsync(other, backend).ConfigureAwait(false);

@@ -24,6 +24,7 @@ internal static class AmbientScopes
             if (!s_isSource)
             {
                 s_isSource = true;
+                OpenTransaction.FindSuspended = FindSuspended;
                 CcrAmbient.AddSource(static () => Find(null));
                 XaActions.ActionOfScope = Find;
                 XaActions.BegunActionOfScope = FindBegun;
@@ -39,6 +40,9 @@ internal static class AmbientScopes
             s_live = [.. s_live.Where(one => one != transactions)];
         }
     }
+
+    private static IEnumerable<object> FindSuspended() => SuspendedScopes.Find()
+        .SelectMany(static outer => Volatile.Read(ref s_live).Select(one => one.FindAction(outer))).OfType<object>();
 
     private static void OnStockCommand(DbConnection connection, Transaction scope)
     {

@@ -10,7 +10,7 @@ internal static class ErrorMessages
 {
     public const string NoScope =
         "There is no Transaction.Current: open a TransactionScope first, with TransactionScopeAsyncFlowOption.Enabled "
-        + "if the code uses await.";
+        + "if the code uses await. Or do this work in CcrRuntime.RunAsync.";
 
     public const string Over =
         "The transaction has ended: it was rolled back, or has timed out. Retry with a new TransactionScope.";

@@ -5,16 +5,16 @@ using Ccr.Resources.Xa;
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// The end of a scope in managed mode: all its branches are the action's own. The thread that ends the scope commits an
-/// only branch itself. Other commits need the thread pool, which does not notice that a thread waits in the runtime. A
-/// burst of requests would use it up while their branches hold locks. So a pool thread waits here instead.
+/// The commit in managed mode, where all branches are the action's own. The thread that ends a scope commits a single
+/// branch itself. Other commits need the thread pool. So a pool thread waits here, where it is replaced, and not in the
+/// runtime. The commit of RunAsync blocks no thread.
 /// </summary>
 internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, ScopeAnswer answer)
 {
     public void Run()
     {
         bool hasDriver = EnlistedDrivers.Count(scope.Transaction) is { All: > 0 };
-        if (hasDriver || !IsClosedAlone())
+        if (hasDriver || !scope.Action.IsOfScope || !IsClosedAlone())
         {
             bool waits = Thread.CurrentThread.IsThreadPoolThread
                 && EnlistedDrivers.Known?.MayWaitForOutcome(scope.Transaction) is true;
@@ -28,6 +28,12 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
 
     private bool IsClosedAlone()
     {
+        if (scope.Action.Enlisted.All.Count != 1)
+        {
+            return false;
+        }
+
+        using BlockedThreads.Region blocked = BlockedThreads.Enter();
         try
         {
             if (scope.Action.TryCloseAlone() is not { } outcome)
@@ -72,7 +78,7 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
         {
             return await scope.Action.TransCloseAsync(owner.Options.Answer).ConfigureAwait(false);
         }
-        catch (CcrOutcomeUnknownException e) when (e.Database is not null)
+        catch (CcrOutcomeUnknownException e) when (e.Database is not null || !scope.Action.IsOfScope)
         {
             answer.InDoubt(e);
         }

@@ -15,6 +15,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     public static readonly Guid PromoterType = new("c6b1f0a2-5f0e-4f57-9a54-36b1d85d9e01");
 
     private readonly CcrTransactions _owner;
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ScopeAction(CcrTransactions owner, Transaction transaction, AtomicAction action)
     {
@@ -31,6 +32,12 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
 
     /// <summary>What assisted mode needs; null in managed mode.</summary>
     public AssistedWork? Assisted { get; private set; }
+
+    /// <summary>Completes when the commit or the rollback has finished here.</summary>
+    public Task Ended => _ended.Task;
+
+    /// <summary>Set by RunAsync when the application no longer uses the connections.</summary>
+    public bool HasWorkEnded { get; set; }
 
     /// <summary>Enlists: nobody durable may be there.</summary>
     public void Enlist()
@@ -125,7 +132,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
             EnlistedDrivers.ExplainAssistedFailure(Transaction);
         }
 
-        _ = RollbackAsync(singlePhaseEnlistment, isAbrupt: !AbruptEnd.IsEndOfScope(Transaction));
+        _ = RollbackAsync(singlePhaseEnlistment, isAbrupt: !HasWorkEnded && !AbruptEnd.IsEndOfScope(Transaction));
     }
 
     private async Task RollbackAsync(SinglePhaseEnlistment enlistment, bool isAbrupt)
@@ -156,5 +163,6 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         Assisted?.FirstPhase.LeaveGate();
         _owner.Ended(this);
         Transaction.Dispose();
+        _ended.TrySetResult();
     }
 }

@@ -65,8 +65,8 @@ public static class XaActions
         async Task<IApplicationBranch> BeginAsync(CancellationToken stop)
         {
             XaBranch begun = await XaBranch.BeginAsync(
-                database, XaBranch.NameOf(context, context.NewBranch()), options ?? XaOpenOptions.Default, stop)
-                .ConfigureAwait(false);
+                database, XaBranch.NameOf(context, context.NewBranch()), options ?? XaOpenOptions.Default, stop,
+                context: context).ConfigureAwait(false);
             begun.Connection.Refuse = why => context.Refuse(why);
             return begun;
         }

@@ -23,14 +23,28 @@ public sealed partial class XaBranch
     public void ConnectionWasEnded() => _isConnectionEnded = true;
 
     /// <summary>What is thrown in the place of a statement's error; null: that error.</summary>
-    internal XaSessionEndedException? Explain(Exception error) => !XaDialect.IsOfDriver(error) ? null
-        : _stage == Stage.Active && !IsConnected && error is not DbException { IsTransient: true }
-            && Fenced(error) is { } fenced ? fenced
-        : EndedBecause is { } why ? new XaSessionEndedException(why, error)
-        : null;
+    internal XaSessionEndedException? Explain(Exception error)
+    {
+        Context?.HadConflict |= TransientErrors.IsConflict(error);
+        if (NeedsSerializationAdvice)
+        {
+            SerializationAdvice.AddTo(error);
+        }
+
+        return DeadlockError() ?? (!XaDialect.IsOfDriver(error) ? null
+            : _stage == Stage.Active && !IsConnected && error is not DbException { IsTransient: true }
+                && Fenced(error) is { } fenced ? fenced
+            : EndedBecause is { } why ? new XaSessionEndedException(why, error)
+            : null);
+    }
 
     internal void ThrowUnlessActive()
     {
+        if (DeadlockError() is { } deadlock)
+        {
+            throw deadlock;
+        }
+
         if (!IsActive)
         {
             if (Action?.State.Outcome is { Refusal.Code: RefusalCode.AssociationLost } && Fenced(null) is { } fenced)
@@ -70,8 +84,10 @@ public sealed partial class XaBranch
     /// <summary>Null unless another replica may have ended the session (ADR 0021).</summary>
     private XaSessionEndedException? Fenced(Exception? error) =>
         _database.WhyFenced?.Invoke(_promised.Manager) is { } why
-            ? new XaSessionEndedException($"The session at {Database} has ended. {why}", error!) { IsFenced = true }
+            ? new XaSessionEndedException($"The session at {Database} has ended. {why}", error!) { MayRetry = true }
             : null;
+
+    private bool NeedsSerializationAdvice => Action is { IsOfScope: true, Isolation: IsolationLevel.Serializable };
 
     private bool IsConnected => (_inner.State & ConnectionState.Open) != 0;
 
@@ -115,13 +131,7 @@ public sealed partial class XaBranch
     private async ValueTask DisposeInnerAsync()
     {
         Connection.OnEnding();
-        try
-        {
-            await _inner.DisposeAsync().ConfigureAwait(false);
-        }
-        catch (Exception e) when (XaDialect.IsOfDriver(e))
-        {
-            // It was broken already.
-        }
+        await EndInterruptionsAsync().ConfigureAwait(false);
+        await Ticket.ReturnAsync(_inner).ConfigureAwait(false);
     }
 }

@@ -86,13 +86,19 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
     /// <summary>The action, where it was opened in this process.</summary>
     private AtomicAction? Action { get; init; }
 
-    /// <summary>Opens a connection and begins a branch on it.</summary>
+    /// <summary>The branch of a service's caller, where this one belongs to that.</summary>
+    private BranchContext? Context { get; init; }
+
+    private PoolTicket Ticket { get; init; } = null!;
+
+    /// <summary>Opens a connection and begins a branch on it, for an action or for a service's branch.</summary>
     internal static async ValueTask<XaBranch> BeginAsync(
         XaDatabase database, XaName name, XaOpenOptions options, CancellationToken cancellation,
-        AtomicAction? action = null)
+        AtomicAction? action = null, BranchContext? context = null)
     {
         XaBranch? branch = null;
-        DbConnection inner = await database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
+        (DbConnection inner, PoolTicket ticket) =
+            await database.Pool.OpenAsync(action ?? context ?? new object(), cancellation).ConfigureAwait(false);
         try
         {
             database.BeforeUse?.Invoke();
@@ -102,6 +108,8 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             branch = new(database, inner, name, options.Mode, level, new DriverUse(Blocks: false, keeps))
             {
                 Action = action,
+                Context = context,
+                Ticket = ticket,
             };
             DbTransaction? own = await database.Dialect
                 .BeginTaggedAsync(inner, branch._name, level, options.Mode, database.SessionTag, cancellation)
@@ -112,13 +120,13 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
                 database.Decider.Refused(); // it may have been another server when its table was looked at
             }
 
-            return branch;
+            return ticket.Branch = branch;
         }
         catch (Exception e)
         {
             Refusal? copy = branch is null ? null : await branch.CopyShownByAsync(e).ConfigureAwait(false);
             XaSessionEndedException? ended = branch?.Explain(e);
-            await inner.DisposeAsync().ConfigureAwait(false);
+            await ticket.ReturnAsync(inner).ConfigureAwait(false);
             if (copy is not null || ended is not null)
             {
                 throw copy is not null ? new CcrRefusedException(copy, e) : ended!;
@@ -215,6 +223,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             return DoneEnd.RolledBack;
         }
 
+        await EndInterruptionsAsync().ConfigureAwait(false);
         await StopWorkAsync(cancels: true).ConfigureAwait(false);
         EndResult result = _stage == Stage.Prepared
             ? await Dialect.EndPreparedAsync(_inner, _name, commits: false, _session, cancellation)
@@ -264,7 +273,8 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
     private Task<Refusal?> CopyShownByAsync(Exception? error) =>
         TakenNames.OfBranchAsync(Action, _database, _inner, _name, error);
 
-    private Refusal Of(Refusal why) => new(why.Code, $"{Database}: {why.Text}");
+    private Refusal Of(Refusal why) => new(why.Code, $"{Database}: {why.Text}"
+        + (why.Code == RefusalCode.Deadlock && NeedsSerializationAdvice ? $" {SerializationAdvice.Text}" : ""));
 
     internal static XaName NameOf(AtomicAction action, BranchId branch, XaDatabase? decider) =>
         new(action.Id, branch, action.Manager) { DecidedBy = decider?.Decider.Id ?? 0 };

@@ -35,7 +35,8 @@ public sealed class XaDatabase
                 $"The database's name '{name}' is longer than {Limits.ServerNameOctetsMax} bytes.", nameof(name));
         }
 
-        if (DriverSettings.Of(source).IsOn("Multiplexing"))
+        DriverSettings settings = DriverSettings.Of(source);
+        if (settings.IsOn("Multiplexing"))
         {
             throw new ArgumentException(
                 $"The source of '{name}' has Multiplexing=true, and a branch needs a session of its own throughout: "
@@ -48,6 +49,7 @@ public sealed class XaDatabase
         Time = time ?? TimeProvider.System;
         Decider = new Decider(this);
         Choice = new DeciderChoice(this);
+        Pool = new PoolQueue(new DriverPool(this, settings));
     }
 
     /// <summary>
@@ -123,6 +125,13 @@ public sealed class XaDatabase
 
     /// <summary>A created connection has executed a statement.</summary>
     internal bool IsInUse { get; set; }
+
+    internal PoolQueue Pool { get; }
+
+    /// <summary>All databases of its application. A deadlock between replicas can pass through any of them.</summary>
+    internal IReadOnlyCollection<XaDatabase> Related { get; set; } = [];
+
+    internal bool HasLoggedLockViews { get; set; }
 
     internal Decider Decider { get; }
 

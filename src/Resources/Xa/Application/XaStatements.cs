@@ -35,6 +35,11 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     public bool HasOpenReader => _reader is { IsClosed: false };
 
+    public bool IsBusy => Volatile.Read(ref _atWork) is not null || HasOpenReader;
+
+    /// <summary>The number of statements that have begun.</summary>
+    public int Count => Volatile.Read(ref _count);
+
     /// <summary>A library gets a driver's connection on the session. Its statements take no turns.</summary>
     public void Lend(DbConnection lent)
     {
@@ -59,6 +64,9 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         TStatement statement, Func<TStatement, T> execute, IStatementOwner? owner, ManagedStatement? by)
     {
         branch?.ThrowUnlessActive();
+
+        // It may wait for a lock whose holder needs the thread pool to commit.
+        using BlockedThreads.Region blocked = branch is null ? default : BlockedThreads.Enter();
         Blocking.Enter(_free);
         try
         {

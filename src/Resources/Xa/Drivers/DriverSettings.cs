@@ -22,16 +22,24 @@ internal sealed class DriverSettings
     }
 
     /// <summary>True when the setting is on, as it is written or by the driver's own default.</summary>
-    public bool IsOn(string setting)
+    public bool IsOn(string setting) => IsYes(ValueOf(setting));
+
+    /// <summary>The same for a number. Null if the driver has no such setting.</summary>
+    public int? Number(string setting) => int.TryParse(
+        Convert.ToString(ValueOf(setting), CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out int number)
+            ? number
+            : null;
+
+    private object? ValueOf(string setting)
     {
         string? written = _settings.Keys.Cast<string>().FirstOrDefault(key => IsSame(key, setting));
         try
         {
-            return IsYes(_settings[written ?? setting]);
+            return _settings[written ?? setting];
         }
         catch (ArgumentException)
         {
-            return false; // the driver has no such setting
+            return null; // the driver has no such setting
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
@@ -81,6 +82,21 @@ internal static class DriverTraits
     /// <summary>The value of a public property; null if there is none.</summary>
     internal static object? Property(object? owner, string name) =>
         owner is null ? null : Properties.GetOrAdd((owner.GetType(), name), FindProperty)?.GetValue(owner);
+
+    /// <summary>True while a statement or a reader uses the session. Null if the driver does not say.</summary>
+    internal static bool? IsExecuting(DbConnection connection)
+    {
+        try
+        {
+            return Property(connection, "FullState") is ConnectionState state
+                ? (state & (ConnectionState.Executing | ConnectionState.Fetching)) != 0
+                : null;
+        }
+        catch (TargetInvocationException)
+        {
+            return false; // another thread is closing it
+        }
+    }
 
     /// <summary>The socket of an open connection of Npgsql or MySqlConnector; otherwise null.</summary>
     internal static Socket? SocketOf(DbConnection connection) =>

@@ -30,6 +30,7 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
         }
 
         DbDataSource source;
+        string unpooled;
         try
         {
             DbProviderFactory factory = Load();
@@ -37,7 +38,10 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
             connectionString = ConnectionUrl.ToConnectionString(connectionString, Kind);
             settings.ConnectionString = connectionString;
             settings[Dialect.EnlistSettingOf(Package)!] = false;
-            source = (makeSource ?? factory.CreateDataSource)(settings.ConnectionString);
+            makeSource ??= factory.CreateDataSource;
+            source = makeSource(settings.ConnectionString);
+            settings["Pooling"] = false;
+            unpooled = settings.ConnectionString;
         }
         catch (Exception e) when (e is ArgumentException or FormatException)
         {
@@ -50,6 +54,7 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
 
         XaDatabase made = new(name, source, Dialect) { SharesDecisions = databasesDecide };
         made.Registration = new Registration(made, this, connectionString);
+        made.Pool.Driver.CreateUnpooled = () => makeSource(unpooled);
         EfCoreCommands.Guard(made);
         return made;
     }

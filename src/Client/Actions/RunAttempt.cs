@@ -1,0 +1,67 @@
+using System.Collections.Concurrent;
+
+namespace Ccr.Client;
+
+/// <summary>State from a rolled-back attempt was used again. The inner exception is that attempt's error.</summary>
+internal sealed class StaleStateException(string message, Exception? inner) : InvalidOperationException(message, inner);
+
+/// <summary>
+/// One attempt of RunAsync. Libraries that keep state about the database, such as EF Core's change tracker, register
+/// here. A rollback makes that state wrong.
+/// </summary>
+internal sealed class RunAttempt(RunAttempt? previous)
+{
+    private static readonly AsyncLocal<RunAttempt?> Ambient = new();
+
+    private readonly Lock _lock = new();
+    private Action? _beforeRetry;
+    private ConcurrentDictionary<object, bool>? _saved;
+
+    public static RunAttempt? Current
+    {
+        get => Ambient.Value is { HasEnded: false } running ? running : null;
+        set => Ambient.Value = value;
+    }
+
+    public bool HasEnded { get; set; }
+
+    /// <summary>Why it was rolled back.</summary>
+    public Exception? Failure { get; set; }
+
+    public RunAttempt? Previous => previous;
+
+    /// <summary>The contexts (by ID) and entities (by reference) that were saved in this attempt.</summary>
+    public ConcurrentDictionary<object, bool> Saved =>
+        LazyInitializer.EnsureInitialized(ref _saved, static () => new(1, 4, SavedComparer.Instance));
+
+    /// <summary>The error for state that a retry must not use.</summary>
+    /// <param name="what">The subject of the message: "The OrdersContext".</param>
+    public StaleStateException StaleState(string what) => new(
+        $"{what} was changed in an attempt of RunAsync that was rolled back, so a retry would skip or repeat changes. "
+        + "Nothing was committed. Create the DbContext, and load or create its entities, inside the work.", Failure);
+
+    /// <summary>The earlier attempt in which this context or entity was saved, or null.</summary>
+    public RunAttempt? SavedEarlier(object key) =>
+        previous is null || previous._saved?.ContainsKey(key) == true ? previous : previous.SavedEarlier(key);
+
+    /// <summary>Registers a reset. It throws <see cref="StaleState"/> if there must be no retry.</summary>
+    public void BeforeRetry(Action reset)
+    {
+        lock (_lock)
+        {
+            _beforeRetry += reset;
+        }
+    }
+
+    public void PrepareRetry() => _beforeRetry?.Invoke();
+
+    private sealed class SavedComparer : EqualityComparer<object>
+    {
+        public static readonly SavedComparer Instance = new();
+
+        public override bool Equals(object? x, object? y) => x is ValueType ? x.Equals(y) : ReferenceEquals(x, y);
+
+        public override int GetHashCode(object obj) =>
+            obj is ValueType ? obj.GetHashCode() : ReferenceEqualityComparer.Instance.GetHashCode(obj);
+    }
+}

@@ -1,0 +1,31 @@
+using System.Data.Common;
+using System.Transactions;
+
+namespace Ccr.Client;
+
+/// <summary>No connection of a pool became free in time.</summary>
+internal sealed class PoolTimeoutException(string message) : TimeoutException(message);
+
+/// <summary>Classifies the error of a transaction. Libraries wrap errors, so inner exceptions count too.</summary>
+internal static class TransientErrors
+{
+    /// <summary>True for a serialization failure or a deadlock.</summary>
+    public static bool IsConflict(Exception error) =>
+        CausesOf(error).Any(static cause => cause is DbException { SqlState: "40001" or "40P01" });
+
+    public static bool IsTransient(Exception error) => IsConflict(error) || CausesOf(error).Any(
+        static cause => cause is CcrException { IsTransient: true } or DbException { IsTransient: true });
+
+    /// <summary>True if something may have committed, or a retry would be wrong or add to an overload.</summary>
+    public static bool ForbidsRetry(Exception error) => CausesOf(error).Any(static cause => cause
+        is CcrOutcomeUnknownException or TransactionInDoubtException or DbException { SqlState: "40003" or "08007" }
+        or CcrRolledBackException { Outcome.Damages.Count: > 0 } or PoolTimeoutException or StaleStateException);
+
+    /// <summary>The error and all its inner exceptions.</summary>
+    public static IEnumerable<Exception> CausesOf(Exception? error) => error switch
+    {
+        null => [],
+        AggregateException all => all.InnerExceptions.SelectMany(CausesOf),
+        _ => CausesOf(error.InnerException).Prepend(error),
+    };
+}

@@ -1,0 +1,92 @@
+using System.Diagnostics.CodeAnalysis;
+using Ccr.Client;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.ChangeTracking.Internal;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Ccr.EntityFrameworkCore;
+
+/// <summary>
+/// Makes a context that outlives an attempt of RunAsync fit for the retry. If all its entities come from the attempt,
+/// clearing the change tracker restores it exactly. Otherwise the retry is rejected.
+/// </summary>
+[SuppressMessage("Usage", "EF1001", Justification = "The public events cannot be subscribed to from the options.")]
+internal sealed class RetryTracker(ICurrentDbContext current) : IResettableService, IDisposable
+{
+    private readonly HashSet<object> _tracked = new(ReferenceEqualityComparer.Instance);
+    private RunAttempt? _attempt;
+    private bool _hasOlderEntity;
+
+    public static void AddTo(IServiceCollection services)
+    {
+        services.AddScoped<RetryTracker>();
+        services.AddScoped<IResettableService>(static context => context.GetRequiredService<RetryTracker>());
+        services.AddScoped<ILocalViewListener>(static context =>
+        {
+            LocalViewListener listener = new();
+            listener.RegisterView(context.GetRequiredService<RetryTracker>().OnStateChanged);
+            return listener;
+        });
+    }
+
+    /// <summary>The context returns to its pool, and may belong to another request by the time of the retry.</summary>
+    public void ResetState()
+    {
+        (_attempt, _hasOlderEntity) = (null, false);
+        _tracked.Clear();
+    }
+
+    public Task ResetStateAsync(CancellationToken cancellationToken = default)
+    {
+        ResetState();
+        return Task.CompletedTask;
+    }
+
+    public void Dispose() => ResetState();
+
+    private void OnStateChanged(InternalEntityEntry entry, EntityState before)
+    {
+        if (RunAttempt.Current is not { } attempt)
+        {
+            return;
+        }
+
+        if (attempt != _attempt)
+        {
+            ResetState();
+            _attempt = attempt;
+            attempt.BeforeRetry(() => Restore(attempt));
+        }
+
+        bool isUnchanged = entry.EntityState == EntityState.Unchanged;
+        if (before != EntityState.Detached)
+        {
+            _hasOlderEntity |= !_tracked.Contains(entry.Entity);
+            attempt.Saved[entry.Entity] = true;
+        }
+        else if (_tracked.Add(entry.Entity) && isUnchanged && attempt.SavedEarlier(entry.Entity) is { } earlier)
+        {
+            // It already has the new values, so setting them again would not be seen as a change.
+            throw earlier.StaleState($"The attached {entry.Entity.GetType().Name}");
+        }
+    }
+
+    private void Restore(RunAttempt attempt)
+    {
+        if (attempt != _attempt)
+        {
+            return;
+        }
+
+        DbContext context = current.Context;
+        if (_hasOlderEntity || context.ChangeTracker.Entries().Any(entry => !_tracked.Contains(entry.Entity)))
+        {
+            throw attempt.StaleState($"The {context.GetType().Name}, which tracks entities from before the work,");
+        }
+
+        context.ChangeTracker.Clear();
+        attempt.Saved.TryRemove(context.ContextId, out _);
+        ResetState();
+    }
+}

@@ -1,0 +1,67 @@
+using System.Globalization;
+using Ccr.Client;
+
+namespace Ccr.Resources.Xa;
+
+/// <content>What the <see cref="DeadlockDetector"/> sees of a branch, and how it stops a victim.</content>
+public sealed partial class XaBranch
+{
+    private const int Committing = -1;
+
+    /// <summary>The latest interruption, or <see cref="Task.CompletedTask"/> when no more may begin.</summary>
+    private Task? _interruption;
+    private volatile bool _isTerminated;
+
+    /// <summary>False if the server's views cannot be matched with it. A pooler hides the backend's number.</summary>
+    internal bool IsVisible =>
+        _stage != Stage.Over && !_isTerminated && _note.Backend != 0 && !_database.Sessions.Pins;
+
+    /// <summary>A number that changes with each statement, or 0 while the session is idle.</summary>
+    internal int RunningStatement => _stage != Stage.Active ? 0
+        : _isEnding ? Committing
+        : Connection.Statements.IsBusy || (DriverTraits.IsExecuting(_inner) ?? _database.UseDriverCommands)
+            ? Connection.Statements.Count + 1
+        : 0;
+
+    /// <summary>Its names in a <see cref="LockWait"/>. PostgreSQL's prepared transactions have no backend.</summary>
+    internal string[] LockOwners =>
+    [
+        _note.Backend.ToString(CultureInfo.InvariantCulture),
+        string.Create(CultureInfo.InvariantCulture, $"x{(uint)_note.Xid}"),
+    ];
+
+    /// <summary>Acts on the backend from another connection. No other transaction gets the session meanwhile.</summary>
+    internal async Task InterruptAsync(Func<int, Task> interrupt)
+    {
+        TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (Volatile.Read(ref _interruption) is var last && last != Task.CompletedTask && IsConnected
+            && Interlocked.CompareExchange(ref _interruption, done.Task, last) == last)
+        {
+            try
+            {
+                await interrupt(_note.Backend).ConfigureAwait(false);
+            }
+            finally
+            {
+                done.SetResult();
+            }
+        }
+    }
+
+    internal async Task TerminateAsync(ILockViews views)
+    {
+        await InterruptAsync(views.TerminateAsync).ConfigureAwait(false);
+        _isTerminated = true;
+    }
+
+    private Task EndInterruptionsAsync() =>
+        Interlocked.Exchange(ref _interruption, Task.CompletedTask) ?? Task.CompletedTask;
+
+    private XaSessionEndedException? DeadlockError() => Ticket.Transaction.Deadlock is { } why
+        ? new XaSessionEndedException(why.Text, new CcrRefusedException(why))
+        {
+            MayRetry = true,
+            State = Dialect.DeadlockState,
+        }
+        : null;
+}

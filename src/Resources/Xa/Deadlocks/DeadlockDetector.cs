@@ -1,0 +1,225 @@
+using System.Runtime.CompilerServices;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// Ends deadlocks across databases (SEM-12, ADR 0029). While a transaction with several sessions has a slow statement,
+/// each round reads the servers' lock waits, and tells the other replicas whose sessions are involved. A process rolls
+/// back only its own transactions, and only for a cycle that two rounds have shown.
+/// </summary>
+internal sealed class DeadlockDetector
+{
+    private const int SlowMs = 700;
+
+    /// <summary>A victim that has not rolled back after this time loses its sessions.</summary>
+    private const int VictimMs = 400;
+
+    /// <summary>The next waiter for the victim's row often deadlocks too, so rounds are frequent for a while.</summary>
+    private const int AlertMs = 1_000, AlertPauseMs = 10;
+
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<XaDatabase, LockObserver> _observers = [];
+    private readonly Dictionary<OpenTransaction, long> _victims = [];
+    private Dictionary<XaBranch, Session> _sessions = [];
+    private XaDatabase[] _related = [];
+    private WaitGraph _previous = new();
+    private long _alertUntilMs;
+
+    public bool IsIdle => _observers.Count == 0 && _sessions.Count == 0;
+
+    private bool IsAlert => Environment.TickCount64 < _alertUntilMs;
+
+    /// <summary>Called at each tick. It sends nothing unless a statement is slow.</summary>
+    public async Task RunAsync()
+    {
+        await RoundAsync().ConfigureAwait(false);
+        while (IsAlert && !_observers.Values.Any(observer => observer.IsCached))
+        {
+            await Task.Delay(AlertPauseMs).ConfigureAwait(false);
+            await RoundAsync().ConfigureAwait(false);
+        }
+    }
+
+    private static ConfiguredTaskAwaitable RepliesAsync(IEnumerable<Task> requests) =>
+        Task.WhenAll(requests).WaitAsync(ReplyTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private static Refusal Describe(List<(string Transaction, string Database)> cycle) => new(
+        RefusalCode.Deadlock,
+        "Deadlock across databases: " + string.Join("; ", cycle.Select((member, i) =>
+            $"{member.Transaction} waits in {member.Database} for {cycle[(i + 1) % cycle.Count].Transaction}"))
+        + $". {cycle[0].Transaction} is the victim, and is rolled back. Retry it, as RunAsync does, or lock rows in "
+        + "the same order everywhere.");
+
+    private async Task RoundAsync()
+    {
+        ILookup<OpenTransaction, Session> open = TakeSnapshot();
+        Dictionary<XaDatabase, LockReading> readings = await ReadAsync(open).ConfigureAwait(false);
+        List<(Session Session, SessionOwner Owner)> links = FindLinks(open, readings);
+        _related = [.. links.SelectMany(link => link.Session.Database.Related).Distinct()];
+
+        WaitGraph graph = new();
+        List<Task> requests = [];
+        foreach ((XaDatabase database, LockReading reading) in readings)
+        {
+            SessionOwner[] own = [.. links.Where(link => link.Session.Database == database).Select(link => link.Owner)];
+            graph.Add(database, database.Name, reading.Waits, [.. own, .. reading.Published]);
+            requests.Add(_observers[database].PublishAsync(own));
+        }
+
+        WaitGraph confirmed = graph.ConfirmedBy(_previous);
+        _previous = graph;
+        foreach ((Session session, SessionOwner owner) in links.Where(link => link.Owner.IsWaiting))
+        {
+            if (graph.IsInCycle(owner.Transaction))
+            {
+                _alertUntilMs = Environment.TickCount64 + AlertMs;
+                if (confirmed.CycleWithVictim(owner.Transaction) is { } cycle
+                    && session.Transaction.TryMakeVictim(Describe(cycle)))
+                {
+                    _victims[session.Transaction] = Environment.TickCount64;
+                    requests.Add(_observers[session.Database].RunAsync(
+                        views => session.Branch.InterruptAsync(views.CancelAsync)));
+                    session.Transaction.Log(session.Transaction.Deadlock!.Text);
+                }
+            }
+        }
+
+        await RepliesAsync([.. requests, .. TerminateLateVictims(open)]);
+    }
+
+    private ILookup<OpenTransaction, Session> TakeSnapshot()
+    {
+        PoolTicket[] tickets;
+        lock (OpenTransaction.Lock)
+        {
+            tickets = [.. OpenTransaction.All.SelectMany(one => one.Tickets).Where(one => one.Branch is not null)];
+        }
+
+        _sessions = tickets
+            .Select(one => new Session(one.Transaction, one.Branch!, one.Branch!.RunningStatement))
+            .ToDictionary(now => now.Branch, now => _sessions.TryGetValue(now.Branch, out Session? before)
+                && before.Statement == now.Statement ? before : now);
+        return _sessions.Values.Where(one => one.Branch.IsVisible).ToLookup(one => one.Transaction);
+    }
+
+    /// <summary>Reads the databases in which a cycle is possible, and disconnects from all others.</summary>
+    private async Task<Dictionary<XaDatabase, LockReading>> ReadAsync(ILookup<OpenTransaction, Session> open)
+    {
+        long slowSince = Environment.TickCount64 - (IsAlert ? 0 : SlowMs);
+        Session[] suspects =
+        [
+            .. open.Where(sessions => sessions.Key.Deadlock is not null
+                    || (sessions.Count() > 1 && sessions.Any(one => one.Statement != 0 && one.SinceMs <= slowSince)))
+                .SelectMany(sessions => sessions),
+        ];
+        HashSet<XaDatabase> needed = suspects is [] ? [] : [.. suspects.Select(one => one.Database), .. _related];
+        foreach ((XaDatabase database, LockObserver observer) in _observers)
+        {
+            if (!needed.Contains(database) && !IsAlert)
+            {
+                _observers.Remove(database);
+                _ = observer.CloseAsync();
+            }
+        }
+
+        Dictionary<XaDatabase, Task<LockReading?>> reads = [];
+        foreach (XaDatabase database in needed)
+        {
+            OpenTransaction user = (Array.Find(suspects, one => one.Database == database) ?? suspects[0]).Transaction;
+            _observers.TryAdd(database, new LockObserver(database, user.Log));
+            if (_observers[database].IsReady)
+            {
+                reads[database] = _observers[database].ReadAsync();
+            }
+        }
+
+        await RepliesAsync(reads.Values);
+        Dictionary<XaDatabase, LockReading> readings = [];
+        foreach ((XaDatabase database, Task<LockReading?> read) in reads)
+        {
+            if (read.IsCompleted && await read.ConfigureAwait(false) is { } reading)
+            {
+                readings[database] = reading;
+            }
+        }
+
+        return readings;
+    }
+
+    /// <summary>The sessions of transactions that wait in one database, and are waited for in another.</summary>
+    private static List<(Session, SessionOwner)> FindLinks(
+        ILookup<OpenTransaction, Session> open, Dictionary<XaDatabase, LockReading> readings)
+    {
+        Dictionary<(XaDatabase, string), string> waiters = [], holders = [];
+        foreach ((XaDatabase database, LockReading reading) in readings)
+        {
+            foreach (LockWait wait in reading.Waits)
+            {
+                waiters[(database, wait.Waiter.Split(':')[0])] = wait.Waiter;
+                holders[(database, wait.Holder.Split(':')[0])] = wait.Holder;
+            }
+        }
+
+        List<(Session, SessionOwner)> links = [];
+        foreach (IGrouping<OpenTransaction, Session> sessions in open)
+        {
+            // A branch that was open before and after the reading has had its backend throughout.
+            var waiting = Match(sessions.Where(one => one.IsStillRunning), waiters);
+            var holding = Match(sessions.Where(one => one.Branch.IsVisible), holders);
+            OpenTransaction transaction = sessions.Key;
+            (transaction.WaitsForLock, transaction.BlocksOthers) = (waiting.Count > 0, holding.Count > 0);
+            holding.RemoveAll(held => waiting is [var only] && only == held);
+            if (waiting.Count > 0 && holding.Count > 0 && transaction.Deadlock is null)
+            {
+                WaitingTransaction node =
+                    new(transaction.Began, transaction.Name, IsCommitting: !sessions.All(one => one.Branch.IsActive));
+                links.AddRange(waiting.Select(one => (one.Session, new SessionOwner(one.Id, IsWaiting: true, node))));
+                links.AddRange(holding.Select(one => (one.Session, new SessionOwner(one.Id, IsWaiting: false, node))));
+            }
+        }
+
+        return links;
+    }
+
+    private static List<(Session Session, string Id)> Match(
+        IEnumerable<Session> sessions, Dictionary<(XaDatabase, string), string> reported) => reported.Count == 0 ? [] :
+    [
+        .. from session in sessions
+           from backend in session.Branch.LockOwners
+           where reported.ContainsKey((session.Database, backend))
+           select (session, reported[(session.Database, backend)]),
+    ];
+
+    /// <summary>Code that catches the victim's error and stays in its scope would keep the locks.</summary>
+    private IEnumerable<Task> TerminateLateVictims(ILookup<OpenTransaction, Session> open)
+    {
+        foreach ((OpenTransaction victim, long chosenAtMs) in _victims)
+        {
+            if (!open.Contains(victim))
+            {
+                _victims.Remove(victim);
+            }
+            else if (Environment.TickCount64 - chosenAtMs >= VictimMs)
+            {
+                foreach (Session session in open[victim].Where(one => _observers[one.Database].IsReady))
+                {
+                    yield return _observers[session.Database].RunAsync(session.Branch.TerminateAsync);
+                }
+            }
+        }
+    }
+
+    /// <param name="Transaction">The branch's transaction.</param>
+    /// <param name="Branch">The branch.</param>
+    /// <param name="Statement">See <see cref="XaBranch.RunningStatement"/>.</param>
+    private sealed record Session(OpenTransaction Transaction, XaBranch Branch, int Statement)
+    {
+        public long SinceMs { get; } = Environment.TickCount64;
+
+        public XaDatabase Database => Branch.Where;
+
+        public bool IsStillRunning => Statement != 0 && Branch.RunningStatement == Statement;
+    }
+}

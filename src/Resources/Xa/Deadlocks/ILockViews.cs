@@ -1,0 +1,26 @@
+namespace Ccr.Resources.Xa;
+
+/// <summary>One session waits for a lock that another one holds, or has requested earlier.</summary>
+/// <remarks>A session is "BACKEND:TRANSACTION", so that a reused connection counts as another session.</remarks>
+internal readonly record struct LockWait(string Waiter, string Holder);
+
+/// <summary>What the deadlock detector needs from one database, over a connection of its own.</summary>
+internal interface ILockViews : IAsyncDisposable
+{
+    /// <summary>True if frequent reads return old data.</summary>
+    bool IsCached { get; }
+
+    Task<List<LockWait>> ReadWaitsAsync();
+
+    /// <summary>Returns what the detectors of other processes have published in this database.</summary>
+    Task<IEnumerable<byte[]>> ReadPublishedAsync();
+
+    /// <summary>Replaces what this detector has published. It disappears with the connection.</summary>
+    Task PublishAsync(byte[] content);
+
+    /// <summary>Cancels the running statement of a backend.</summary>
+    Task CancelAsync(int backend);
+
+    /// <summary>Ends the session of a backend.</summary>
+    Task TerminateAsync(int backend);
+}

@@ -1,0 +1,93 @@
+using System.Data.Common;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>What one database has reported in one round.</summary>
+internal sealed record LockReading(List<LockWait> Waits, List<SessionOwner> Published);
+
+/// <summary>
+/// The deadlock detector's connection to one database. Its operations run in order, and never throw. A database that
+/// is slow or has failed is left out, and does not delay the others.
+/// </summary>
+internal sealed class LockObserver(XaDatabase database, Action<string> log)
+{
+    private const int RetryMs = 1_000;
+    private const int DeniedRetryMs = 30_000;
+
+    private Task _last = Task.CompletedTask;
+    private ILockViews? _views;
+    private byte[] _published = [];
+    private long _retryAtMs;
+
+    public bool IsReady => _last.IsCompleted && Environment.TickCount64 >= _retryAtMs;
+
+    public bool IsCached => _views is { IsCached: true };
+
+    /// <summary>Null if the database could not be read.</summary>
+    public async Task<LockReading?> ReadAsync()
+    {
+        LockReading? reading = null;
+        await RunAsync(async views =>
+        {
+            List<LockWait> waits = await views.ReadWaitsAsync().ConfigureAwait(false);
+            IEnumerable<byte[]> others = waits.Count == 0 ? [] : await views.ReadPublishedAsync().ConfigureAwait(false);
+            reading = new LockReading(waits, [.. others.SelectMany(SessionOwner.Parse)]);
+        }).ConfigureAwait(false);
+        return reading;
+    }
+
+    public Task PublishAsync(IEnumerable<SessionOwner> owners)
+    {
+        byte[] content = SessionOwner.Format(owners);
+        return RunAsync(views =>
+            content.AsSpan().SequenceEqual(_published) ? Task.CompletedTask : views.PublishAsync(_published = content));
+    }
+
+    public Task RunAsync(Func<ILockViews, Task> operation) => _last = RunAfterAsync(_last, operation);
+
+    public async Task CloseAsync()
+    {
+        await _last.ConfigureAwait(false);
+        await DisconnectAsync().ConfigureAwait(false);
+    }
+
+    private async Task RunAfterAsync(Task previous, Func<ILockViews, Task> operation)
+    {
+        await previous.ConfigureAwait(false);
+        try
+        {
+            _views ??= await database.Dialect.OpenLockViewsAsync(database.Pool.Driver).ConfigureAwait(false);
+            await (_views is null ? Task.CompletedTask : operation(_views)).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            bool isDenied = e is DbException { SqlState: ['4', '2', ..] } violation // the class of access rules
+                && !database.Dialect.IsTooManyConnections(violation);
+            _retryAtMs = Environment.TickCount64 + (isDenied ? DeniedRetryMs : RetryMs);
+            if (isDenied && !database.HasLoggedLockViews)
+            {
+                database.HasLoggedLockViews = true;
+                log($"Ccr cannot read the lock waits of {database.Name}, so only timeouts end a deadlock that involves "
+                    + $"it. The DBA guide lists the privileges. {e.Message}");
+            }
+
+            await DisconnectAsync().ConfigureAwait(false);
+        }
+    }
+
+    private async Task DisconnectAsync()
+    {
+        _published = [];
+        try
+        {
+            if (Interlocked.Exchange(ref _views, null) is { } views)
+            {
+                await views.DisposeAsync().ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e))
+        {
+            // The connection was already broken.
+        }
+    }
+}

@@ -1,0 +1,123 @@
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using Ccr.Client;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>The connection pool of a database's driver: its limits, its errors, and connections outside it.</summary>
+[UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Optional)]
+[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = Optional)]
+[UnconditionalSuppressMessage("Trimming", "IL2080", Justification = Optional)]
+internal sealed class DriverPool
+{
+    private const string Optional = "Each member that is found by name has a fallback.";
+    private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
+    /// <summary>MySqlConnector's code for a full pool.</summary>
+    private const int UnableToConnect = 1042;
+
+    private readonly Lock _lock = new();
+    private readonly XaDatabase _database;
+    private DbDataSource? _unpooled;
+
+    public DriverPool(XaDatabase database, DriverSettings settings)
+    {
+        _database = database;
+        Size = settings.IsOn("Pooling") && settings.Number("Maximum Pool Size") is > 0 and int size
+            ? size
+            : int.MaxValue;
+        TimeoutSeconds = settings.Number("Timeout") ?? settings.Number("Connection Timeout") ?? 0;
+    }
+
+    public int Size { get; }
+
+    /// <summary>How long the driver waits for a connection; 0 for no limit.</summary>
+    public int TimeoutSeconds { get; }
+
+    /// <summary>Builds the application's data source again, without a pool. Null if the application built it.</summary>
+    public Func<DbDataSource>? CreateUnpooled { get; set; }
+
+    /// <summary>True if an unpooled connection has the application's type mappings and session settings.</summary>
+    public bool CanBypass => CreateUnpooled is not null;
+
+    public ValueTask<DbConnection> OpenAsync(CancellationToken cancellation) =>
+        _database.Source.OpenConnectionAsync(cancellation);
+
+    /// <summary>Opens a connection that does not wait for the pool, if the driver has a way.</summary>
+    public async ValueTask<DbConnection> OpenUnpooledAsync(CancellationToken cancellation)
+    {
+        DbConnection connection;
+        lock (_lock)
+        {
+            connection = (_unpooled ??= CreateUnpooled?.Invoke())?.CreateConnection() ?? Clone();
+        }
+
+        try
+        {
+            await connection.OpenAsync(cancellation).ConfigureAwait(false);
+            return connection;
+        }
+        catch
+        {
+            await connection.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Stops the timers of the unpooled data source, such as that of a password provider.</summary>
+    public void CloseUnpooled()
+    {
+        lock (_lock)
+        {
+            _unpooled?.Dispose();
+            _unpooled = null;
+        }
+    }
+
+    public bool IsServerFull(DbException error) => _database.Dialect.IsTooManyConnections(error);
+
+    /// <summary>Closes the idle connections now, and the others when they are returned.</summary>
+    public void Clear()
+    {
+        if (_database.Source.GetType().GetMethod("Clear", Members, Type.EmptyTypes) is { } clear)
+        {
+            clear.Invoke(_database.Source, null);
+        }
+    }
+
+    /// <summary>The error for a full pool. It has the driver's type, which is what programs catch.</summary>
+    /// <param name="serverLimit">The connections that the server has accepted, if it has rejected more.</param>
+    public Exception Exhausted(int? serverLimit)
+    {
+        PoolTimeoutException cause = new(
+            $"The connection pool has been exhausted: no connection to {_database.Name} became free within "
+            + $"{TimeoutSeconds} s. " + (serverLimit is { } limit
+                ? $"Its server accepts only {limit} from this process (max_connections). "
+                : $"All {Size} are in use (Maximum Pool Size). ")
+            + "More transactions arrive than the database finishes, or some stay open for long.");
+        Assembly driver = _database.Source.GetType().Assembly;
+        object? own = driver.GetType("MySqlConnector.MySqlErrorCode") is { } code
+            ? driver.GetType("MySqlConnector.MySqlException")
+                ?.GetConstructor(Members, [code, typeof(string), typeof(Exception)])
+                ?.Invoke([Enum.ToObject(code, UnableToConnect), cause.Message, cause])
+            : driver.GetType("Npgsql.NpgsqlException")
+                ?.GetConstructor([typeof(string), typeof(Exception)])?.Invoke([cause.Message, cause]);
+        return own as Exception ?? new XaSessionEndedException(cause.Message, cause) { MayRetry = true };
+    }
+
+    /// <summary>CloneWith keeps the password, which a data source does not show.</summary>
+    private DbConnection Clone()
+    {
+        DbConnection pooled = _database.Source.CreateConnection();
+        if (pooled.GetType().GetMethod("CloneWith", [typeof(string)]) is not { } clone)
+        {
+            return pooled;
+        }
+
+        using (pooled)
+        {
+            return (DbConnection)clone.Invoke(pooled, [$"{pooled.ConnectionString};Pooling=false"])!;
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>A transaction of this process, for as long as it holds a connection or waits for one.</summary>
+/// <param name="owner">Its <see cref="AtomicAction"/>, or its <see cref="BranchContext"/> in a service.</param>
+internal sealed class OpenTransaction(object owner)
+{
+    private static readonly Dictionary<object, OpenTransaction> ByOwner = new(ReferenceEqualityComparer.Instance);
+
+    private volatile Refusal? _deadlock;
+
+    /// <summary>Guards all open transactions, pool queues and tickets. A wait can involve any of them.</summary>
+    public static Lock Lock { get; } = new();
+
+    public static IReadOnlyCollection<OpenTransaction> All => ByOwner.Values;
+
+    /// <summary>Returns the owners of the transactions that the running code has suspended for an inner one.</summary>
+    public static Func<IEnumerable<object>>? FindSuspended { get; set; }
+
+    /// <summary>UTC ticks. Replicas compare it to choose a victim, so a wrong clock changes only who that is.</summary>
+    public long Began { get; } = DateTime.UtcNow.Ticks;
+
+    public List<PoolTicket> Tickets { get; } = new(2);
+
+    /// <summary>The tickets of inner transactions, which must end before this one continues.</summary>
+    public List<PoolTicket> InnerTickets { get; } = [];
+
+    /// <summary>As the deadlock detector saw it last.</summary>
+    public bool WaitsForLock { get; set; }
+
+    /// <inheritdoc cref="WaitsForLock"/>
+    public bool BlocksOthers { get; set; }
+
+    /// <summary>Set if this is the victim of a deadlock.</summary>
+    public Refusal? Deadlock => _deadlock;
+
+    public string Name => $"{(owner as AtomicAction)?.Id ?? (owner as BranchContext)?.Action}";
+
+    /// <summary>Cancelled when the transaction is rolled back.</summary>
+    public CancellationToken RolledBack =>
+        (owner as AtomicAction)?.State.Undone ?? (owner as BranchContext)?.Stopped ?? default;
+
+    public Refusal RollbackReason => (owner as AtomicAction)?.RolledBackBecause
+        ?? new Refusal(RefusalCode.NotBegun, $"{Name} was rolled back while it waited for a connection.");
+
+    public static OpenTransaction? Find(object owner) => ByOwner.GetValueOrDefault(owner);
+
+    public static OpenTransaction Of(object owner)
+    {
+        WaitMonitor.Start();
+        return Find(owner) ?? (ByOwner[owner] = new OpenTransaction(owner));
+    }
+
+    public void Remove(PoolTicket ticket)
+    {
+        if (Tickets.Remove(ticket) && Tickets.Count == 0)
+        {
+            ByOwner.Remove(owner);
+        }
+    }
+
+    /// <summary>Makes it rollback-only. False if its commit has begun.</summary>
+    public bool TryMakeVictim(Refusal why)
+    {
+        if (owner is BranchContext branch)
+        {
+            _deadlock = why; // the refusal cancels the statement, whose error needs the reason
+            _deadlock = branch.Refuse(why) ? why : null;
+        }
+        else if (owner is AtomicAction action && action.State.TryMarkRollbackOnly(why))
+        {
+            _deadlock = why;
+        }
+
+        return _deadlock is not null;
+    }
+
+    public void Log(string line) => (owner switch
+    {
+        AtomicAction action => action.Client.Lines,
+        BranchContext { ServerOptions: var server } => new LineLog(server.Log, server.LoggerFactory, "Ccr.Server"),
+        _ => null,
+    })?.Warn(line);
+}

@@ -1,0 +1,250 @@
+using System.Data.Common;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// The queue of transactions in front of a driver's connection pool (ADR 0029). The oldest transaction goes first, so
+/// one that already holds a connection does not queue behind later requests.
+/// </summary>
+internal sealed class PoolQueue(DriverPool driver)
+{
+    private const int ReserveMs = 60_000;
+
+    /// <summary>The server connections that are left to recovery and to deadlock detection.</summary>
+    private const int HeadroomMax = 5;
+
+    /// <summary>Finding the server's limit reconnects the pool, so a large pool tries less often.</summary>
+    private const int ServerLimitMsPerConnection = 500;
+
+    private readonly LinkedList<PoolTicket> _admitted = [], _starting = [], _continuing = [];
+    private (int Count, long UntilMs) _reserve, _serverLimit;
+
+    public DriverPool Driver => driver;
+
+    /// <summary>The tickets that have a place in the pool.</summary>
+    public IEnumerable<PoolTicket> Admitted => _admitted;
+
+    public bool IsFull => _admitted.Count >= Size;
+
+    private int? ServerLimit => Environment.TickCount64 < _serverLimit.UntilMs ? _serverLimit.Count : null;
+
+    private int Size => ServerLimit is { } limit ? limit - Math.Min(limit / 10, HeadroomMax) : driver.Size;
+
+    /// <summary>Connections that only a transaction which holds another one may take.</summary>
+    private int Reserve => Environment.TickCount64 < _reserve.UntilMs ? Math.Min(_reserve.Count, Size - 1) : 0;
+
+    /// <summary>Opens a connection for a transaction. The caller returns the ticket after it has closed that.</summary>
+    public async ValueTask<(DbConnection, PoolTicket)> OpenAsync(object owner, CancellationToken cancellation)
+    {
+        long began = Environment.TickCount64;
+        PoolTicket ticket = Enqueue(owner);
+        try
+        {
+            while (true)
+            {
+                if (ticket.Admitted is { Task.IsCompleted: false })
+                {
+                    await WaitAsync(ticket, began, cancellation).ConfigureAwait(false);
+                }
+
+                if (await TryOpenAsync(ticket, cancellation).ConfigureAwait(false) is { } connection)
+                {
+                    return (connection, ticket);
+                }
+            }
+        }
+        catch
+        {
+            Return(ticket);
+            throw;
+        }
+    }
+
+    public void Return(PoolTicket ticket)
+    {
+        lock (OpenTransaction.Lock)
+        {
+            Move(ticket, TicketState.Returned, null);
+            ticket.Transaction.Remove(ticket);
+            foreach (OpenTransaction outer in ticket.Outer)
+            {
+                outer.InnerTickets.Remove(ticket);
+            }
+
+            Admit();
+        }
+    }
+
+    /// <summary>Gives the free places to waiting tickets. The caller holds the lock.</summary>
+    public void Admit()
+    {
+        while (Next() is { } ticket)
+        {
+            Move(ticket, TicketState.Opening, _admitted);
+            ticket.AdmittedAtMs = Environment.TickCount64;
+            ticket.Admitted?.TrySetResult();
+            foreach (PoolTicket other in ticket.Transaction.Tickets)
+            {
+                if (other.Node.List == other.Pool._starting)
+                {
+                    Move(other, TicketState.Queued, other.Pool._continuing); // both were opened in parallel
+                }
+            }
+        }
+    }
+
+    /// <summary>Ends a deadlock with a connection outside the pool. The caller holds the lock.</summary>
+    public void Bypass(PoolTicket ticket)
+    {
+        Move(ticket, TicketState.Unpooled, null);
+        ticket.Admitted?.TrySetResult();
+        _ = ticket.Redirect?.CancelAsync();
+        Admit();
+    }
+
+    /// <summary>Prevents the next deadlock. A ticket that waits in the driver shows a place that is not free.</summary>
+    public void KeepReserve() => _reserve = (
+        Math.Max(Reserve, 1 + _admitted.Count(ticket => ticket.IsWaiting)), Environment.TickCount64 + ReserveMs);
+
+    private static void Move(PoolTicket ticket, TicketState state, LinkedList<PoolTicket>? list)
+    {
+        ticket.Node.List?.Remove(ticket.Node);
+        list?.AddLast(ticket.Node);
+        ticket.State = state;
+    }
+
+    private PoolTicket? Next()
+    {
+        (PoolTicket? continuing, PoolTicket? starting) = (_continuing.First?.Value, _starting.First?.Value);
+        return (continuing ?? starting) is null || IsFull ? null
+            : continuing is null ? (_admitted.Count < Size - Reserve ? starting : null)
+            : Reserve == 0 && starting?.Transaction.Began < continuing.Transaction.Began ? starting
+            : continuing;
+    }
+
+    private PoolTicket Enqueue(object owner)
+    {
+        lock (OpenTransaction.Lock)
+        {
+            PoolTicket ticket = new(this, OpenTransaction.Of(owner));
+            Move(ticket, TicketState.Queued, ticket.HoldsOthers ? _continuing : _starting);
+            ticket.Transaction.Tickets.Add(ticket);
+            Admit();
+            if (ticket.State == TicketState.Queued)
+            {
+                ticket.Admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            }
+
+            return ticket;
+        }
+    }
+
+    private async Task WaitAsync(PoolTicket ticket, long began, CancellationToken cancellation)
+    {
+        object[] suspended = [.. OpenTransaction.FindSuspended?.Invoke() ?? []];
+        lock (OpenTransaction.Lock)
+        {
+            if (suspended.Length > 0 && ticket is { State: TicketState.Queued, Outer: [] })
+            {
+                ticket.Outer = [.. suspended.Select(OpenTransaction.Find).OfType<OpenTransaction>()];
+                Array.ForEach(ticket.Outer, outer => outer.InnerTickets.Add(ticket));
+                Move(ticket, TicketState.Queued, ticket.HoldsOthers ? _continuing : _starting);
+                Admit();
+            }
+
+            PoolDeadlock.Resolve(ticket);
+        }
+
+        using CancellationTokenSource either =
+            CancellationTokenSource.CreateLinkedTokenSource(cancellation, ticket.Transaction.RolledBack);
+        TimeSpan left = driver.TimeoutSeconds == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(
+            Math.Clamp(began + (driver.TimeoutSeconds * 1_000L) - Environment.TickCount64, 0, int.MaxValue));
+        Task admitted = ticket.Admitted!.Task;
+        await admitted.WaitAsync(left, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!admitted.IsCompleted)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            throw either.IsCancellationRequested
+                ? new Client.CcrRefusedException(ticket.Transaction.RollbackReason)
+                : driver.Exhausted(ServerLimit);
+        }
+    }
+
+    /// <summary>Null if the ticket has changed its state, and must try again.</summary>
+    private async ValueTask<DbConnection?> TryOpenAsync(PoolTicket ticket, CancellationToken cancellation)
+    {
+        bool isUnpooled;
+        lock (OpenTransaction.Lock)
+        {
+            isUnpooled = ticket.State == TicketState.Unpooled;
+            ticket.Redirect = isUnpooled || !ticket.HoldsOthers
+                ? null
+                : CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        }
+
+        DbConnection? connection = null;
+        try
+        {
+            return connection = isUnpooled
+                ? await driver.OpenUnpooledAsync(cancellation).ConfigureAwait(false)
+                : await driver.OpenAsync(ticket.Redirect?.Token ?? cancellation).ConfigureAwait(false);
+        }
+        catch (Exception) when (!isUnpooled && ticket.State == TicketState.Unpooled)
+        {
+            return null;
+        }
+        catch (DbException e) when (!isUnpooled && driver.IsServerFull(e))
+        {
+            if (!Requeue(ticket))
+            {
+                throw;
+            }
+
+            return null;
+        }
+        finally
+        {
+            lock (OpenTransaction.Lock)
+            {
+                ticket.Redirect?.Dispose();
+                ticket.Redirect = null;
+                if (connection is not null && !isUnpooled)
+                {
+                    Move(ticket, TicketState.Open, _admitted);
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// The server takes fewer connections than the pool, as PostgreSQL and Npgsql do by default. False if no other
+    /// transaction has one that this ticket could wait for.
+    /// </summary>
+    private bool Requeue(PoolTicket ticket)
+    {
+        bool closesIdle;
+        lock (OpenTransaction.Lock)
+        {
+            int others = _admitted.Count - 1;
+            if (others <= 0)
+            {
+                return false;
+            }
+
+            closesIdle = ServerLimit is null;
+            int limit = Math.Min(others, ServerLimit ?? others);
+            _serverLimit = (limit, Environment.TickCount64 + ((long)limit * ServerLimitMsPerConnection));
+            closesIdle &= Size < limit;
+            ticket.Admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            Move(ticket, TicketState.Queued, null);
+            (ticket.HoldsOthers ? _continuing : _starting).AddFirst(ticket.Node);
+        }
+
+        if (closesIdle)
+        {
+            driver.Clear(); // or the driver would keep the headroom as idle connections
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,77 @@
+using System.Data.Common;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>How far a transaction's request for a connection has come.</summary>
+internal enum TicketState
+{
+    /// <summary>It waits in the <see cref="PoolQueue"/>.</summary>
+    Queued,
+
+    /// <summary>It has a place in the pool, and waits for the driver.</summary>
+    Opening,
+
+    /// <summary>It holds a connection of the pool.</summary>
+    Open,
+
+    /// <summary>It has a connection outside the pool, to end a deadlock.</summary>
+    Unpooled,
+
+    Returned,
+}
+
+/// <summary>A transaction's request for one connection. <see cref="OpenTransaction.Lock"/> guards it.</summary>
+internal sealed class PoolTicket
+{
+    /// <summary>After this time the driver is assumed to wait for connections that other code holds.</summary>
+    private const int OpeningMs = 500;
+
+    public PoolTicket(PoolQueue pool, OpenTransaction transaction) =>
+        (Pool, Transaction, Node) = (pool, transaction, new LinkedListNode<PoolTicket>(this));
+
+    public PoolQueue Pool { get; }
+
+    public OpenTransaction Transaction { get; }
+
+    /// <summary>Its place in one of the queue's lists.</summary>
+    public LinkedListNode<PoolTicket> Node { get; }
+
+    public TicketState State { get; set; }
+
+    public long AdmittedAtMs { get; set; }
+
+    /// <summary>Completed when it leaves the queue. Null if it never had to wait.</summary>
+    public TaskCompletionSource? Admitted { get; set; }
+
+    /// <summary>Ends the wait for the driver. Null if that wait holds up no other connection.</summary>
+    public CancellationTokenSource? Redirect { get; set; }
+
+    /// <summary>The suspended transactions that wait with it.</summary>
+    public OpenTransaction[] Outer { get; set; } = [];
+
+    public XaBranch? Branch { get; set; }
+
+    public bool IsWaiting => State == TicketState.Queued
+        || (State == TicketState.Opening && Environment.TickCount64 - AdmittedAtMs > OpeningMs);
+
+    /// <summary>True if other connections stay in use while it waits.</summary>
+    public bool HoldsOthers =>
+        Outer.Length > 0 || Transaction.Tickets.Exists(other => other != this && other.State != TicketState.Queued);
+
+    /// <summary>Gives the connection back to the driver, and its place to the next ticket.</summary>
+    public async ValueTask ReturnAsync(DbConnection connection)
+    {
+        try
+        {
+            await connection.DisposeAsync().ConfigureAwait(false);
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e))
+        {
+            // It was already broken.
+        }
+        finally
+        {
+            Pool.Return(this);
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using System.Runtime.CompilerServices;
+using Ccr.Client;
+using Ccr.SystemTransactions;
+
+namespace Ccr;
+
+/// <content>Transactions that are awaited and retried.</content>
+public sealed partial class CcrRuntime
+{
+    /// <summary>
+    /// Runs the work in a transaction, and commits it without blocking a thread. OpenAsync, UseCcr and calls to
+    /// services join it. If the work throws, the transaction is rolled back, and the exception is rethrown.
+    /// </summary>
+    /// <remarks>
+    /// After a serialization failure, a deadlock or another transient error, the work runs again in a new transaction.
+    /// So it should have no effect outside the transaction. Inside another transaction the work joins that one, and
+    /// runs once.
+    /// </remarks>
+    /// <param name="work">Its token is also cancelled when the transaction is rolled back, as at a timeout.</param>
+    /// <param name="cancellationToken">Rolls the transaction back, unless its commit has begun.</param>
+    /// <exception cref="CcrRolledBackException">The commit ended in a rollback.</exception>
+    /// <exception cref="CcrOutcomeUnknownException">It may have committed. The work was not repeated.</exception>
+    /// <exception cref="System.Transactions.TransactionAbortedException">
+    /// The transaction timed out, or an inner scope or RunAsync failed.
+    /// </exception>
+    /// <exception cref="OperationCanceledException">It was cancelled. Nothing was committed.</exception>
+    public Task RunAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken = default) =>
+        RunAsync(work, CcrRunOptions.Default, cancellationToken);
+
+    /// <inheritdoc cref="RunAsync(Func{CancellationToken, Task}, CancellationToken)"/>
+    [OverloadResolutionPriority(1)] // so that "new() { ... }" means the options
+    public async Task RunAsync(
+        Func<CancellationToken, Task> work, CcrRunOptions? options, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        options ??= CcrRunOptions.Default;
+        if (JoinedRun.IsInTransaction)
+        {
+            await JoinedRun.RunAsync(work, options.IsolationLevel, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        CcrTransactions transactions = (await PartsAsync(cancellationToken).ConfigureAwait(false)).Transactions;
+        await new TransactionRun(transactions, work, options, cancellationToken).RunAsync().ConfigureAwait(false);
+    }
+
+    /// <inheritdoc cref="RunAsync(Func{CancellationToken, Task}, CancellationToken)"/>
+    /// <returns>The result of the attempt that committed.</returns>
+    public Task<T> RunAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellationToken = default) =>
+        RunAsync(work, CcrRunOptions.Default, cancellationToken);
+
+    /// <inheritdoc cref="RunAsync{T}(Func{CancellationToken, Task{T}}, CancellationToken)"/>
+    [OverloadResolutionPriority(1)]
+    public async Task<T> RunAsync<T>(
+        Func<CancellationToken, Task<T>> work, CcrRunOptions? options, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        Task<T>? last = null;
+        await RunAsync(Task (cancel) => last = work(cancel), options, cancellationToken).ConfigureAwait(false);
+        return await last!.ConfigureAwait(false);
+    }
+}

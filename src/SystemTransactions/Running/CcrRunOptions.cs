@@ -1,0 +1,51 @@
+using System.Data;
+using Ccr.Client;
+
+namespace Ccr;
+
+/// <summary>The options of RunAsync.</summary>
+public sealed record CcrRunOptions
+{
+    internal static CcrRunOptions Default { get; } = new();
+
+    /// <summary>The isolation level in all databases. By default each database uses its own default.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">No supported database has this level.</exception>
+    public IsolationLevel IsolationLevel
+    {
+        get;
+        init => field = Enum.IsDefined(value) && value != IsolationLevel.Chaos
+            ? value
+            : throw new ArgumentOutOfRangeException(nameof(value), value, "No supported database has this level.");
+    } = IsolationLevel.Unspecified;
+
+    /// <summary>
+    /// An attempt is rolled back if its commit has not begun after this time. It is not retried then. As for a
+    /// TransactionScope, the default is TransactionManager.DefaultTimeout, and the limit is its MaximumTimeout.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">It is negative, and not infinite.</exception>
+    public TimeSpan? Timeout
+    {
+        get;
+        init => field = value is { } time ? TimeLimit.Checked(time, nameof(value)) : null;
+    }
+
+    /// <summary>How often the work is run again after a transient error. The default is 20.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">It is negative.</exception>
+    public int RetriesMax
+    {
+        get;
+        init
+        {
+            ArgumentOutOfRangeException.ThrowIfNegative(value);
+            field = value;
+        }
+    } = ClientLimits.RetriesMax;
+
+    /// <summary>An attempt that fails this long after the call is the last one. The default is 30 seconds.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">It is negative, and not infinite.</exception>
+    public TimeSpan RetryTimeout
+    {
+        get;
+        init => field = TimeLimit.Checked(value, nameof(value));
+    } = TimeSpan.FromSeconds(30);
+}

@@ -1,0 +1,90 @@
+using System.Transactions;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using DataIsolation = System.Data.IsolationLevel;
+
+namespace Ccr.SystemTransactions;
+
+/// <summary>
+/// A call of RunAsync inside another transaction. The work runs once. If it throws, that transaction can no longer
+/// commit, because a part of the work may have been done.
+/// </summary>
+internal static class JoinedRun
+{
+    public static bool IsInTransaction =>
+        Transaction.Current is not null || CcrAmbient.Branch is not null || CcrAmbient.Action is not null;
+
+    public static async Task RunAsync(
+        Func<CancellationToken, Task> work, DataIsolation level, CancellationToken cancellation)
+    {
+        Transaction? scope = Transaction.Current;
+        BranchContext? branch = CcrAmbient.Branch;
+        AtomicAction? action = scope is null ? CcrAmbient.Action : null;
+        RequireLevel(
+            level, scope?.IsolationLevel ?? TransactionRun.LevelOf(action?.Isolation ?? DataIsolation.Unspecified));
+
+        // The outer scope may be bound to its thread.
+        using TransactionScope? flowing = scope is null ? null : new(scope, TransactionScopeAsyncFlowOption.Enabled);
+        try
+        {
+            cancellation.ThrowIfCancellationRequested();
+            await work(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            Refusal why = new(
+                TransientErrors.IsConflict(e) ? RefusalCode.Deadlock : RefusalCode.Resource,
+                $"The work of an inner RunAsync failed: {e.Message}");
+            branch?.Refuse(why);
+            action?.State.CanOnlyRollBack(why);
+            PreventCommit(scope, e);
+            throw;
+        }
+        finally
+        {
+            flowing?.Complete();
+        }
+    }
+
+    private static void RequireLevel(DataIsolation asked, IsolationLevel outer)
+    {
+        if (asked != DataIsolation.Unspecified && Strength(TransactionRun.LevelOf(asked)) > Strength(outer))
+        {
+            throw new InvalidOperationException(
+                $"RunAsync asks for the isolation level {asked}, but joins a transaction that does not guarantee it. "
+                + "Set the level where that transaction begins. In a service, pass it in XaOpenOptions.");
+        }
+
+        static int Strength(IsolationLevel level) => level switch
+        {
+            IsolationLevel.Serializable => 3,
+            IsolationLevel.RepeatableRead or IsolationLevel.Snapshot => 2,
+            IsolationLevel.ReadCommitted => 1,
+            _ => 0,
+        };
+    }
+
+    /// <summary>A rollback now would have to end the sessions, because the outer code still has them.</summary>
+    private static void PreventCommit(Transaction? scope, Exception cause)
+    {
+        try
+        {
+            scope?.EnlistVolatile(new Veto(cause), EnlistmentOptions.EnlistDuringPrepareRequired);
+        }
+        catch (Exception e) when (e is TransactionException or ObjectDisposedException)
+        {
+            // It is already rolled back.
+        }
+    }
+
+    private sealed class Veto(Exception cause) : IEnlistmentNotification
+    {
+        public void Prepare(PreparingEnlistment preparingEnlistment) => preparingEnlistment.ForceRollback(cause);
+
+        public void Commit(Enlistment enlistment) => enlistment.Done();
+
+        public void Rollback(Enlistment enlistment) => enlistment.Done();
+
+        public void InDoubt(Enlistment enlistment) => enlistment.Done();
+    }
+}

@@ -1,0 +1,157 @@
+using System.Runtime.ExceptionServices;
+using System.Transactions;
+using Ccr.Client;
+using Ccr.Resources.Xa;
+using DataIsolation = System.Data.IsolationLevel;
+
+namespace Ccr.SystemTransactions;
+
+/// <summary>
+/// One call of RunAsync outside a transaction. Each attempt is a CommittableTransaction, so that libraries and inner
+/// scopes see it as they see a TransactionScope. Its commit and its rollback are awaited.
+/// </summary>
+internal sealed class TransactionRun(
+    CcrTransactions owner, Func<CancellationToken, Task> work, CcrRunOptions options, CancellationToken cancellation)
+{
+    private static readonly CcrRetryOptions Backoff = new() { RetriesMax = int.MaxValue };
+
+    private readonly long _began = Backoff.Time.GetTimestamp();
+    private RunAttempt? _attempt;
+
+    private bool HasTimeLeft => options.RetryTimeout == Timeout.InfiniteTimeSpan
+        || Backoff.Time.GetElapsedTime(_began) < options.RetryTimeout;
+
+    public async Task RunAsync()
+    {
+        SavedContexts.Watch();
+        await RetryLoop.RunAsync(AttemptAsync, Backoff, cancellation).ConfigureAwait(false);
+        if (_attempt!.Failure is { } failure)
+        {
+            ExceptionDispatchInfo.Throw(failure);
+        }
+    }
+
+    /// <summary>A .NET transaction always has a level. Only the branches can leave it to their database.</summary>
+    internal static IsolationLevel LevelOf(DataIsolation level) => level switch
+    {
+        DataIsolation.Serializable => IsolationLevel.Serializable,
+        DataIsolation.RepeatableRead => IsolationLevel.RepeatableRead,
+        DataIsolation.Snapshot => IsolationLevel.Snapshot,
+        DataIsolation.ReadUncommitted => IsolationLevel.ReadUncommitted,
+        _ => IsolationLevel.ReadCommitted,
+    };
+
+    /// <summary>A commit ignores the token: once it has begun, only its outcome is a true answer.</summary>
+    private static async Task CommitAsync(CommittableTransaction transaction, ScopeAction scope)
+    {
+        try
+        {
+            IAsyncResult commit = transaction.BeginCommit(null, null);
+            await scope.Ended.ConfigureAwait(false);
+            if (!commit.IsCompleted)
+            {
+                throw new CcrOutcomeUnknownException(
+                    scope.Action.Id, $"The outcome of {scope.Action.Id} is unknown. Recovery finishes it.");
+            }
+
+            transaction.EndCommit(commit);
+        }
+        catch (TransactionException e) when (TransientErrors.CausesOf(e).FirstOrDefault(
+            static inner => inner is not TransactionException) is CcrException cause)
+        {
+            throw cause;
+        }
+    }
+
+    /// <summary>Returns true if the attempt was rolled back, and the work should run again.</summary>
+    private async ValueTask<bool> AttemptAsync(int retries)
+    {
+        _attempt?.PrepareRetry();
+        RunAttempt attempt = RunAttempt.Current = _attempt = new RunAttempt(_attempt);
+        CcrAmbient.Clear();
+        TimeSpan timeout = options.Timeout ?? TransactionManager.DefaultTimeout;
+        using CommittableTransaction transaction = new(new TransactionOptions
+        {
+            IsolationLevel = LevelOf(options.IsolationLevel),
+            Timeout = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.Zero : timeout,
+        });
+        using Transaction clone = transaction.Clone(); // after its commit, the original gives no reason
+        ScopeAction? scope = null;
+        try
+        {
+            scope = await owner.BeginAwaitedAsync(transaction, options.IsolationLevel, cancellation)
+                .ConfigureAwait(false);
+            await WorkAsync(transaction, scope).ConfigureAwait(false);
+            await CommitAsync(transaction, scope).ConfigureAwait(false);
+            return false;
+        }
+        catch (Exception e)
+        {
+            attempt.Failure = e;
+            await WaitForServiceReasonAsync(e, scope?.Action).ConfigureAwait(false);
+            bool isTransient = IsTransient(e, scope?.Action); // the rollback replaces the action's reason
+            return (scope is null || await IsRolledBackAsync(transaction, scope).ConfigureAwait(false))
+                && isTransient && AbruptEnd.WhyAborted(clone) is not TimeoutException
+                && retries < options.RetriesMax && HasTimeLeft;
+        }
+        finally
+        {
+            attempt.HasEnded = true;
+        }
+    }
+
+    /// <summary>The work may have seen only a consequence, such as a cancelled COPY or a service's 500.</summary>
+    private static bool IsTransient(Exception error, AtomicAction? action) => !TransientErrors.ForbidsRetry(error)
+        && (TransientErrors.IsTransient(error) || (action?.RolledBackBecause is { } why && CcrRetry.IsPassing(why)));
+
+    /// <summary>A service's error response can overtake its reason, which comes through the managers.</summary>
+    private static async Task WaitForServiceReasonAsync(Exception error, AtomicAction? action)
+    {
+        if (action is { AtManager.IsExtended: true, RolledBackBecause: null }
+            && TransientErrors.CausesOf(error).Any(static cause =>
+                $"{DriverTraits.Property(cause, "StatusCode")}" is "InternalServerError" or "Unknown")) // HTTP, gRPC
+        {
+            await Task.Delay(ClientLimits.AnswerPatience, action.State.Undone)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Waits for the rollback, so that a retry does not meet the locks of this attempt.</summary>
+    private static async Task<bool> IsRolledBackAsync(CommittableTransaction transaction, ScopeAction scope)
+    {
+        if (!scope.Ended.IsCompleted)
+        {
+            transaction.Rollback();
+            await scope.Ended.ConfigureAwait(false);
+        }
+
+        return transaction.TransactionInformation.Status == TransactionStatus.Aborted
+            && scope.Action.State.Outcome is not { Damages.Count: > 0 };
+    }
+
+    private async Task WorkAsync(CommittableTransaction transaction, ScopeAction scope)
+    {
+        CancellationToken rolledBack = scope.Action.State.Undone;
+        using CancellationTokenSource? either = cancellation.CanBeCanceled
+            ? CancellationTokenSource.CreateLinkedTokenSource(cancellation, rolledBack)
+            : null;
+        using TransactionScope ambient = new(transaction, TransactionScopeAsyncFlowOption.Enabled);
+        try
+        {
+            await work(either?.Token ?? rolledBack).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+        }
+        catch (OperationCanceledException) when (rolledBack.IsCancellationRequested
+            && !cancellation.IsCancellationRequested)
+        {
+            throw AbruptEnd.WhyAborted(transaction) is { } cause
+                ? new TransactionAbortedException(ErrorMessages.Over, cause)
+                : new CcrRolledBackException(scope.Action.State.Outcome!);
+        }
+        finally
+        {
+            scope.HasWorkEnded = true;
+            ambient.Complete(); // the transaction itself is committed or rolled back next
+        }
+    }
+}

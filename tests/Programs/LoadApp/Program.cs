@@ -1,0 +1,61 @@
+// An ASP.NET Core application with default settings, for the load tests and the load benchmark. Its arguments are its
+// configuration. It prints its address when it is ready. Do not tune it: it stands for what users deploy.
+using Ccr;
+using Ccr.LoadApp;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder.Logging.SetMinimumLevel(LogLevel.Warning).AddConsole(log => log.LogToStandardErrorThreshold = LogLevel.Trace);
+builder.Services.AddSingleton<Transfers>();
+if (builder.Configuration.GetSection("Ccr").Exists())
+{
+    builder.Services.AddCcr();
+}
+
+await using WebApplication app = builder.Build();
+int requests = 0;
+
+app.MapGet("/transfer/{style}", (string style, Transfers transfers) =>
+    transfers.RunAsync(style, 1 + (Interlocked.Increment(ref requests) % Transfers.Rows)));
+
+// Queues all transfers in the thread pool at once. Returns the distinct errors.
+app.MapGet("/burst/{style}", async (string style, int count, int rows, Transfers transfers) => string.Join(
+    '\n', (await Task.WhenAll(Enumerable.Range(0, count).Select(n => Task.Factory.StartNew(
+        () => ErrorOfAsync(() => transfers.RunAsync(style, 1 + (n % rows))), CancellationToken.None,
+        TaskCreationOptions.PreferFairness, TaskScheduler.Default).Unwrap()))).Distinct()));
+
+// Locks a row in one database, and then in the other when /continue is called.
+TaskCompletionSource locked = new(), continued = new();
+app.MapGet("/locked", () => locked.Task);
+app.MapGet("/continue", () => continued.SetResult());
+app.MapGet("/lock/{first}/{second}", (string first, string second, Transfers transfers) =>
+    ErrorOfAsync(() => transfers.LockAsync(first, second, () =>
+    {
+        locked.SetResult();
+        return continued.Task;
+    })));
+
+app.MapGet("/threads", (int? min, int? max) =>
+{
+    _ = min is null || ThreadPool.SetMinThreads(min.Value, 1); // a test of the application's own settings
+    _ = max is null || ThreadPool.SetMaxThreads(max.Value, 1);
+    ThreadPool.GetMinThreads(out int minimum, out _);
+    ThreadPool.GetMaxThreads(out int maximum, out _);
+    return $"{minimum} {maximum}";
+});
+
+await app.StartAsync();
+Console.WriteLine(app.Urls.First());
+await app.WaitForShutdownAsync();
+
+static async Task<string> ErrorOfAsync(Func<Task> work)
+{
+    try
+    {
+        await work();
+        return "";
+    }
+    catch (Exception e)
+    {
+        return $"{e.GetType().Name}: {e.GetBaseException().Message}";
+    }
+}

@@ -1,0 +1,145 @@
+using System.Data.Common;
+using System.Transactions;
+using Npgsql;
+
+namespace Ccr.Load.Tests;
+
+/// <summary>More transactions than the connection pools have room for.</summary>
+[Trait("Servers", "MariaDB")]
+public sealed class PoolTests(Servers servers) : LoadTest(servers)
+{
+    [Theory]
+    [InlineData("pp", 10)]
+    [InlineData("pm", 1)]
+    [InlineData("ppp", 3)]
+    public async Task Transactions_that_fill_the_pools_in_different_orders_all_commit(string kinds, int size)
+    {
+        await StartAsync(kinds, $"Maximum Pool Size={size}");
+        Func<Task> full = Barrier(size * kinds.Length);
+
+        await AllAsync(10 * size, n => ScopeAsync(() => AddEverywhereAsync(n, first: n, full)));
+
+        await AssertTotalsAsync(10 * size);
+    }
+
+    [Fact]
+    public async Task They_also_commit_while_other_code_holds_a_part_of_each_pool()
+    {
+        await StartAsync(more: "Maximum Pool Size=4");
+        await using DbConnection one = await Ccr.Database("orders").Source.OpenConnectionAsync();
+        await using DbConnection other = await Ccr.Database("stock").Source.OpenConnectionAsync();
+        Func<Task> full = Barrier(6);
+
+        await AllAsync(40, n => ScopeAsync(() => AddEverywhereAsync(n, first: n, full)));
+
+        await AssertTotalsAsync(40);
+    }
+
+    [Fact]
+    public async Task Inner_transactions_commit_although_their_outer_ones_fill_the_pool()
+    {
+        await StartAsync("p", "Maximum Pool Size=4");
+        Func<Task> full = Barrier(4);
+
+        await AllAsync(20, n => ScopeAsync(async () =>
+        {
+            await AddEverywhereAsync(n, between: full);
+            await ScopeAsync(() => AddAsync("orders", 100 + n), TransactionScopeOption.RequiresNew);
+        }));
+
+        await AssertTotalsAsync(40);
+    }
+
+    [Fact]
+    public async Task A_transaction_gets_a_connection_when_all_holders_wait_for_its_row()
+    {
+        await CreateAsync();
+        Banks[1] = Banks[1] with { More = "Maximum Pool Size=2" };
+        await StartAsync();
+        Func<Task> all = Barrier(3);
+
+        await Task.WhenAll(ScopeAsync(() => AddEverywhereAsync(between: all)), AllAsync(2, n => ScopeAsync(async () =>
+        {
+            await AddAsync("stock", 10 + n);
+            await all();
+            await AddAsync("orders", 1);
+        })));
+
+        await AssertTotalsAsync(3);
+    }
+
+    [Fact]
+    public async Task One_order_uses_the_whole_pool_and_no_more()
+    {
+        await StartAsync(more: "Maximum Pool Size=5");
+        Func<Task> full = Barrier(5);
+        int[] backends = new int[30];
+
+        await AllAsync(backends.Length, n => ScopeAsync(async () =>
+        {
+            await AddEverywhereAsync(n);
+            backends[n - 1] = await (await Ccr.OpenAsync("stock")).ExecuteScalarAsync<int>("SELECT pg_backend_pid()");
+            await full();
+        }));
+
+        Assert.Equal(5, backends.Distinct().Count());
+    }
+
+    [Theory]
+    [InlineData("p", "Timeout=3", "NpgsqlException")]
+    [InlineData("m", "Connection Timeout=3", "MySqlException")]
+    public async Task The_excess_fails_once_with_the_drivers_type_and_the_name_of_the_pool(
+        string kind, string timeout, string type)
+    {
+        await StartAsync(kind, $"Maximum Pool Size=1;{timeout}");
+        int attempts = 0;
+        await using (Client.AtomicAction holder = await Ccr.BeginAsync())
+        {
+            await Resources.Xa.XaActions.OpenAsync(holder, Ccr.Database("orders"));
+            using CancellationTokenSource impatient = new(100);
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(
+                () => Ccr.RunAsync(async cancel => await Ccr.OpenAsync("orders", cancel), impatient.Token));
+
+            DbException full = await Assert.ThrowsAnyAsync<DbException>(
+                () => Ccr.RunAsync(_ => AddAsync("orders", ++attempts)));
+
+            Assert.Equal((type, true, 1), (full.GetType().Name, full.IsTransient, attempts));
+            Assert.Matches("no connection to orders .* All 1 are in use", full.Message);
+        }
+
+        await Ccr.RunAsync(_ => AddEverywhereAsync());
+        await AssertTotalsAsync(1);
+    }
+
+    [Theory]
+    [InlineData("pp", "ALTER USER {0} CONNECTION LIMIT 25")]
+    [InlineData("pm", "ALTER USER {0} WITH MAX_USER_CONNECTIONS 25")]
+    public async Task Transactions_queue_when_the_server_takes_fewer_connections_than_the_pool(
+        string kinds, string limit)
+    {
+        await CreateAsync(kinds);
+        await Banks[1].AskAsync(limit.Replace("{0}", Banks[1].Own, StringComparison.Ordinal));
+        await StartAsync();
+        await ScopeAsync(() => AddEverywhereAsync());
+        object? manager = Ccr.Client.Manager;
+
+        await AllAsync(150, n => ScopeAsync(
+            () => AddEverywhereAsync(n, first: 1, () => Until.PassedAsync(TimeSpan.FromMilliseconds(50)))));
+
+        await AssertTotalsAsync(151);
+        Assert.Equal(manager, Ccr.Client.Manager);
+    }
+
+    [Fact]
+    public async Task A_timeout_frees_its_locks_although_the_pool_is_full()
+    {
+        await StartAsync("p", "Maximum Pool Size=1;Timeout=60");
+
+        Task slow = Ccr.RunAsync(
+            _ => ExecuteAsync("orders", "SELECT pg_sleep(60)"), new() { Timeout = TimeSpan.FromSeconds(1) });
+
+        Exception error = await Assert.ThrowsAnyAsync<Exception>(() => slow.WaitAsync(TimeSpan.FromSeconds(20)));
+        Assert.True(slow.IsCompleted);
+        Assert.IsNotType<NpgsqlException>(error);
+    }
+}
