@@ -2,6 +2,7 @@ using Ccr.Bench.Artemis;
 using Ccr.Bench.Ber;
 using Ccr.Bench.Db;
 using Ccr.Bench.Growth;
+using Ccr.Bench.Load;
 using Ccr.Bench.Log;
 using Ccr.Bench.Replicas;
 using Ccr.Bench.TwoNode;
@@ -23,6 +24,9 @@ internal static class Registry
         new OsiBenchmark(),
         new MetricsBenchmark(),
         new LogDoubtBenchmark(),
+        new LoadBenchmark(delayMs: 0),
+        new LoadBenchmark(delayMs: 2),
+        new DeadlockBenchmark(),
         new ModesBenchmark(),
         new BeforeBenchmark(),
         new StepsBenchmark(),
