@@ -59,18 +59,45 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
             attempt.BeforeRetry(() => Restore(attempt));
         }
 
-        bool isUnchanged = entry.EntityState == EntityState.Unchanged;
-        if (before != EntityState.Detached)
+        if (before == EntityState.Detached)
         {
-            _hasOlderEntity |= !_tracked.Contains(entry.Entity);
-            attempt.Saved[entry.Entity] = true;
+            OnTracked(entry, attempt);
+            return;
         }
-        else if (_tracked.Add(entry.Entity) && isUnchanged && attempt.SavedEarlier(entry.Entity) is { } earlier)
+
+        attempt.Saved.TryAdd(entry.Entity, null);
+        _hasOlderEntity |= !_tracked.Contains(entry.Entity);
+        if (_hasOlderEntity && attempt.Previous is { } failed)
         {
-            // It already has the new values, so setting them again would not be seen as a change.
+            throw OlderEntities(failed); // that attempt may have changed it without calling the context
+        }
+    }
+
+    /// <summary>An object from outside the work keeps the values that a rolled-back attempt has given it.</summary>
+    private void OnTracked(InternalEntityEntry entry, RunAttempt attempt)
+    {
+        if (!_tracked.Add(entry.Entity) || entry.EntityState is not (EntityState.Unchanged or EntityState.Modified))
+        {
+            return;
+        }
+
+        // Update writes all values, so it can be repeated with the same ones. Attach would see no change.
+        object?[]? written = null;
+        if (entry.EntityState == EntityState.Modified)
+        {
+            written = [.. entry.ToEntityEntry().Properties.Select(property => property.CurrentValue)];
+            attempt.Saved[entry.Entity] = written;
+        }
+
+        if (attempt.SavedEarlier(entry.Entity) is { } earlier
+            && !(written is not null && earlier.Saved[entry.Entity]?.SequenceEqual(written) == true))
+        {
             throw earlier.StaleState($"The attached {entry.Entity.GetType().Name}");
         }
     }
+
+    private StaleStateException OlderEntities(RunAttempt failed) =>
+        failed.StaleState($"The {current.Context.GetType().Name}, which tracks entities from before the work,");
 
     private void Restore(RunAttempt attempt)
     {
@@ -82,7 +109,7 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
         DbContext context = current.Context;
         if (_hasOlderEntity || context.ChangeTracker.Entries().Any(entry => !_tracked.Contains(entry.Entity)))
         {
-            throw attempt.StaleState($"The {context.GetType().Name}, which tracks entities from before the work,");
+            throw OlderEntities(attempt);
         }
 
         context.ChangeTracker.Clear();

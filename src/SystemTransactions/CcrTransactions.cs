@@ -61,6 +61,9 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     internal StockScopes StockScopes { get; }
 
+    /// <summary>Held by the victim of a deadlock that RunAsync is retrying.</summary>
+    internal SemaphoreSlim VictimRetry { get; } = new(1, 1);
+
     internal RoleBranches RoleBranches { get; } = new();
 
     /// <summary>

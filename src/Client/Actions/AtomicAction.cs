@@ -46,6 +46,12 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <summary>True if it belongs to a TransactionScope, which Ccr cannot retry.</summary>
     internal bool IsOfScope { get; set; }
 
+    /// <summary>A statement has met a serialization failure or a deadlock.</summary>
+    internal bool HadConflict { get; set; }
+
+    /// <summary>It was chosen to end a deadlock across databases.</summary>
+    internal bool IsVictim { get; set; }
+
     internal ActionState State { get; }
 
     internal ActionAtManager AtManager { get; }

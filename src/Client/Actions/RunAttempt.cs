@@ -15,7 +15,7 @@ internal sealed class RunAttempt(RunAttempt? previous)
 
     private readonly Lock _lock = new();
     private Action? _beforeRetry;
-    private ConcurrentDictionary<object, bool>? _saved;
+    private ConcurrentDictionary<object, object?[]?>? _saved;
 
     public static RunAttempt? Current
     {
@@ -28,16 +28,19 @@ internal sealed class RunAttempt(RunAttempt? previous)
     /// <summary>Why it was rolled back.</summary>
     public Exception? Failure { get; set; }
 
+    /// <summary>UTC ticks of the first attempt. A retry keeps its age, or it would lose every deadlock.</summary>
+    public long Began { get; } = previous?.Began ?? DateTime.UtcNow.Ticks;
+
     public RunAttempt? Previous => previous;
 
-    /// <summary>The contexts (by ID) and entities (by reference) that were saved in this attempt.</summary>
-    public ConcurrentDictionary<object, bool> Saved =>
+    /// <summary>The contexts (by ID) and entities (by reference) that were changed, with their values if known.</summary>
+    public ConcurrentDictionary<object, object?[]?> Saved =>
         LazyInitializer.EnsureInitialized(ref _saved, static () => new(1, 4, SavedComparer.Instance));
 
     /// <summary>The error for state that a retry must not use.</summary>
     /// <param name="what">The subject of the message: "The OrdersContext".</param>
     public StaleStateException StaleState(string what) => new(
-        $"{what} was changed in an attempt of RunAsync that was rolled back, so a retry would skip or repeat changes. "
+        $"{what} may hold changes of a rolled-back attempt of RunAsync, which a retry would skip or repeat. "
         + "Nothing was committed. Create the DbContext, and load or create its entities, inside the work.", Failure);
 
     /// <summary>The earlier attempt in which this context or entity was saved, or null.</summary>

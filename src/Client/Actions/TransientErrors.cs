@@ -16,6 +16,10 @@ internal static class TransientErrors
     public static bool IsTransient(Exception error) => IsConflict(error) || CausesOf(error).Any(
         static cause => cause is CcrException { IsTransient: true } or DbException { IsTransient: true });
 
+    /// <summary>True for the errors that follow in a branch after one of its statements has failed.</summary>
+    public static bool IsOfFailedBranch(Exception error) => CausesOf(error).Any(
+        static cause => cause is CcrRolledBackException or DbException { SqlState: "25P02" or "XAE07" });
+
     /// <summary>True if something may have committed, or a retry would be wrong or add to an overload.</summary>
     public static bool ForbidsRetry(Exception error) => CausesOf(error).Any(static cause => cause
         is CcrOutcomeUnknownException or TransactionInDoubtException or DbException { SqlState: "40003" or "08007" }

@@ -57,7 +57,8 @@ internal static class ErrorMessages
 
     public static string TimeOver(TimeSpan after) => string.Create(CultureInfo.InvariantCulture,
         $"The transaction timed out after {after.TotalSeconds:0.0} s. It was rolled back, and its running statements "
-        + $"were cancelled. Give the TransactionScope a longer timeout, or do less work in it.");
+        + $"were cancelled. Give the TransactionScope a longer timeout, or do less work in it. For RunAsync, set "
+        + $"CcrRunOptions.Timeout.");
 
     public static string NotDecided(string database) =>
         $"The response of the deciding database {database} was lost, and it had not committed, so the transaction is "

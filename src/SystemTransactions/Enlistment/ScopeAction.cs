@@ -16,6 +16,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
 
     private readonly CcrTransactions _owner;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile Exception? _whyAborted;
 
     public ScopeAction(CcrTransactions owner, Transaction transaction, AtomicAction action)
     {
@@ -61,7 +62,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         catch (Exception e) when (e is CcrRefusedException or InvalidOperationException)
         {
             throw new TransactionAbortedException(
-                $"{database.Name}: {e.Message}", AbruptEnd.WhyAborted(Transaction) ?? e);
+                $"{database.Name}: {e.Message}", AbruptEnd.WhyAborted(Transaction) ?? _whyAborted ?? e);
         }
     }
 
@@ -141,6 +142,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         {
             if (isAbrupt)
             {
+                _whyAborted = AbruptEnd.WhyAborted(Transaction); // a disposed transaction no longer says
                 await AbruptEnd.EndAsync(this, _owner).ConfigureAwait(false);
             }
 

@@ -34,7 +34,7 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
         {
             attempt.Saved[id] = attempt.SavedEarlier(id) is { } earlier
                 ? throw earlier.StaleState($"The {context.GetType().Name}")
-                : true;
+                : null;
         }
     }
 

@@ -14,9 +14,11 @@ internal sealed class TransactionRun(
     CcrTransactions owner, Func<CancellationToken, Task> work, CcrRunOptions options, CancellationToken cancellation)
 {
     private static readonly CcrRetryOptions Backoff = new() { RetriesMax = int.MaxValue };
+    private static readonly TimeSpan VictimWait = TimeSpan.FromSeconds(10);
 
     private readonly long _began = Backoff.Time.GetTimestamp();
     private RunAttempt? _attempt;
+    private bool _wasVictim;
 
     private bool HasTimeLeft => options.RetryTimeout == Timeout.InfiniteTimeSpan
         || Backoff.Time.GetElapsedTime(_began) < options.RetryTimeout;
@@ -24,7 +26,7 @@ internal sealed class TransactionRun(
     public async Task RunAsync()
     {
         SavedContexts.Watch();
-        await RetryLoop.RunAsync(AttemptAsync, Backoff, cancellation).ConfigureAwait(false);
+        await RetryLoop.RunAsync(NextAsync, Backoff, cancellation).ConfigureAwait(false);
         if (_attempt!.Failure is { } failure)
         {
             ExceptionDispatchInfo.Throw(failure);
@@ -63,6 +65,28 @@ internal sealed class TransactionRun(
         }
     }
 
+    private ValueTask<bool> NextAsync(int retries) => _wasVictim ? RetryVictimAsync(retries) : AttemptAsync(retries);
+
+    /// <summary>
+    /// Victims are retried one at a time. On a contended row they would otherwise deadlock with each other again and
+    /// again. The wait is limited, because the running one may be slow, or may depend on this one.
+    /// </summary>
+    private async ValueTask<bool> RetryVictimAsync(int retries)
+    {
+        bool isAlone = await owner.VictimRetry.WaitAsync(VictimWait, cancellation).ConfigureAwait(false);
+        try
+        {
+            return await AttemptAsync(retries).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (isAlone)
+            {
+                owner.VictimRetry.Release();
+            }
+        }
+    }
+
     /// <summary>Returns true if the attempt was rolled back, and the work should run again.</summary>
     private async ValueTask<bool> AttemptAsync(int retries)
     {
@@ -88,6 +112,7 @@ internal sealed class TransactionRun(
         catch (Exception e)
         {
             attempt.Failure = e;
+            _wasVictim |= scope is { Action.IsVictim: true };
             await WaitForServiceReasonAsync(e, scope?.Action).ConfigureAwait(false);
             bool isTransient = IsTransient(e, scope?.Action); // the rollback replaces the action's reason
             return (scope is null || await IsRolledBackAsync(transaction, scope).ConfigureAwait(false))
@@ -102,7 +127,8 @@ internal sealed class TransactionRun(
 
     /// <summary>The work may have seen only a consequence, such as a cancelled COPY or a service's 500.</summary>
     private static bool IsTransient(Exception error, AtomicAction? action) => !TransientErrors.ForbidsRetry(error)
-        && (TransientErrors.IsTransient(error) || (action?.RolledBackBecause is { } why && CcrRetry.IsPassing(why)));
+        && (TransientErrors.IsTransient(error) || (action?.RolledBackBecause is { } why && CcrRetry.IsPassing(why))
+            || (action is { HadConflict: true } && TransientErrors.IsOfFailedBranch(error)));
 
     /// <summary>A service's error response can overtake its reason, which comes through the managers.</summary>
     private static async Task WaitForServiceReasonAsync(Exception error, AtomicAction? action)

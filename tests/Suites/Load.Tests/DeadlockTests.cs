@@ -56,6 +56,23 @@ public sealed class DeadlockTests(Servers servers) : LoadTest(servers)
         }
     }
 
+    [Theory]
+    [InlineData("pp", "CONNECTION LIMIT")]
+    [InlineData("pm", "WITH MAX_USER_CONNECTIONS")]
+    public async Task Idle_connections_that_fill_the_server_make_room_for_the_detector(string kinds, string limit)
+    {
+        await CreateAsync(kinds);
+        await Banks[1].AskAsync($"ALTER USER {Banks[1].Own} {limit} 20");
+        await StartAsync();
+        Func<Task> all = Barrier(10), both = Barrier(2);
+        await AllAsync(10, n => ScopeAsync(() => AddEverywhereAsync(n, first: 1, all)));
+        await Banks[1].AskAsync($"ALTER USER {Banks[1].Own} {limit} 10");
+
+        Exception error = await VictimAsync(n => ScopeAsync(() => AddEverywhereAsync(first: n, between: both)));
+
+        Assert.StartsWith("Deadlock across databases", error.Message);
+    }
+
     [Fact]
     public async Task Read_locks_of_serializable_scopes_count()
     {
@@ -120,16 +137,17 @@ public sealed class DeadlockTests(Servers servers) : LoadTest(servers)
         await StartAsync();
         Func<Task> two = Barrier(2);
 
-        await AllAsync(8, n => Ccr.RunAsync(async _ =>
+        await AllAsync(30, n => Ccr.RunAsync(async cancel =>
         {
             await AddAsync(Banks[n % 2].Name, 1);
             await two();
+            await Until.PassedAsync(TimeSpan.FromMilliseconds(10), cancel);
             await using NpgsqlConnection lent = Ccr.OpenNpgsql(Banks[1 - (n % 2)].Name);
             await lent.ExecuteAsync("UPDATE accounts SET balance = balance + 1 WHERE id = 1");
         }));
 
         Assert.NotEmpty(Seen.Lines("Deadlock across databases"));
-        await AssertTotalsAsync(8);
+        await AssertTotalsAsync(30);
     }
 
     [Fact]
@@ -165,6 +183,7 @@ public sealed class DeadlockTests(Servers servers) : LoadTest(servers)
         await Ccr.RunAsync(async cancel =>
         {
             await AddEverywhereAsync();
+            await Until.PassedAsync(TimeSpan.FromSeconds(2), cancel); // on a busy machine those statements are slow
             Task asked = gate.SwallowAsync("WITH locks AS");
             await Until.PassedAsync(TimeSpan.FromSeconds(1.5), cancel);
             Assert.False(asked.IsCompleted);

@@ -8,6 +8,8 @@ namespace Ccr.Load.Tests;
 [Trait("Servers", "MariaDB")]
 public sealed class PoolTests(Servers servers) : LoadTest(servers)
 {
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
     [Theory]
     [InlineData("pp", 10)]
     [InlineData("pm", 1)]
@@ -124,10 +126,56 @@ public sealed class PoolTests(Servers servers) : LoadTest(servers)
         object? manager = Ccr.Client.Manager;
 
         await AllAsync(150, n => ScopeAsync(
-            () => AddEverywhereAsync(n, first: 1, () => Until.PassedAsync(TimeSpan.FromMilliseconds(50)))));
+            () => AddEverywhereAsync(n, first: 1, () => Until.PassedAsync(Pause))));
 
         await AssertTotalsAsync(151);
         Assert.Equal(manager, Ccr.Client.Manager);
+    }
+
+    [Fact]
+    public async Task Two_databases_share_the_connections_of_one_server()
+    {
+        await CreateAsync();
+        string user = Banks[0].Own;
+        await Banks[0].AskAsync($"GRANT {Banks[1].Own} TO {user}; ALTER USER {user} CONNECTION LIMIT 40");
+        Banks[1] = Banks[1] with { More = $"Username={user}" };
+        await StartAsync();
+        await ScopeAsync(() => AddEverywhereAsync());
+        int inBoth = 0, committed = 1;
+        TaskCompletionSource shared = Signal();
+        Task done = shared.Task.WaitAsync(TimeSpan.FromSeconds(30));
+
+        await AllAsync(45, async n =>
+        {
+            while (!done.IsCompleted)
+            {
+                await Ccr.RunAsync(async cancel =>
+                {
+                    await AddEverywhereAsync(n, between: () => Until.PassedAsync(Pause, cancel));
+                    _ = Interlocked.Increment(ref inBoth) >= 12 && committed > 45 && shared.TrySetResult();
+                    await Until.PassedAsync(4 * Pause, cancel);
+                    Interlocked.Decrement(ref inBoth);
+                });
+                Interlocked.Increment(ref committed);
+            }
+        });
+
+        await done;
+        await AssertTotalsAsync(committed);
+    }
+
+    [Fact]
+    public async Task A_scope_that_times_out_in_the_queue_says_so()
+    {
+        await StartAsync("p", "Maximum Pool Size=1;Timeout=60");
+        await using Client.AtomicAction holder = await Ccr.BeginAsync();
+        await Resources.Xa.XaActions.OpenAsync(holder, Ccr.Database("orders"));
+        using TransactionScope scope =
+            new(TransactionScopeOption.Required, TimeSpan.FromSeconds(1), TransactionScopeAsyncFlowOption.Enabled);
+
+        Exception error = await Assert.ThrowsAsync<TransactionAbortedException>(() => AddAsync("orders", 1));
+
+        Assert.IsType<TimeoutException>(error.InnerException);
     }
 
     [Fact]

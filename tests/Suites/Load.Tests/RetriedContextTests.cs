@@ -80,6 +80,14 @@ public sealed class RetriedContextTests(Servers servers) : LoadTest(servers)
             fresh.Attach(detached).Entity.Balance = 5;
             await fresh.SaveChangesAsync();
         });
+        await RejectsAsync(() =>
+        {
+            detached.Balance++;
+            return UpdateAsync(detached);
+        });
+        loaded.ChangeTracker.Clear();
+        Account unseen = (await loaded.FindAsync<Account>(1))!;
+        await RejectsAsync(() => ++unseen.Balance == 1 ? Task.CompletedTask : loaded.SaveChangesAsync());
 
         await AssertTotalsAsync(0);
 
@@ -91,6 +99,24 @@ public sealed class RetriedContextTests(Servers servers) : LoadTest(servers)
             Assert.EndsWith("inside the work.", error.Message);
             Assert.IsType<Npgsql.PostgresException>(error.InnerException);
         }
+    }
+
+    [Fact]
+    public async Task An_update_with_the_same_values_is_repeated()
+    {
+        await StartAsync("p");
+        Account received = new() { Id = 1, Balance = 5 };
+
+        await RunTwiceAsync(() => UpdateAsync(received));
+
+        await AssertTotalsAsync(5);
+    }
+
+    private async Task UpdateAsync(Account account)
+    {
+        await using Books books = new(Options);
+        books.Update(account);
+        await books.SaveChangesAsync();
     }
 
     private static async Task IncrementAsync(Books books)

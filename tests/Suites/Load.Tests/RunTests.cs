@@ -51,6 +51,39 @@ public sealed class RunTests(Servers servers) : LoadTest(servers)
     }
 
     [Fact]
+    public async Task A_conflict_is_retried_although_the_work_reports_only_its_consequence()
+    {
+        await StartAsync();
+
+        await Ccr.RunAsync(async _ =>
+        {
+            await (++_attempts < 3 ? Record.ExceptionAsync(() => FailAsync()) : Task.CompletedTask);
+            await (_attempts == 2 ? Task.CompletedTask : AddEverywhereAsync());
+        });
+
+        Assert.Equal(3, _attempts);
+        await AssertTotalsAsync(1);
+    }
+
+    [Fact]
+    public async Task A_session_that_the_server_ends_during_the_prepare_is_retried()
+    {
+        await CreateAsync();
+        await Banks[1].AskAsync("""
+            CREATE FUNCTION quit() RETURNS trigger LANGUAGE plpgsql AS
+                $$ BEGIN PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(5); RETURN NULL; END $$;
+            CREATE CONSTRAINT TRIGGER quit AFTER UPDATE ON accounts INITIALLY DEFERRED
+                FOR EACH ROW WHEN (NEW.id = 1) EXECUTE FUNCTION quit()
+            """);
+        await StartAsync();
+
+        await Ccr.RunAsync(_ => AddEverywhereAsync(++_attempts));
+
+        Assert.Equal(2, _attempts);
+        await AssertTotalsAsync(1);
+    }
+
+    [Fact]
     public async Task Each_database_has_its_own_default_level_unless_one_is_given()
     {
         await CreateAsync();

@@ -25,6 +25,7 @@ public sealed partial class XaBranch
     /// <summary>What is thrown in the place of a statement's error; null: that error.</summary>
     internal XaSessionEndedException? Explain(Exception error)
     {
+        Action?.HadConflict |= TransientErrors.IsConflict(error);
         Context?.HadConflict |= TransientErrors.IsConflict(error);
         if (NeedsSerializationAdvice)
         {

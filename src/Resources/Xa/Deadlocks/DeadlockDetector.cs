@@ -16,7 +16,7 @@ internal sealed class DeadlockDetector
     private const int VictimMs = 400;
 
     /// <summary>The next waiter for the victim's row often deadlocks too, so rounds are frequent for a while.</summary>
-    private const int AlertMs = 1_000, AlertPauseMs = 10;
+    private const int AlertMs = 5_000, AlertPauseMs = 10;
 
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(1);
 
@@ -35,7 +35,7 @@ internal sealed class DeadlockDetector
     public async Task RunAsync()
     {
         await RoundAsync().ConfigureAwait(false);
-        while (IsAlert && !_observers.Values.Any(observer => observer.IsCached))
+        while (IsAlert && _sessions.Count > 0 && !_observers.Values.Any(observer => observer.IsCached))
         {
             await Task.Delay(AlertPauseMs).ConfigureAwait(false);
             await RoundAsync().ConfigureAwait(false);
@@ -107,7 +107,7 @@ internal sealed class DeadlockDetector
     /// <summary>Reads the databases in which a cycle is possible, and disconnects from all others.</summary>
     private async Task<Dictionary<XaDatabase, LockReading>> ReadAsync(ILookup<OpenTransaction, Session> open)
     {
-        long slowSince = Environment.TickCount64 - (IsAlert ? 0 : SlowMs);
+        long slowSince = Environment.TickCount64 - (IsAlert ? AlertPauseMs : SlowMs);
         Session[] suspects =
         [
             .. open.Where(sessions => sessions.Key.Deadlock is not null
@@ -117,7 +117,7 @@ internal sealed class DeadlockDetector
         HashSet<XaDatabase> needed = suspects is [] ? [] : [.. suspects.Select(one => one.Database), .. _related];
         foreach ((XaDatabase database, LockObserver observer) in _observers)
         {
-            if (!needed.Contains(database) && !IsAlert)
+            if (!needed.Contains(database) && !(IsAlert && _sessions.Count > 0))
             {
                 _observers.Remove(database);
                 _ = observer.CloseAsync();

@@ -30,7 +30,7 @@ internal sealed class DriverSettings
             ? number
             : null;
 
-    private object? ValueOf(string setting)
+    public object? ValueOf(string setting)
     {
         string? written = _settings.Keys.Cast<string>().FirstOrDefault(key => IsSame(key, setting));
         try

@@ -18,6 +18,7 @@ public sealed partial class MySqlDialect
             (_, 1205) => new(
                 RefusalCode.Deadlock,
                 $"The branch waited too long for a lock ({e.Message}). Retry as a new transaction."),
+            (_, 1053 or 1927) => new(RefusalCode.AssociationLost, $"The server ended the session: {e.Message}"),
             ("XA106", _) => new(RefusalCode.Timeout, $"The branch timed out at the server ({e.Message})."),
             (UnknownXid, _) or (_, 1397) => new(
                 RefusalCode.UnknownAction,

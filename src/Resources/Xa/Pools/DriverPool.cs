@@ -16,10 +16,12 @@ internal sealed class DriverPool
 
     /// <summary>MySqlConnector's code for a full pool.</summary>
     private const int UnableToConnect = 1042;
+    private const int ClearIntervalMs = 10_000, BackendExitMs = 200;
 
     private readonly Lock _lock = new();
     private readonly XaDatabase _database;
     private DbDataSource? _unpooled;
+    private long _mayClearAtMs;
 
     public DriverPool(XaDatabase database, DriverSettings settings)
     {
@@ -28,7 +30,11 @@ internal sealed class DriverPool
             ? size
             : int.MaxValue;
         TimeoutSeconds = settings.Number("Timeout") ?? settings.Number("Connection Timeout") ?? 0;
+        Server = $"{settings.ValueOf("Host")}:{settings.ValueOf("Port")}";
     }
+
+    /// <summary>Equal for pools that share a server's connections, if their connection strings agree.</summary>
+    public string Server { get; }
 
     public int Size { get; }
 
@@ -46,6 +52,27 @@ internal sealed class DriverPool
 
     /// <summary>Opens a connection that does not wait for the pool, if the driver has a way.</summary>
     public async ValueTask<DbConnection> OpenUnpooledAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await ConnectAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (DbException e) when (IsServerFull(e) && Environment.TickCount64 >= _mayClearAtMs)
+        {
+            // After a burst, idle connections of this process may fill the server.
+            _mayClearAtMs = Environment.TickCount64 + ClearIntervalMs;
+            IEnumerable<DriverPool> pools = _database.Related.Union([_database]).Select(one => one.Pool.Driver);
+            foreach (DriverPool pool in pools.Where(one => one.Server == Server))
+            {
+                pool.Clear();
+            }
+
+            await Task.Delay(BackendExitMs, cancellation).ConfigureAwait(false);
+            return await ConnectAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<DbConnection> ConnectAsync(CancellationToken cancellation)
     {
         DbConnection connection;
         lock (_lock)
@@ -82,8 +109,12 @@ internal sealed class DriverPool
     {
         if (_database.Source.GetType().GetMethod("Clear", Members, Type.EmptyTypes) is { } clear)
         {
-            clear.Invoke(_database.Source, null);
+            clear.Invoke(_database.Source, null); // Npgsql
+            return;
         }
+
+        using DbConnection connection = _database.Source.CreateConnection();
+        connection.GetType().GetMethod("ClearPool", [connection.GetType()])?.Invoke(null, [connection]);
     }
 
     /// <summary>The error for a full pool. It has the driver's type, which is what programs catch.</summary>

@@ -20,7 +20,7 @@ internal sealed class OpenTransaction(object owner)
     public static Func<IEnumerable<object>>? FindSuspended { get; set; }
 
     /// <summary>UTC ticks. Replicas compare it to choose a victim, so a wrong clock changes only who that is.</summary>
-    public long Began { get; } = DateTime.UtcNow.Ticks;
+    public long Began { get; } = RunAttempt.Current?.Began ?? DateTime.UtcNow.Ticks;
 
     public List<PoolTicket> Tickets { get; } = new(2);
 
@@ -71,7 +71,7 @@ internal sealed class OpenTransaction(object owner)
         }
         else if (owner is AtomicAction action && action.State.TryMarkRollbackOnly(why))
         {
-            _deadlock = why;
+            (action.IsVictim, _deadlock) = (true, why);
         }
 
         return _deadlock is not null;

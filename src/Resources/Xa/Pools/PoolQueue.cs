@@ -62,6 +62,7 @@ internal sealed class PoolQueue(DriverPool driver)
 
     public void Return(PoolTicket ticket)
     {
+        bool endsBurst;
         lock (OpenTransaction.Lock)
         {
             Move(ticket, TicketState.Returned, null);
@@ -72,6 +73,13 @@ internal sealed class PoolQueue(DriverPool driver)
             }
 
             Admit();
+            endsBurst = _admitted.Count == 0 && _serverLimit.Count > 0;
+            _serverLimit = endsBurst ? default : _serverLimit;
+        }
+
+        if (endsBurst)
+        {
+            driver.Clear(); // idle connections would keep other clients out of the full server for minutes
         }
     }
 
@@ -222,29 +230,41 @@ internal sealed class PoolQueue(DriverPool driver)
     /// </summary>
     private bool Requeue(PoolTicket ticket)
     {
-        bool closesIdle;
+        List<DriverPool> shrinking = [];
+        bool waits;
         lock (OpenTransaction.Lock)
         {
-            int others = _admitted.Count - 1;
-            if (others <= 0)
+            // The first database of a shared server takes its connections, and would leave none to the second.
+            List<PoolQueue> sharing = ticket.Transaction.Tickets.ConvertAll(one => one.Pool)
+                .FindAll(one => one.Driver.Server == driver.Server);
+            int share = Math.Max(1, sharing.Sum(one => one._admitted.Count(IsConnected)) / sharing.Count);
+            foreach (PoolQueue other in sharing.Where(one => one != this && one._admitted.Count > share))
             {
-                return false;
+                other.Limit(share, shrinking);
             }
 
-            closesIdle = ServerLimit is null;
-            int limit = Math.Min(others, ServerLimit ?? others);
-            _serverLimit = (limit, Environment.TickCount64 + ((long)limit * ServerLimitMsPerConnection));
-            closesIdle &= Size < limit;
-            ticket.Admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Move(ticket, TicketState.Queued, null);
-            (ticket.HoldsOthers ? _continuing : _starting).AddFirst(ticket.Node);
+            if (waits = _admitted.Count > 1)
+            {
+                Limit(Math.Min(_admitted.Count - 1, ServerLimit ?? int.MaxValue), shrinking);
+                ticket.Admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                Move(ticket, TicketState.Queued, null);
+                (ticket.HoldsOthers ? _continuing : _starting).AddFirst(ticket.Node);
+            }
         }
 
-        if (closesIdle)
+        shrinking.ForEach(pool => pool.Clear()); // or the driver would keep the surplus as idle connections
+        return waits;
+
+        static bool IsConnected(PoolTicket one) => one.State == TicketState.Open;
+    }
+
+    private void Limit(int connections, List<DriverPool> shrinking)
+    {
+        bool isNew = ServerLimit is not { } before || connections < before - 1;
+        _serverLimit = (connections, Environment.TickCount64 + ((long)connections * ServerLimitMsPerConnection));
+        if (isNew && Size < _admitted.Count - 1)
         {
-            driver.Clear(); // or the driver would keep the headroom as idle connections
+            shrinking.Add(driver);
         }
-
-        return true;
     }
 }

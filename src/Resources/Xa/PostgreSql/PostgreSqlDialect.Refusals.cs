@@ -42,6 +42,7 @@ public sealed partial class PostgreSqlDialect
             "40P01" => new(
                 RefusalCode.Deadlock,
                 $"PostgreSQL chose the branch as the victim of a deadlock ({e.Message}). Retry as a new transaction."),
+            "57P01" or "57P02" => new(RefusalCode.AssociationLost, $"PostgreSQL ended the session: {e.Message}"),
             "0A000" => new(RefusalCode.Resource, UnpreparableMessage(e)),
             "55000" => new(RefusalCode.Limit, NotInState(e)),
             "53200" => new(
