@@ -42,7 +42,7 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
             attempts = new RequestAttempts(request, context.ToText(), underWay.ServiceMarks, CountsAttempts);
             attempts.Begin();
             (HttpResponseMessage response, Refusal? refused) = await underWay.WaitAsync(
-                stop => AnswerAsync(request, stop), cancellationToken).ConfigureAwait(false);
+                stop => AnswerAsync(request, attempts, stop), cancellationToken).ConfigureAwait(false);
             bool isKnown = attempts.IsKnownFrom(response);
             if (refused is not null)
             {
@@ -90,9 +90,14 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
                 "A synchronous request cannot join an atomic action: use SendAsync, or CcrAmbient.EnterNothing().");
 
     private async Task<(HttpResponseMessage Response, Refusal? Refused)> AnswerAsync(
-        HttpRequestMessage request, CancellationToken cancellation)
+        HttpRequestMessage request, RequestAttempts attempts, CancellationToken cancellation)
     {
         HttpResponseMessage response = await base.SendAsync(request, cancellation).ConfigureAwait(false);
+        if (!CountsAttempts)
+        {
+            await attempts.ConfirmAsync(request, response, 0, InnerHandler!, cancellation).ConfigureAwait(false);
+        }
+
         return (response, await RefusalOfAsync(response, cancellation).ConfigureAwait(false));
     }
 

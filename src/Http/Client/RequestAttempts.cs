@@ -34,6 +34,16 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
         Current.Value = this;
     }
 
+    /// <summary>Asks the service about a response whose mark a gateway may have removed.</summary>
+    public Task ConfirmAsync(
+        HttpRequestMessage sent, HttpResponseMessage response, int attempt, HttpMessageHandler handler,
+        CancellationToken cancellation) =>
+        serviceMarks && !response.Headers.Contains(ResponseMarks.Header)
+        && !response.Headers.Contains(CcrActionMiddleware.RefusedHeader)
+        && ResponseMarks.KindOfUnmarked((int)response.StatusCode) != ResponseKind.Unknown
+            ? ResponseQuery.RestoreMarkAsync(sent, response, context, attempt, handler, cancellation)
+            : Task.CompletedTask;
+
     /// <summary>Ends the request. True when the caller, given this response, knows what the service did.</summary>
     public bool IsKnownFrom(HttpResponseMessage response)
     {
@@ -132,8 +142,10 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
         private async Task<HttpResponseMessage> CountAsync(
             RequestAttempts attempts, HttpRequestMessage request, CancellationToken cancellation)
         {
-            attempts.Carry(request, attempts.Next());
+            int attempt = attempts.Next();
+            attempts.Carry(request, attempt);
             HttpResponseMessage response = await base.SendAsync(request, cancellation).ConfigureAwait(false);
+            await attempts.ConfirmAsync(request, response, attempt, InnerHandler!, cancellation).ConfigureAwait(false);
             attempts.Count(response);
             return response;
         }

@@ -62,7 +62,7 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
     private (NodeName Node, uint Epoch)? OwnerElsewhere(HttpRequest request) =>
         (RequestContext.TryParse(request.Headers[RequestContext.Header], out RequestContext? context)
             ? context
-            : ResponseMarker.GrpcContextOf(request)) is { Branch: { } branch } found
+            : ResponseMarker.GrpcContextOf(request) ?? ResponseQuery.ContextOf(request)) is { Branch: { } branch } found
         && found.Server == service.Name && SlotNames.IsShared(branch.Initiator.Node)
         && branch.Initiator.Node != service.Server?.Manager?.Node && branch.Suffix.TryGetCounter(out uint epoch, out _)
             ? (branch.Initiator.Node, epoch)

@@ -11,6 +11,7 @@ internal sealed class BranchRequests(AnswerSpace space)
     private readonly Lock _lock = new();
     private readonly Dictionary<long, long> _answered = [];
     private readonly Dictionary<Key, Run> _runs = [];
+    private readonly Dictionary<Key, SentResponse> _sent = [];
     private bool _isOver;
 
     private readonly record struct Key(long Caller, long Number, UInt128 Target);
@@ -69,6 +70,26 @@ internal sealed class BranchRequests(AnswerSpace space)
         }
     }
 
+    public void Responds(RequestNumber number, SentResponse response)
+    {
+        lock (_lock)
+        {
+            Key key = new(number.Caller, number.Number, default);
+            if (_sent.Remove(key) || _sent.Count < KnownMax)
+            {
+                _sent.Add(key, response);
+            }
+        }
+    }
+
+    public SentResponse? ResponseTo(RequestNumber number)
+    {
+        lock (_lock)
+        {
+            return _sent.TryGetValue(new(number.Caller, number.Number, default), out SentResponse sent) ? sent : null;
+        }
+    }
+
     /// <summary>The first one has ended: refused before it worked, or answered.</summary>
     public void Ended(Run run, Refusal? refused, IKeptAnswer? answer)
     {
@@ -92,6 +113,11 @@ internal sealed class BranchRequests(AnswerSpace space)
     /// <summary>Under the lock.</summary>
     private void Forget(Predicate<Key> which)
     {
+        foreach (Key key in _sent.Keys.Where(which.Invoke))
+        {
+            _sent.Remove(key);
+        }
+
         foreach ((Key key, Run run) in _runs.Where(pair => which(pair.Key)).ToArray())
         {
             _runs.Remove(key);

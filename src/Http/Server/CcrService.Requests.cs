@@ -76,17 +76,37 @@ public sealed partial class CcrService
         context.Server == Name && context.Incarnation == _incarnation;
 
     /// <summary>True when an attempt of this request has reached its branch.</summary>
-    internal bool HasSeen(RequestContext context)
+    internal bool HasSeen(RequestContext context) =>
+        context.Request is { } number && RequestsOf(context)?.HasSeen(number) == true;
+
+    /// <summary>Keeps a response's status for <see cref="ResponseQuery"/>.</summary>
+    /// <param name="context">That of the request.</param>
+    /// <param name="response">What is being sent.</param>
+    /// <param name="isAdmitted">The request has reached its branch, so its proof was checked.</param>
+    internal void Responds(RequestContext context, SentResponse response, bool isAdmitted)
     {
-        if (context.Request is not { } number || Server is not { } server
+        if (context.Request is { } number && (isAdmitted || RequestProof.Holds(context, _key)))
+        {
+            RequestsOf(context)?.Responds(number, response);
+        }
+    }
+
+    internal SentResponse? ResponseTo(RequestContext context) =>
+        context.Request is { } number && RequestProof.Holds(context, _key)
+            ? RequestsOf(context)?.ResponseTo(number)
+            : null;
+
+    private BranchRequests? RequestsOf(RequestContext context)
+    {
+        if (Server is not { } server
             || !server.TryEnter(context.Action, context.Incarnation, out BranchRequest? request, out _))
         {
-            return false;
+            return null;
         }
 
         using (request)
         {
-            return ((BranchRequests)request.Branch.Tag!).HasSeen(number);
+            return (BranchRequests)request.Branch.Tag!;
         }
     }
 

@@ -35,6 +35,11 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
             return RunAsync(http, next);
         }
 
+        if (ResponseQuery.ContextOf(http.Request) is { } asked)
+        {
+            return ResponseQuery.RespondAsync(http, asked, service.ResponseTo(asked));
+        }
+
         if (GrpcContextOf(http.Request) is { } ofCall)
         {
             Of(http, ofCall, service);
@@ -82,8 +87,17 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
 
     private Task MarkAsync()
     {
+        ResponseKind kind = Kind();
+        if (!http.Response.Headers.ContainsKey(CcrActionMiddleware.RefusedHeader))
+        {
+            int attempt = int.TryParse(http.Request.Headers[ResponseMarks.AttemptHeader], out int number) ? number : 0;
+            service.Responds(
+                context, new SentResponse(http.Response.StatusCode, kind, attempt),
+                isAdmitted: Recorder?.KindOfResponse() is not null);
+        }
+
         // This also replaces a mark that the application has copied from another service's response.
-        http.Response.Headers[ResponseMarks.Header] = ResponseMarks.ValueOf(Kind());
+        http.Response.Headers[ResponseMarks.Header] = ResponseMarks.ValueOf(kind);
         return Task.CompletedTask;
     }
 

@@ -1,0 +1,101 @@
+using System.Net;
+using System.Net.Http.Headers;
+using Ccr.Protocol.Messages;
+using Microsoft.AspNetCore.Http;
+
+namespace Ccr.Http;
+
+/// <summary>The last response that a service has sent for one request.</summary>
+/// <param name="Status">Its status code.</param>
+/// <param name="Kind">Its mark.</param>
+/// <param name="Attempt">The attempt that got it; 0 if the caller counts none.</param>
+internal readonly record struct SentResponse(int Status, ResponseKind Kind, int Attempt);
+
+/// <summary>
+/// Behind a gateway that removes response headers, the caller asks the service what it has responded (docs/WIRE.md).
+/// The query is a GET, so it changes nothing if it reaches the application. Earlier releases reject it as unreadable.
+/// </summary>
+internal static class ResponseQuery
+{
+    private const string Suffix = ";query=1";
+    private const int BodyBytesMax = 4_096;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The request that a query is about; null for anything else.</summary>
+    public static RequestContext? ContextOf(HttpRequest request) =>
+        request.Headers[RequestContext.Header] is [{ } text] && text.EndsWith(Suffix, StringComparison.Ordinal)
+        && RequestContext.TryParse(text[..^Suffix.Length], out RequestContext? context)
+            ? context
+            : null;
+
+    public static Task RespondAsync(HttpContext http, RequestContext context, SentResponse? sent)
+    {
+        http.Response.Headers[ResponseMarks.Header] = ResponseMarks.ValueOf(ResponseKind.Final);
+        http.Response.Headers.CacheControl = "no-store";
+        http.Response.ContentType = "text/plain";
+        return http.Response.WriteAsync(sent is { } known ? TextOf(known, context.ToText()) : "ccr/1 none");
+    }
+
+    /// <summary>Gives a response its mark back, if the service confirms it.</summary>
+    public static async Task RestoreMarkAsync(
+        HttpRequestMessage request, HttpResponseMessage response, string context, int attempt,
+        HttpMessageHandler handler, CancellationToken cancellation)
+    {
+        using HttpMessageInvoker invoker = new(handler, disposeHandler: false);
+        using HttpRequestMessage query = QueryFor(request, context);
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(Timeout);
+        try
+        {
+            using HttpResponseMessage reply = await invoker.SendAsync(query, limit.Token).ConfigureAwait(false);
+            if (reply.StatusCode != HttpStatusCode.OK || reply.Headers.Contains(ResponseMarks.Header))
+            {
+                return; // a gateway that passes the header on has made the unmarked response itself
+            }
+
+            await reply.Content.LoadIntoBufferAsync(BodyBytesMax, limit.Token).ConfigureAwait(false);
+            string text = await reply.Content.ReadAsStringAsync(limit.Token).ConfigureAwait(false);
+            foreach (ResponseKind kind in (ResponseKind[])[ResponseKind.Final, ResponseKind.Provisional])
+            {
+                if (text == TextOf(new SentResponse((int)response.StatusCode, kind, attempt), context))
+                {
+                    response.Headers.Add(ResponseMarks.Header, ResponseMarks.ValueOf(kind));
+                }
+            }
+        }
+        catch (Exception e) when (
+            e is HttpRequestException or IOException or OperationCanceledException or InvalidOperationException)
+        {
+            // The response stays unmarked, so the transaction is rolled back.
+        }
+    }
+
+    /// <summary>A final response holds for every attempt. The context keeps a cached reply from matching.</summary>
+    private static string TextOf(SentResponse sent, string context) => FormattableString.Invariant(
+        $"ccr/1 {sent.Status} {ResponseMarks.ValueOf(sent.Kind)} {AttemptOf(sent)} {context}");
+
+    private static int AttemptOf(SentResponse sent) => sent.Kind == ResponseKind.Final ? 0 : sent.Attempt;
+
+    /// <summary>It has the request's URL and credentials, so that the gateway routes it in the same way.</summary>
+    private static HttpRequestMessage QueryFor(HttpRequestMessage request, string context)
+    {
+        HttpRequestMessage query = new(HttpMethod.Get, request.RequestUri)
+        {
+            Version = request.Version,
+            VersionPolicy = request.VersionPolicy,
+        };
+        foreach ((string name, HeaderStringValues values) in request.Headers.NonValidated)
+        {
+            if (name is not (RequestContext.Header or "Accept-Encoding" or "Connection" or "Expect" or "Range"
+                or "Transfer-Encoding" or "Upgrade") && !name.StartsWith("If-", StringComparison.Ordinal))
+            {
+                query.Headers.TryAddWithoutValidation(name, values);
+            }
+        }
+
+        query.Headers.Add(RequestContext.Header, context + Suffix);
+        query.Headers.CacheControl = new CacheControlHeaderValue { NoCache = true, NoStore = true };
+        return query;
+    }
+}
