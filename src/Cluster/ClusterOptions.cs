@@ -15,6 +15,7 @@ public sealed class ClusterOptions
     private const int LeaseMsMin = 2_000, LeaseMsMax = 600_000;
 
     private const int EtcdPort = 2379;
+    private const int FileBytesMax = 16 << 20;
 
     /// <summary>The client URLs of etcd's members.</summary>
     public IList<string> Etcd { get; set; } = [];
@@ -43,13 +44,22 @@ public sealed class ClusterOptions
     /// <summary>The ports for the managers of lost nodes, such as "7410-7419". By default, any free port.</summary>
     public string? TakeoverPorts { get; set; }
 
-    /// <summary>Null when the section is empty. <see cref="Check"/> has to follow.</summary>
+    /// <summary>Null when the section is absent. <see cref="Check"/> has to follow.</summary>
     /// <exception cref="ArgumentException">It has an unknown setting.</exception>
     internal static ClusterOptions? Read(IConfigurationSection section)
     {
-        if (section.AsEnumerable().All(one => string.IsNullOrWhiteSpace(one.Value)))
+        // An empty value usually comes from an unset variable, and must not turn the cluster off.
+        if (section.Value is null && section.AsEnumerable().All(one => string.IsNullOrWhiteSpace(one.Value))
+            && !section.GetChildren().Any(one => one.Key.Equals(nameof(Etcd), StringComparison.OrdinalIgnoreCase)))
         {
             return null;
+        }
+
+        // Entries may have names, as variables do. "Host" and "Port" are no URLs, though.
+        if (section.GetSection(nameof(Etcd)).GetChildren().Any(entry => entry.GetChildren().Any()
+            || !(entry.Key.All(char.IsAsciiDigit) || entry.Value?.Contains(':', StringComparison.Ordinal) == true)))
+        {
+            throw new ArgumentException($"Cluster:Etcd takes a list of URLs: write {TypedAddress.ClusterForm}.");
         }
 
         SettingShape shape = SettingShape.Of(typeof(ClusterOptions)).With(SettingShape.Any, nameof(Etcd));
@@ -116,8 +126,14 @@ public sealed class ClusterOptions
     }
 
     private static string? FileOf(string? path) => string.IsNullOrWhiteSpace(path) ? null
-        : Path.GetFullPath(TypedPath.Expand(path.Trim())) is var full && File.Exists(full) ? full
-        : throw new ArgumentException($"The cluster's file '{Printable.Of(path)}' does not exist.");
+        : new FileInfo(TypedPath.Expand(path.Trim())) switch
+        {
+            { Exists: false } =>
+                throw new ArgumentException($"The cluster's file '{Printable.Of(path)}' does not exist."),
+            { Length: > FileBytesMax } =>
+                throw new ArgumentException(LimitedInput.TooLarge($"'{Printable.Of(path)}'", FileBytesMax)),
+            var file => file.FullName,
+        };
 
     private Uri UrlOf(string text)
     {
@@ -129,7 +145,8 @@ public sealed class ClusterOptions
         string whole = text.Contains("://", StringComparison.Ordinal) ? text
             : $"{((CaFile ?? CertificateFile) is null ? "http" : "https")}://{text}";
         if (!Uri.TryCreate(whole, UriKind.Absolute, out Uri? url)
-            || url is not { Scheme: "http" or "https", Query: "" })
+            || url is not { Scheme: "http" or "https", Query: "" }
+            || TypedAddress.IsNoHost(whole.Split('/')[2].Split(':')[0]))
         {
             throw new ArgumentException($"'{Printable.Of(text)}' is not an etcd URL: write https://HOST:2379.");
         }

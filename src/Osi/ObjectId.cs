@@ -23,7 +23,7 @@ internal readonly record struct ObjectId(string Hex)
             arcs.Add(arc);
         }
 
-        if (arcs.Count < 2 || arcs[0] > 2 || arcs[1] > (arcs[0] == 2 ? uint.MaxValue : 39))
+        if (arcs.Count is < 2 or > BytesMax + 1 || arcs[0] > 2 || arcs[1] > (arcs[0] == 2 ? uint.MaxValue : 39))
         {
             return null;
         }

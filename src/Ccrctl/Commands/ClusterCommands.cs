@@ -95,7 +95,9 @@ internal sealed class ClusterCommands(CommandContext context)
             : LimitedInput.ReadFile(TypedPath.Expand(path), FileBytesMax)
                 ?? throw new ArgumentException(LimitedInput.TooLarge($"The file '{path}'", FileBytesMax));
         using MemoryStream json = new(Encoding.UTF8.GetBytes(LimitedInput.TextOf(file)));
-        return new ConfigurationBuilder().AddJsonStream(json).AddEnvironmentVariables("CCR_").Build();
+        IConfiguration read = new ConfigurationBuilder().AddJsonStream(json).Build();
+        TypedAddress.CheckClusterValue(read[ClusterOptions.Section]);
+        return new ConfigurationBuilder().AddConfiguration(read).AddEnvironmentVariables("CCR_").Build();
     }
 
     private NodeLayout NodeOf(ParseResult parse) =>

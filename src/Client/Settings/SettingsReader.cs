@@ -62,7 +62,14 @@ internal sealed partial class SettingsReader
         }
 
         CheckShape(node, shape);
-        if (node.Value is not null || node.Children.Count == 0)
+        if (shape.IsList && node.IsList && (Is(node.Key, "Servers") || Is(node.Key, "Begins")))
+        {
+            node.SplitEntries();
+        }
+
+        // The binder would replace the default with 0, false or null.
+        bool keepsDefault = shape.ValueType is not null && parent.Length == 0;
+        if (node.Value is not null || (node.Children.Count == 0 && !keepsDefault))
         {
             Values[path] = shape.ValueType is null ? node.Value : ValueOf(node, shape.ValueType, parent);
         }
@@ -134,6 +141,11 @@ internal sealed partial class SettingsReader
             Reject(node, "write true or false");
         }
 
+        if (map.Length == 0 && Is(node.Key, "Host") && TypedAddress.IsNoHost(text))
+        {
+            Reject(node, "write a host name or an IP address");
+        }
+
         return type == typeof(int) ? NumberOf(node, text, int.MaxValue)
             : type == typeof(long) ? NumberOf(node, text, long.MaxValue)
             : map.Length > 0 ? (Is(map, "Peers") ? TypedAddress.Peer(text, node.Path, _warnings.Add) : text)
@@ -201,6 +213,21 @@ internal sealed partial class SettingsReader
 
         /// <summary>Configuration numbers the entries of a JSON list from 0.</summary>
         public bool IsList => Children.ContainsKey("0");
+
+        /// <summary>Turns [" a, b"] into ["a", "b"].</summary>
+        public void SplitEntries()
+        {
+            if (Children.Values.All(entry => !string.IsNullOrWhiteSpace(entry.Value) && entry.Children.Count == 0))
+            {
+                string[] names =
+                [
+                    .. Children.Values.OrderBy(entry => entry.Key.PadLeft(10, '0'), StringComparer.Ordinal)
+                        .SelectMany(entry => entry.Value!.Trim().Trim(',').Split(',', StringSplitOptions.TrimEntries)),
+                ];
+                Children.Clear();
+                Array.ForEach(names, name => Child($"{Children.Count}").Value = name);
+            }
+        }
 
         public Node Child(string name) => Children.TryGetValue(name, out Node? child) ? child
             : Children[name] = new Node(name, path.Length == 0 ? name : $"{path}:{name}");

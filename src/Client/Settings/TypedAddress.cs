@@ -6,6 +6,8 @@ namespace Ccr.Client.Settings;
 /// <summary>Host names and peer addresses as people type them: copied from a URL, or with a port too many.</summary>
 internal static partial class TypedAddress
 {
+    public const string ClusterForm = "\"Cluster\": { \"Etcd\": [\"https://HOST:2379\"], \"Name\": \"NAME\" }";
+
     /// <summary>The host alone, without a scheme, a port or brackets.</summary>
     /// <param name="typed">The value.</param>
     /// <param name="setting">Its setting or option, for the warning.</param>
@@ -47,6 +49,20 @@ internal static partial class TypedAddress
         return bare;
     }
 
+    /// <summary>True for a port, a switch or the word for a missing value, which resolvers take for a host.</summary>
+    public static bool IsNoHost(string host) => NoHost().IsMatch(host.Trim());
+
+    /// <summary>A single word in a file's "Cluster" is as likely the cluster's name as a host.</summary>
+    /// <exception cref="ArgumentException">The value is such a word.</exception>
+    public static void CheckClusterValue(string? value)
+    {
+        if (value?.Trim() is [_, ..] word and not "localhost"
+            && word.All(c => char.IsLetterOrDigit(c) || c is '-' or '_'))
+        {
+            throw new ArgumentException($"Cluster is a single word: write {ClusterForm}, or remove it.");
+        }
+    }
+
     private static bool HasPort(string address) =>
         ushort.TryParse(address.AsSpan(address.LastIndexOf(':') + 1), out ushort port) && port > 0;
 
@@ -54,6 +70,11 @@ internal static partial class TypedAddress
         && IPAddress.TryParse(address.AsSpan(0, colon), out _) && HasPort(address);
 
     private static string WithoutScheme(string typed) => Scheme().Replace(typed.Trim(), "").TrimEnd('/');
+
+    [GeneratedRegex(
+        @"^(-?[0-9]+(\.[0-9]+){0,2}|true|false|yes|no|on|off|null|none|undefined|enabled|disabled|https?)$",
+        RegexOptions.IgnoreCase)]
+    private static partial Regex NoHost();
 
     [GeneratedRegex("^([a-z][a-z0-9+.-]*://|tcp:(?=.+:))", RegexOptions.IgnoreCase)]
     private static partial Regex Scheme();

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Ccr.Transport;
 using Grpc.Net.Client;
 
 namespace Ccr.Clustering;
@@ -42,14 +43,15 @@ internal static class EtcdChannel
                     RevocationMode = X509RevocationMode.NoCheck,
                     DisableCertificateDownloads = true,
                 };
-                tls.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile(authorities);
+                tls.CertificateChainPolicy.CustomTrustStore.ImportFromPem(NodeFiles.ReadText(authorities));
             }
 
             if (options.CertificateFile is { } file)
             {
                 X509Certificate2Collection chain = [];
-                chain.ImportFromPemFile(file);
-                X509Certificate2 own = X509Certificate2.CreateFromPemFile(file, options.KeyFile);
+                string pem = NodeFiles.ReadText(file);
+                chain.ImportFromPem(pem);
+                X509Certificate2 own = X509Certificate2.CreateFromPem(pem, NodeFiles.ReadText(options.KeyFile ?? file));
 
                 // The TLS of Windows cannot use a key that is only in memory.
                 own = OperatingSystem.IsWindows()

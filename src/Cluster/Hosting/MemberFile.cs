@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Transport;
 
 namespace Ccr.Clustering;
 
@@ -13,7 +14,7 @@ internal sealed record MemberFile(
 {
     /// <summary>Null for a node that is in no cluster.</summary>
     public static MemberFile? Read(NodeLayout layout) => File.Exists(ClusterMark.PathOf(layout))
-        ? Records.Parse(File.ReadAllText(ClusterMark.PathOf(layout)), Records.Default.MemberFile)
+        ? Records.Parse(NodeFiles.ReadText(ClusterMark.PathOf(layout)), Records.Default.MemberFile)
         : null;
 
     /// <summary>Keeps it as an old log is kept, so that a new log begins with a high epoch.</summary>

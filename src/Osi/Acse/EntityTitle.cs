@@ -49,7 +49,7 @@ internal sealed class EntityTitle(byte[] apTitle, byte[] qualifier)
         else
         {
             int name = first.Begin(BerTag.Sequence);
-            isValid = title.Split(',').All(part => TryWriteAttribute(first, part));
+            isValid = DirectoryName.Split(title).All(part => TryWriteAttribute(first, part));
             first.End(name);
         }
 
@@ -89,8 +89,8 @@ internal sealed class EntityTitle(byte[] apTitle, byte[] qualifier)
 
     private static bool TryWriteAttribute(BerWriter writer, string text)
     {
-        if (text.Split('=', 2, StringSplitOptions.TrimEntries) is not [var key, [_, ..] value]
-            || !Attributes.TryGetValue(key, out byte type))
+        if (text.Split('=', 2) is not [var key, var typed] || DirectoryName.ValueOf(typed) is not [_, ..] value
+            || !Attributes.TryGetValue(key.Trim(), out byte type))
         {
             return false;
         }

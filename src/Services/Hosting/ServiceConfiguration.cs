@@ -17,6 +17,7 @@ internal static class ServiceConfiguration
     private const int FileSettingsMax = 5_000;
 
     private const string Shared = "Ccr";
+    private const int KeyLengthMax = 1_024;
     private const string Manager = "Manager";
 
     private static readonly SettingShape Common = SettingShape.Section()
@@ -58,7 +59,7 @@ internal static class ServiceConfiguration
             parts.Aggregate(Common, (root, part) => root.With(ShapeOf(part), part.Section)));
         List<string> warnings = [];
         reader.Report(warnings.Add);
-        host.AddInMemoryCollection(reader.Values);
+        host.Sources.Add(new IndexedSettings(reader.Values));
         ServiceSettings.CheckLogLevels(host);
 
         IEnumerable<string> variables = Environment.GetEnvironmentVariables().Keys.Cast<string>();
@@ -90,24 +91,29 @@ internal static class ServiceConfiguration
         byte[] bytes = !File.Exists(path) ? throw new ArgumentException($"{named} does not exist.")
             : LimitedInput.ReadFile(path, FileBytesMax)
                 ?? throw new ArgumentException(LimitedInput.TooLarge(named, FileBytesMax));
-        IConfigurationRoot file;
+        IDictionary<string, string?> file;
         try
         {
             using MemoryStream json = new(Encoding.UTF8.GetBytes(LimitedInput.TextOf(bytes)));
-            file = new ConfigurationBuilder().AddJsonStream(json).Build();
+            file = IndexedSettings.Parse(json);
         }
         catch (Exception wrong) when (wrong is System.Text.Json.JsonException or FormatException)
         {
             throw new ArgumentException($"Failed to load configuration from file '{path}'. {wrong.Message}", wrong);
         }
 
-        IConfigurationProvider settings = file.Providers.Single();
-        if (settings.GetChildKeys([], null).Count() > FileSettingsMax)
+        if (file.Count > FileSettingsMax)
         {
             throw new ArgumentException($"{named} has more than {FileSettingsMax} settings, which is the limit.");
         }
 
-        sources.AddInMemoryCollection(file.AsEnumerable().Where(one => settings.TryGet(one.Key, out _)));
+        if (file.Keys.Any(key => key.Length > KeyLengthMax))
+        {
+            throw new ArgumentException($"{named} has a key of over {KeyLengthMax} characters, which is the limit.");
+        }
+
+        TypedAddress.CheckClusterValue(file.TryGetValue("Cluster", out string? cluster) ? cluster : null);
+        sources.Add(new IndexedSettings(file));
     }
 
     private static IConfiguration InMemory(Dictionary<string, string?> settings) =>

@@ -157,7 +157,7 @@ public sealed class ApplicationCertificate
         }
     }
 
-    private string Read(string file) => File.ReadAllText(Path.Combine(Directory, file));
+    private string Read(string file) => NodeFiles.ReadText(Path.Combine(Directory, file));
 
     private sealed record Loaded(
         (string Chain, string Key, string Trusted) Texts, SslStreamCertificateContext Shown,

@@ -63,11 +63,11 @@ public sealed class CertificateRenewal(TlsFolder folder)
         foreach (string name in s_names)
         {
             string here = Path.Combine(folder.Root, name), next = Path.Combine(Next, name);
-            string key = File.ReadAllText(next + TlsFiles.KeyEnding);
+            string key = NodeFiles.ReadText(next + TlsFiles.KeyEnding);
             int? group = TlsFiles.GroupOfKey(next + TlsFiles.KeyEnding);
-            TlsFiles.WriteKey(here + TlsFiles.KeyEnding, key + File.ReadAllText(here + TlsFiles.KeyEnding), group);
+            TlsFiles.WriteKey(here + TlsFiles.KeyEnding, key + NodeFiles.ReadText(here + TlsFiles.KeyEnding), group);
             TlsFiles.WriteCertificate(
-                here + TlsFiles.CertificateEnding, File.ReadAllText(next + TlsFiles.CertificateEnding));
+                here + TlsFiles.CertificateEnding, NodeFiles.ReadText(next + TlsFiles.CertificateEnding));
             TlsFiles.WriteKey(here + TlsFiles.KeyEnding, key, group);
         }
 

@@ -1,3 +1,4 @@
+using System.Formats.Asn1;
 using Ccr.CcrManager;
 using Ccr.Demo;
 
@@ -34,6 +35,22 @@ public sealed class SettingsTests : IDisposable
         options.Partners["bank"] = new PartnerOptions { Title = BankTitle, Address = "osi:[::1]:102" };
         Mistakes[message](options);
         Assert.Contains(message, Assert.Single(new CcrManagerOptionsValidator().Validate(null, options).Failures!));
+    }
+
+    [Theory]
+    [InlineData("O=\"Bank, Ltd\", CN=a", "Bank, Ltd")]
+    [InlineData(@" O = Bank\, Ltd ,CN=a", "Bank, Ltd")]
+    [InlineData(@"O=Z\C3\BCrich\2C\ ,CN=a", "Z\u00FCrich, ")]
+    [InlineData(@"O=a\\,CN=a", @"a\")]
+    public void A_title_may_have_quotes_and_escapes(string title, string organization)
+    {
+        AsnReader name = new AsnReader(EntityTitle.Parse(title, "")!.ApTitle, AsnEncodingRules.BER).ReadSequence();
+        foreach (string expected in (string[])[organization, "a"])
+        {
+            AsnReader attribute = name.ReadSetOf().ReadSequence();
+            attribute.ReadObjectIdentifier();
+            Assert.Equal(expected, attribute.ReadCharacterString(UniversalTagNumber.UTF8String));
+        }
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Ccr.Protocol.Messages;
+using Ccr.Transport;
 
 namespace Ccr.Artemis;
 
@@ -119,7 +120,7 @@ public sealed record GroupSettings
         try
         {
             return File.Exists(path)
-                ? JsonSerializer.Deserialize(File.ReadAllText(path), GroupSettingsJson.Default.GroupSettings)
+                ? JsonSerializer.Deserialize(NodeFiles.ReadText(path), GroupSettingsJson.Default.GroupSettings)
                 : null;
         }
         catch (JsonException e)

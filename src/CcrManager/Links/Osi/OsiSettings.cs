@@ -10,6 +10,8 @@ namespace Ccr.CcrManager.Links;
 /// <summary>Checks and reads the settings of the OSI stack.</summary>
 internal static class OsiSettings
 {
+    private const int TitleLengthMax = 2_048;
+
     /// <summary>A sentence for each invalid setting.</summary>
     public static IEnumerable<string> Check(CcrManagerOptions options)
     {
@@ -74,7 +76,11 @@ internal static class OsiSettings
 
     private static IEnumerable<string> CheckAddressing(PartnerOptions partner, HashSet<AeTitle> titles)
     {
-        if (TitleOf(partner) is not { } title)
+        if ($"{partner.Title}{partner.Qualifier}".Length > TitleLengthMax)
+        {
+            yield return $"Title and Qualifier have more than {TitleLengthMax} characters, which is the limit.";
+        }
+        else if (TitleOf(partner) is not { } title)
         {
             yield return $"Title '{partner.Title}' with Qualifier '{partner.Qualifier}' is not an AE-title: write an "
                 + "object identifier with an optional number, or a name such as O=Bank,CN=ledger.";

@@ -1,7 +1,7 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Ccr.Protocol;
+using Ccr.Transport;
 
 namespace Ccr.Resources.Databases;
 
@@ -83,8 +83,7 @@ internal sealed partial class DatabaseRegistry
         {
             if (File.Exists(path))
             {
-                ReadOnlySpan<byte> text = File.ReadAllBytes(path);
-                text = text.StartsWith(Encoding.UTF8.Preamble) ? text[Encoding.UTF8.Preamble.Length..] : text;
+                string text = NodeFiles.ReadText(path);
                 content = JsonSerializer.Deserialize(text, DatabaseRegistryForm.Default.Content)
                     ?? throw new JsonException("it is empty");
             }

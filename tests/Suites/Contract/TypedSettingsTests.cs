@@ -1,0 +1,82 @@
+using Ccr.Contract.Support;
+
+namespace Ccr.Contract;
+
+/// <summary>Settings as people type them give the clean result, or an error with the right form.</summary>
+public sealed class TypedSettingsTests : IDisposable
+{
+    private readonly Scenario _scenario = new();
+
+    public void Dispose() => _scenario.Dispose();
+
+    [Theory]
+    [InlineData(""" "Cluster": false """, 2, "\"Etcd\": [")]
+    [InlineData(""" "Cluster": "shop" """, 2, "\"Etcd\": [")]
+    [InlineData(""" "Cluster": { "Etcd": [] } """, 2, "has no etcd")]
+    [InlineData(""" "Cluster": { "Etcd": null } """, 2, "has no etcd")]
+    [InlineData(""" "Cluster": null, "Manager": { "ActionTimeoutMs": null } """, 0, "ActionTimeoutMs = 60000")]
+    [InlineData(""" "Host": 7400 """, 2, "write a host name")]
+    public async Task A_file_is_read_as_meant_or_rejected(string json, int code, string expected) =>
+        Assert.Contains(expected, await CheckAsync(json, code));
+
+    [Fact]
+    public async Task A_partners_lists_are_split_and_trimmed() => Assert.Contains(
+        "Servers = bank.a, bank.b, bank.c\n",
+        await CheckAsync(
+            Partners(""" "bank": { "Title": "1.2", "Address": "[::1]:1", "Servers": ["bank.a,bank.b", " bank.c "] }"""),
+            0));
+
+    [Fact]
+    public async Task A_huge_title_or_key_names_the_limit()
+    {
+        string title = string.Join('.', Enumerable.Repeat(1, 400_000));
+
+        string printed = await CheckAsync(Partners($$""" "b": { "Title": "{{title}}", "Address": "[::1]:1" } """), 2);
+
+        Assert.Contains("the limit", printed);
+        Assert.InRange(printed.Length, 1, 1_000);
+        Assert.Contains("the limit", await CheckAsync($"\"{title.Replace('.', ':')}\": 1", 2));
+    }
+
+    [Fact]
+    public async Task A_file_with_thousands_of_partners_is_checked() => Assert.Contains(
+        "p2400:Title = 1.2.2400",
+        await CheckAsync(
+            Partners(string.Join(',', Enumerable.Range(1, 2_400)
+                .Select(n => $$""" "p{{n}}": { "Title": "1.2.{{n}}", "Address": "[::1]:1" } """))),
+            0));
+
+    [Fact]
+    public async Task Huge_files_name_their_limit()
+    {
+        Huge("ca.pem");
+        Assert.Contains(
+            "the limit", await CheckAsync(""" "Cluster": { "Etcd": "https://[::1]:1", "CaFile": "ca.pem" } """, 2));
+
+        Huge("d/cluster.json");
+        RunningProgram command = _scenario.Start(["ccrctl", "--data", "d", "cluster"]);
+        Assert.NotEqual(0, await command.ExitCodeAsync());
+        Assert.Contains("the limit", command.Output);
+
+        Artemis.GroupFolder group = new(_scenario.PathOf("groups"), "g");
+        Huge(Path.Combine(group.Root, "group.json"));
+        Assert.Contains("the limit", Assert.Throws<IOException>(() => Artemis.GroupSettings.Read(group)).Message);
+
+        void Huge(string name)
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(_scenario.PathOf(name))!);
+            using FileStream sparse = File.Create(_scenario.PathOf(name));
+            sparse.SetLength(100 << 20);
+        }
+    }
+
+    private static string Partners(string entries) => $$""" "Manager": { "Partners": { {{entries}} } } """;
+
+    private async Task<string> CheckAsync(string json, int code)
+    {
+        await File.WriteAllTextAsync(_scenario.PathOf("node.json"), $$"""{ "Node": "a", "Data": "d", {{json}} }""");
+        RunningProgram node = _scenario.Start(["ccr-node", "--config", "node.json", "--check-config"]);
+        Assert.True(await node.ExitCodeAsync() == code, node.Output);
+        return node.Output;
+    }
+}
