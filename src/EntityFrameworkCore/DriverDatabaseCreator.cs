@@ -102,6 +102,12 @@ internal sealed class DriverDatabaseCreator(
         IRelationalConnection own = Dependencies.Connection;
         if (own.DbConnection is not JoiningConnection joining)
         {
+            if (ccr.Source.Has(own.ConnectionString))
+            {
+                // An interceptor has supplied the connection, and the provider takes the server from this string.
+                own.ConnectionString = own.DbConnection.ConnectionString;
+            }
+
             return null;
         }
 

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Storage;
 using Npgsql;
 
@@ -69,6 +70,20 @@ public sealed class ManagedTests(Server server)
         await Assert.AllAsync([byString, byOptions], async context => Assert.Contains(
             "does not manage",
             (await Assert.ThrowsAsync<InvalidOperationException>(() => context.SellAsync())).Message));
+    }
+
+    [Fact]
+    public async Task An_interceptors_database_is_dropped_with_the_interceptors_server_and_login()
+    {
+        await using Shop shop = new(server, usesCcr: true);
+        await shop.CreateAsync("other");
+        await shop.BuildAsync(options => options
+            .UseCcr(XaDatabase.PostgreSql("main", shop.At("orders") + ";Username=nobody"))
+            .AddInterceptors(new Interceptor { Creating = tenant => new NpgsqlConnection(shop.At(tenant)) }));
+
+        await shop.Orders("other").Database.EnsureDeletedAsync();
+
+        Assert.Equal("orders(sales=)", await shop.OutcomeAsync());
     }
 
     [Fact]
