@@ -9,7 +9,7 @@ namespace Ccr.Bench.Load;
 /// </summary>
 internal sealed class LoadBenchmark(int delayMs) : IBenchmark
 {
-    private const int TurnSeconds = 2, WarmUpSeconds = 12, Pairs = 5;
+    private const int TurnSeconds = 2, WarmUpSeconds = 30, Pairs = 5;
 
     private static readonly int[] Connections = [1, 8, 64, 512];
 
