@@ -1,4 +1,6 @@
 using Ccr.Contract.Support;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.Contract;
 
@@ -18,6 +20,16 @@ public sealed class TypedSettingsTests : IDisposable
     [InlineData(""" "Host": 7400 """, 2, "write a host name")]
     public async Task A_file_is_read_as_meant_or_rejected(string json, int code, string expected) =>
         Assert.Contains(expected, await CheckAsync(json, code));
+
+    [Fact]
+    public void An_applications_cluster_is_no_single_word()
+    {
+        IConfiguration typed = new ConfigurationBuilder().AddCommandLine(["Ccr:Cluster=false"]).Build();
+        using ServiceProvider services =
+            new ServiceCollection().AddCcr(ccr => ccr.UseConfiguration(typed).UseCluster()).BuildServiceProvider();
+
+        Assert.Contains("single word", Assert.Throws<ArgumentException>(services.GetService<CcrRuntime>).Message);
+    }
 
     [Fact]
     public async Task A_partners_lists_are_split_and_trimmed() => Assert.Contains(

@@ -49,6 +49,7 @@ internal partial class JoiningConnection
         }
 
         JoiningDataSource? found = _home.Find(connectionString);
+        found = found?.IsOptedOutBy(connectionString) == true ? null : found;
         string? other = found?.Has(connectionString) == true ? null : connectionString ?? "";
         JoiningDataSource source = found ?? _home;
         if (other == _otherString && source.Database == _database)

@@ -166,7 +166,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
                 throw CannotJoin();
             }
 
-            Reopen(mayLoseState: !_session.HasState || !EfCoreCaller.IsCalling);
+            Reopen(mayLoseState: !EfCoreCaller.IsCalling);
         }
     }
 
@@ -320,7 +320,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
                 + "its rows into a list first, or use another connection or DbContext in the transaction.");
         }
 
-        if (_session.HasState && !mayLoseState)
+        if (!mayLoseState && (_session.HasState || _session.HasIndirectState(_database)))
         {
             throw new InvalidOperationException(
                 $"The connection to {_database.Name} was opened before this transaction began, and has settings, "

@@ -29,6 +29,11 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
 
     public bool Has(string? connectionString) => connectionString == FullString || connectionString == ConnectionString;
 
+    /// <summary>True if a string adds Enlist=false to the one that Ccr was given.</summary>
+    public bool IsOptedOutBy(string? connectionString) => connectionString is not null && !Has(connectionString)
+        && database.Registration?.ConnectionString == FullString
+        && WithoutSetting(connectionString) != connectionString;
+
     /// <summary>The database that a string names: this one, another one of its runtime, or null.</summary>
     public JoiningDataSource? Find(string? connectionString)
     {

@@ -21,6 +21,12 @@ internal sealed partial class OwnSession(DbConnection connection)
     /// <summary>It was last opened to see whether the database exists, or could not be opened.</summary>
     public bool WasProbed { get; set; }
 
+    /// <summary>Asks the server what a function has set. What an initializer sets, all sessions have.</summary>
+    public bool HasIndirectState(XaDatabase database) =>
+        _lastSql is not null && connection.State == ConnectionState.Open
+        && database.Dialect.SessionSettings is { } sql && !ConnectionTarget.HasInitializer(database.Source)
+        && Blocking.Run(sql.HasIndirectChangesAsync(database, new(connection, Blocks: true, CancellationToken.None)));
+
     public void Opens() => WasProbed = true;
 
     public void Executes(string sql)

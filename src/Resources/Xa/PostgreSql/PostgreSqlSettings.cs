@@ -9,15 +9,31 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
 {
     private const string Role = "role", User = "session_authorization", Path = "search_path";
 
-    /// <summary>No catalog lists custom settings. Those that matter are named in functions and policies.</summary>
-    private const string CustomNames = """
+    /// <summary>
+    /// No catalog lists custom settings. Those that matter are named in functions, policies, views and defaults, after
+    /// SET or as a call's first argument. The function IDs are those of current_setting and of the user's functions.
+    /// </summary>
+    private const string Literals = """
         SELECT DISTINCT lower((regexp_matches(code,
-            '(?:(?:set_config|current_setting)[[:space:]]*[(][[:space:]]*''+|set[[:space:]]+(?:local |session )?"?)'
-            '([[:alnum:]_]+[.][[:alnum:]_.]+)', 'gi'))[1])
+            '(?:[(][[:space:]]*''+|set[[:space:]]+(?:local |session )?"?(?=[[:alnum:]_]+[.]))'
+            '([[:alpha:]_][[:alnum:]_.]*)', 'gi'))[1])
         FROM (
             SELECT prosrc FROM pg_catalog.pg_proc WHERE oid >= 16384
             UNION SELECT concat(pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid))
-            FROM pg_catalog.pg_policy) AS found (code)
+                FROM pg_catalog.pg_policy
+            UNION SELECT pg_get_ruledef(oid) FROM pg_catalog.pg_rewrite
+                WHERE oid >= 16384 AND ev_action::text ~ ':funcid (2077|3294|[0-9]{5,}) '
+            UNION SELECT pg_get_expr(adbin, adrelid) FROM pg_catalog.pg_attrdef
+                WHERE adbin::text ~ ':funcid (2077|3294|[0-9]{5,}) ') AS found (code)
+        """;
+
+    /// <summary>The local reset returns the default, and ends with the statement.</summary>
+    private const string Changed = """
+        SELECT 1 FROM unnest(string_to_array(@ccr_0, ',')) AS name
+        WHERE CASE WHEN current_setting(name, true) <> ''
+            AND name NOT IN (SELECT s.name FROM pg_catalog.pg_settings s WHERE source <> 'session')
+            THEN current_setting(name) <> set_config(name, NULL, true) END
+        LIMIT 1
         """;
 
     private static readonly TimeSpan CacheLifetime = TimeSpan.FromSeconds(10);
@@ -47,8 +63,13 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
         if (!Cache.TryGetValue(database, out CachedNames? known)
             || database.Time.GetElapsedTime(known.At) > CacheLifetime)
         {
-            object?[] custom = await session.QueryAsync(CustomNames).ConfigureAwait(false);
-            known = new CachedNames([Path, Role, .. custom.OfType<string>()], database.Time.GetTimestamp());
+            ILookup<bool, string> hasDot = (await session.QueryAsync(Literals).ConfigureAwait(false)).OfType<string>()
+                .ToLookup(text => text.Contains('.', StringComparison.Ordinal));
+
+            // A prefix, as in current_setting('app.' || key), may be completed by any of the words.
+            IEnumerable<string> custom = hasDot[true].SelectMany(text =>
+                text is [.., '.' or '_'] ? hasDot[false].Select(word => text + word) : [text]);
+            known = new CachedNames([Path, Role, .. custom], database.Time.GetTimestamp());
             Cache.AddOrUpdate(database, known);
         }
 
@@ -59,6 +80,13 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
     public override Task<object?[]> ReadAsync(SettingsSession session, string[] names) => session.QueryAsync(
         "SELECT pg_catalog.current_setting(name, true) FROM unnest(string_to_array(@ccr_0, ',')) AS name",
         string.Join(',', names));
+
+    /// <inheritdoc/>
+    public override async ValueTask<bool> HasIndirectChangesAsync(XaDatabase database, SettingsSession session)
+    {
+        string[] names = await IndirectAsync(database, session).ConfigureAwait(false);
+        return await session.QueryAsync(Changed, string.Join(',', names)).ConfigureAwait(false) is [_, ..];
+    }
 
     /// <summary>The role is set last: it may lack the right to set the others, and a new user resets it.</summary>
     public override Task WriteAsync(SettingsSession session, string[] names, Dictionary<string, object?> wanted)

@@ -14,6 +14,9 @@ internal abstract class SettingsSql
     /// <summary>The settings that may change without being named in a statement, for example in a function.</summary>
     public virtual ValueTask<string[]> IndirectAsync(XaDatabase database, SettingsSession session) => new([]);
 
+    /// <summary>True if one of those differs from its default, in a session that has no transaction.</summary>
+    public virtual ValueTask<bool> HasIndirectChangesAsync(XaDatabase database, SettingsSession session) => default;
+
     /// <summary>The current values, in the order of the names.</summary>
     public abstract Task<object?[]> ReadAsync(SettingsSession session, string[] names);
 

@@ -69,6 +69,35 @@ internal static class AllowedDifferences
         await Shop.CommitAsync(() => context.SellAsync());
     }
 
+    [Scenario("orders(sales=1,2)")]
+    [Differs("InvalidOperationException orders(sales=1)", "DATABASES.md", "opened before the scope")]
+    public static async Task A_functions_setting_from_before_the_scope(Shop shop)
+    {
+        await shop.StartAsync();
+        await shop.RunAsync("CREATE FUNCTION public.enter() RETURNS void LANGUAGE sql AS 'SET app.tenant = north'");
+        foreach ((int id, string sql) in new[] { (1, "SELECT 2"), (2, "SELECT enter()") })
+        {
+            OrdersContext context = shop.Orders();
+            await context.Database.OpenConnectionAsync();
+            await context.RunAsync(sql);
+            await Shop.CommitAsync(() => context.SellAsync(id));
+        }
+    }
+
+    [Scenario("True orders(sales=)")]
+    [Differs("False orders(sales=)", "TENANTS.md", "The end of a transaction closes its connections")]
+    public static async Task A_setting_after_its_scope(Shop shop)
+    {
+        await shop.StartAsync();
+        OrdersContext context = shop.Orders();
+        await Shop.CommitAsync(async () =>
+        {
+            await context.Database.OpenConnectionAsync();
+            await context.RunAsync("SET search_path = north");
+        });
+        shop.Note(await context.AskAsync("current_setting('search_path')") == "north");
+    }
+
     [Scenario("0 1 orders(sales=)")]
     [Differs("1 " + Rejected, "DATABASES.md", "share one database session")]
     public static async Task Uncommitted_rows_of_another_context_and_a_read_under_Suppress(Shop shop)

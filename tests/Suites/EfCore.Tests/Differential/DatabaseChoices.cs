@@ -125,6 +125,17 @@ internal static class DatabaseChoices
         context.Database.SetConnectionString(shop.At("other"));
     }
 
+    [Scenario("orders(sales=1)")]
+    public static async Task SetConnectionString_with_Enlist_false(Shop shop)
+    {
+        await shop.StartAsync();
+        using TransactionScope scope = Shop.Scope();
+        OrdersContext audit = shop.Orders();
+        audit.Database.SetConnectionString(shop.At("orders") + ";Enlist=false");
+        await audit.SellAsync(1);
+        await shop.Orders().SellAsync(2);
+    }
+
     [Scenario("orders(north.sales=1 sales=)")]
     public static async Task A_later_search_path(Shop shop)
     {

@@ -45,6 +45,29 @@ internal static class Tenancy
     public static Task A_function_sets_the_tenant(Shop shop) =>
         InterleaveAsync(shop, Policy, context => context.RunAsync("SELECT enter({0})", context.Tenant));
 
+    [Scenario("north north orders(sales=)")]
+    public static async Task Settings_with_computed_names(Shop shop)
+    {
+        await shop.StartAsync();
+        await shop.RunAsync("""
+            SET search_path = public;
+            CREATE FUNCTION put(k text, v text) RETURNS text LANGUAGE sql AS $$ SELECT set_config(k, v, true) $$;
+            CREATE FUNCTION get(k text) RETURNS text LANGUAGE sql AS $$ SELECT current_setting('ctx.' || k) $$;
+            CREATE POLICY own ON sales USING (get('customer') = 'north');
+            CREATE VIEW office AS SELECT current_setting('org.office')
+            """);
+        using TransactionScope scope = Shop.Scope();
+        OrdersContext[] contexts = [shop.Orders("north"), shop.Orders("south")];
+        foreach (OrdersContext one in contexts)
+        {
+            await one.Database.OpenConnectionAsync();
+            await one.RunAsync("SELECT put('ctx.customer', {0}), put('org.office', {0})", one.Tenant);
+        }
+
+        shop.Note(await contexts[0].AskAsync("get('customer')"));
+        shop.Note(await contexts[0].AskAsync("TABLE office"));
+    }
+
     [Scenario("orders(north.sales=1,2,3,4,5,6 sales= south.sales=11,12,13,14,15,16)")]
     public static async Task An_interceptor_with_parallel_contexts(Shop shop)
     {
@@ -111,7 +134,7 @@ internal static class Tenancy
     {
         await using Shop neighbor = new(shop.Server, shop.UsesCcr);
         await neighbor.StartAsync();
-        await shop.BuildAsync();
+        await shop.StartAsync();
         OrdersContext[] tenants = [shop.Orders("north"), shop.Orders("south")];
         foreach (OrdersContext one in tenants)
         {
