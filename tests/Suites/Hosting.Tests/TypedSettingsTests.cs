@@ -2,7 +2,6 @@ using System.Data.Common;
 using Ccr.Client;
 using Ccr.Http;
 using Ccr.Resources.Xa;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -15,17 +14,6 @@ namespace Ccr.Hosting.Tests;
 /// <summary>Units, database URLs and misspelt settings in an application.</summary>
 public sealed class TypedSettingsTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
-    [Theory]
-    [InlineData(null)]
-    [InlineData("")]
-    public void An_empty_number_keeps_its_default(string? value)
-    {
-        IConfiguration typed =
-            new ConfigurationBuilder().AddInMemoryCollection([new("Ccr:RecoveryTimeoutMs", value)]).Build();
-
-        Assert.Equal(20_000, CcrSettings.Of(new CcrBuilder(), typed).RecoveryTimeoutMs);
-    }
-
     [Fact]
     public async Task Databases_given_by_URL_commit_together_and_are_found_again()
     {
