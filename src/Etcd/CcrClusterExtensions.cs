@@ -1,4 +1,5 @@
 using Ccr.Clustering;
+using Ccr.Protocol.Names;
 
 namespace Ccr;
 
@@ -19,9 +20,16 @@ public static class CcrClusterExtensions
         builder.Cluster = setup =>
         {
             ClusterOptions options = OptionsOf(setup, etcd, configure);
-            EtcdReplicaStore? store = null;
+            ClusterStore? store = null;
             return new ClusterSetup(
-                (application, directory) => store = new EtcdReplicaStore(options, setup, application, directory),
+                (application, directory) => store = new ClusterStore(
+                    new ClusterConnection(options, setup.Logger),
+                    new ClusterMember(SlotNames.SharedNameOf(application), directory.Layout)
+                    {
+                        IsReplica = true,
+                        HasDirectory = directory.Exists,
+                        Databases = setup.Recovery,
+                    }).Start(),
                 ClusterPlaces.Factory(options),
                 ClusterHosting.SectionsOf(() => store?.Cluster));
         };

@@ -118,8 +118,8 @@ public sealed class CcrBuilder
     }
 
     /// <summary>
-    /// Names the application: its embedded managers are the nodes NAME-1, NAME-2 and so on. Without this call the name
-    /// is that of the logs in the directory, or else the program's.
+    /// Names the application. Its slots are NAME-r1, NAME-r2 and so on, or NAME-1, NAME-2 in a log directory. Without
+    /// this call the name is that of the logs in that directory, or else the program's.
     /// </summary>
     public CcrBuilder UseName(string application)
     {

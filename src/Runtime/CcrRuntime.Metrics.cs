@@ -8,7 +8,7 @@ public sealed partial class CcrRuntime
 
     /// <summary>The metrics and the console must tell replicas apart, which all have one program name.</summary>
     internal NodeHealth NamedAfterManager(NodeHealth report) =>
-        ((_parts.Manager ?? _parts.Replica?.Current)?.Identity ?? _parts.Client?.Manager) is { } manager
+        (_parts.Manager?.Identity ?? _parts.Client?.Manager) is { } manager
             ? report with { Node = manager.Node.Value }
             : report;
 }

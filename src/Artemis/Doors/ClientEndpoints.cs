@@ -1,4 +1,5 @@
 using System.Net;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Artemis;

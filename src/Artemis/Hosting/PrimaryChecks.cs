@@ -1,3 +1,5 @@
+using Ccr.Client;
+
 namespace Ccr.Artemis;
 
 /// <summary>Finds the problems of the node that runs the program, for <see cref="StatusPublisher"/>.</summary>

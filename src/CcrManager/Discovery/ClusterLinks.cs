@@ -10,7 +10,7 @@ namespace Ccr.CcrManager.Replicas;
 /// A manager's links in a cluster (ADR 0027). The store has the addresses, so nodes pass on no announcements, and link
 /// only to those with which they have had a transaction.
 /// </summary>
-internal sealed class ClusterLinks(IClusterSlot slot, LaneSet lanes)
+internal sealed class ClusterLinks(IMembership slot, LaneSet lanes)
 {
     /// <summary>Well below the timeout of a connection attempt, which then uses the last known address.</summary>
     private static readonly TimeSpan FindTimeout = TimeSpan.FromSeconds(1);

@@ -11,7 +11,7 @@ namespace Ccr.CcrManager.Replicas;
 /// slots to its peers. It offers a service only when the other replicas can forward requests to it.
 /// </summary>
 internal sealed class OwnRoster(
-    ReplicaNetwork network, ISharedSlot? store, bool isAdopted, LinkTable links, ServerRegistry registry)
+    ReplicaNetwork network, SharedSlot? store, bool isAdopted, LinkTable links, ServerRegistry registry)
 {
     private const int ReadEveryMs = 500;
 
@@ -63,13 +63,13 @@ internal sealed class OwnRoster(
     private bool IsReadDue =>
         Environment.TickCount64 - Volatile.Read(ref _readAtMs) >= ReadEveryMs && Addresses!.Unknown.Any();
 
-    private void Exchange(ISharedSlot slot)
+    private void Exchange(SharedSlot slot)
     {
         try
         {
             if (Address is var address && address != _published)
             {
-                slot.State.Write(SlotAddress.Name, address.ToBytes());
+                slot.Write(SlotAddress.Name, address.ToBytes());
                 _published = address;
             }
 

@@ -22,7 +22,7 @@ internal sealed class ReplicaLinks : IDisposable
     private readonly LinkDialer _dialer;
     private readonly LocationHandler _location;
     private readonly CcrManagerOptions _options;
-    private readonly ISharedSlot? _store;
+    private readonly SharedSlot? _store;
     private readonly Dictionary<string, ServiceDiscovery> _discoveries;
     private readonly ConcurrentDictionary<string, long> _presentAtMs = new(StringComparer.Ordinal);
     private readonly HashSet<string> _followed = new(StringComparer.Ordinal);
@@ -35,11 +35,11 @@ internal sealed class ReplicaLinks : IDisposable
 
     public ReplicaLinks(
         LinkTable links, LinkDialer dialer, LocationHandler location, ServerRegistry registry,
-        CcrManagerOptions options, ISharedSlot? store)
+        CcrManagerOptions options, SharedSlot? store)
     {
         (_links, _dialer, _location, _options, _store) = (links, dialer, location, options, store);
         ReplicaNetwork? network = options.Network;
-        Cluster = store is IClusterSlot member ? new ClusterLinks(member, location.Lanes!) : null;
+        Cluster = store?.Membership is { } member ? new ClusterLinks(member, location.Lanes!) : null;
         Own = network is null ? null : new OwnRoster(network, store, options.IsAdopted, links, registry);
         _discoveries = (network?.Services ?? []).ToDictionary(
             service => service, service => new ServiceDiscovery(service, network!, dialer, Update, _stopping.Token),
@@ -142,7 +142,7 @@ internal sealed class ReplicaLinks : IDisposable
     public void Tick()
     {
         Own?.Sync();
-        (_store as IClusterSlot)?.Address = _links.Address;
+        _store?.Membership?.Address = _links.Address;
         NodeName[] wanted = _dialer.Wanted();
         Announcement[] toLink;
         lock (_lock)

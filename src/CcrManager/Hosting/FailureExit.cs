@@ -8,11 +8,11 @@ namespace Ccr.CcrManager;
 /// </summary>
 internal static class FailureExit
 {
-    public static void End(CcrManagerOptions options, IHostApplicationLifetime lifetime, string reason, int exitCode)
+    public static void End(CcrManagerOptions options, IHostApplicationLifetime? lifetime, string reason, int exitCode)
     {
         if (!options.ExitOnFailure)
         {
-            lifetime.StopApplication();
+            lifetime?.StopApplication();
             return;
         }
 

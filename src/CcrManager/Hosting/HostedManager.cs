@@ -18,6 +18,8 @@ internal sealed class HostedManager : ILogOwner, IAsyncDisposable
     /// <summary>The manager.</summary>
     public ManagerRuntime Runtime { get; }
 
+    public IEnumerable<IManagerCompanion> Companions => _companions;
+
     /// <summary>True when no companion knows or fears anything that is left to do.</summary>
     public bool IsSettled => _companions.TrueForAll(one => one.IsSettled);
 

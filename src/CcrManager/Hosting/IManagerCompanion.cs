@@ -49,7 +49,7 @@ public sealed record ManagerSurroundings(
     internal ILogOwner? Log { get; init; }
 
     /// <summary>Null where the log is in the node's directory.</summary>
-    internal ISharedSlot? Shared { get; init; }
+    internal SharedSlot? Shared { get; init; }
 }
 
 /// <summary>Makes the companions of managers: register with AddManagerCompanion.</summary>

@@ -18,10 +18,10 @@ internal sealed record ManagerParts(
     public static ManagerParts Real { get; } = new(OpenRealLog, CoreLane.Make);
 
     /// <summary>Null where the log is in the node's directory.</summary>
-    public ISharedSlot? Shared { get; init; }
+    public SharedSlot? Shared { get; init; }
 
     /// <summary>The node's small values.</summary>
-    public INodeState StateOf(NodeLayout layout) => Shared?.State ?? new DirectoryState(layout.Root);
+    public INodeState StateOf(NodeLayout layout) => (INodeState?)Shared ?? new DirectoryState(layout.Root);
 
     private static FasterAtomicActionLog OpenRealLog(CcrManagerOptions options, NodeLayout layout, ILogger logger)
     {

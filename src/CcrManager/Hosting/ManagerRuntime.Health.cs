@@ -24,7 +24,7 @@ internal sealed partial class ManagerRuntime
             RefusalCode.LogFull,
             $"The log of {Self.Node} is near its limit: try again when other transactions have ended, or raise the "
             + "limit.")
-        : (_shared as IClusterSlot)?.WhyUnavailable is { } why ? new Refusal(RefusalCode.RetryLater, why)
+        : _shared?.Membership?.WhyUnavailable is { } why ? new Refusal(RefusalCode.RetryLater, why)
         : _drain.IsOn ? LeasePool.Drained(Self.Node)
         : null;
 
@@ -48,7 +48,6 @@ internal sealed partial class ManagerRuntime
         Health.Add(new TransactionHealth(_lanes, _failure, _links.Book, _time));
         Health.Add(new LogHealth(_log, _feed!, _disk));
         Health.Add(_drain);
-        Health.Add(_shared as IHealthSource);
         if (!_options.IsAdopted)
         {
             _options.Network?.IsDrained = false;

@@ -23,7 +23,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly NodeLayout _layout;
-    private readonly ISharedSlot? _shared;
+    private readonly SharedSlot? _shared;
     private readonly IAtomicActionLog _log;
     private readonly ManagerFailure _failure;
     private readonly TraceStore _trace;
@@ -97,7 +97,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _links = new LinkTable(Self, own, book, _lanes, time, logger);
         _credentials = options.Network?.Certificate is { } certificate
             ? NodeCredentials.Of(certificate)
-            : (_shared as IClusterSlot)?.Credentials ?? NodeCredentials.OfNode(_layout.Tls);
+            : _shared?.Membership?.Credentials ?? NodeCredentials.OfNode(_layout.Tls);
         _dialer = new LinkDialer(_links, _first, _lanes, options, _credentials, time, logger)
         {
             IsOfSharedStore = _shared is not null,
@@ -272,8 +272,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         StartHealth();
 
         FrameListenerOptions options = new() { Time = _time, Log = line => ManagerLog.Listener(_logger, line) };
-        bool isAlone =
-            _shared is not (null or IClusterSlot) && _options.Network is null && _links.Book.Known.Count == 0;
+        bool isAlone = _shared is { Membership: null } && _options.Network is null && _links.Book.Known.Count == 0;
         FrameListenerOptions peers = options with
         {
             ConnectionsMax = ManagerLimits.LinksMax,
@@ -299,7 +298,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             OwnProcessOnly = _shared is { HasSocket: false },
         };
         _sessions = FrameListener.Start("unix:" + _layout.ManagerSocket, _sessionReceiver, sessions);
-        if (_shared is null or IClusterSlot { HasSocket: true })
+        if (_shared is null or { Membership: not null, HasSocket: true })
         {
             _layout.WriteOsiAddress(_links.Osi.Address);
             NodeLayout.WriteAddress(_layout.ManagerAddressFile, Address);
@@ -364,7 +363,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         }
 
         _traces.Tick();
-        if (_shared is IClusterSlot)
+        if (_shared?.Membership is not null)
         {
             UpdateAdmission();
         }

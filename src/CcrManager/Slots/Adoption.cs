@@ -115,7 +115,7 @@ internal sealed class Adoption : IAsyncDisposable
         ISlot? slot = null;
         try
         {
-            slot = await _slots.TryTakeOverAsync(node, _stopping.Token).ConfigureAwait(false);
+            slot = await _slots.TryTakeAsync(node, isOwn: false, _stopping.Token).ConfigureAwait(false);
             if (slot is null)
             {
                 _failures.TryRemove(node, out _);

@@ -1,27 +1,88 @@
 using Ccr.Client;
-
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// Where the processes of one application keep their logs (SEM-17, ADR 0021). A slot is a node's name, its log and its
-/// state. At most one process can write to a slot at a time.
+/// Where processes keep their logs (SEM-17): a directory, a database or etcd. A slot is a node's name, its log and its
+/// state. At most one process can write to a slot at a time. Operations throw <see cref="IOException"/>.
 /// </summary>
-internal interface ISlotStore
+internal interface ISlotStore : IAsyncDisposable
 {
+    StoreInfo Info { get; }
+
+    /// <summary>Null where the operating system knows which owners are alive.</summary>
+    StoreHeartbeat? Heartbeat => null;
+
+    /// <summary>The names of the slots that this process may have as its own, lowest first.</summary>
+    IEnumerable<string> Names { get; }
+
+    /// <summary>The application's slots at the last heartbeat.</summary>
+    IEnumerable<SlotEntry> Seen => [];
+
     /// <summary>The slots that may have unfinished work and no living owner. A hint that does not wait.</summary>
     IEnumerable<string> Abandoned { get; }
 
-    /// <summary>Takes a slot for this process's own transactions, and creates one if none is available.</summary>
-    /// <param name="behind">The slot that could not be used in the last attempt; null in the first.</param>
-    /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="IOException">There is none, or the store cannot be written.</exception>
-    Task<ISlot> ClaimAsync(string? behind, CancellationToken cancel);
+    /// <summary>Reads the status of the existing slots. One that cannot be taken now counts as taken.</summary>
+    Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel);
 
-    /// <summary>Null when its owner is alive, another process was first, or nothing is left to do.</summary>
-    /// <exception cref="IOException">The store cannot be written.</exception>
-    Task<ISlot?> TryTakeOverAsync(string node, CancellationToken cancel);
+    /// <summary>
+    /// Fences the slot's last owner, and then reads its log. Null when that owner is alive, another process was first,
+    /// or the log cannot be trusted.
+    /// </summary>
+    /// <param name="node">The slot.</param>
+    /// <param name="isOwn">It is for new transactions, so a free slot is taken too, and a missing one is added.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    Task<ISlot?> TryTakeAsync(string node, bool isOwn, CancellationToken cancel);
+
+    /// <summary>A slot is needed for recovery. If it is free, it counts as abandoned once.</summary>
+    void AskForOwner(string node)
+    {
+    }
+}
+
+/// <param name="Name">The subject of its problems: "orders".</param>
+/// <param name="Place">For messages: "the database orders".</param>
+internal sealed record StoreInfo(string Name, string Place)
+{
+    public const string StatusCommand = "ccrctl status --store CONNECTION-STRING";
+
+    /// <summary>After so long without a heartbeat, another process may take over.</summary>
+    public TimeSpan DownAfter { get; init; } = TimeSpan.MaxValue;
+
+    public SlotReasonKind DownKind { get; init; } = SlotReasonKind.DatabaseDown;
+
+    /// <summary>Programs and their tests drop such a store while they run.</summary>
+    public bool MayBeDropped { get; init; }
+
+    /// <summary>The message when no slot can be claimed.</summary>
+    public string Exhausted { get; init; } = $"All slots in {Place} are in use, or wait for recovery.";
+
+    public SlotReason Down(IOException? failure) => new(DownKind, Place, failure?.Message);
+
+    public HealthProblem Unreachable(SlotReason why) =>
+        new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, Name, why.ToString(), StatusCommand);
+}
+
+/// <summary>A claim prefers the first three, in this order.</summary>
+internal enum SlotStatus
+{
+    Unfinished,
+    Free,
+    Missing,
+
+    /// <summary>It is taken, and its owner seems to be gone.</summary>
+    Overdue,
+    Taken,
+}
+
+/// <param name="Identity">The last start of the slot's log.</param>
+/// <param name="Status">Whether it has an owner.</param>
+/// <param name="Tag">Marks the database sessions of that owner.</param>
+internal sealed record SlotEntry(ManagerIdentity Identity, SlotStatus Status, string Tag)
+{
+    public string Node => Identity.Node.Value;
 }
 
 /// <summary>A slot that this process has taken. Disposing of it releases it.</summary>
@@ -33,8 +94,11 @@ internal interface ISlot : IDisposable
     /// <summary>Where the manager's socket is.</summary>
     NodeLayout Layout { get; }
 
-    /// <summary>True when a manager has run in it before.</summary>
-    bool HasLog { get; }
+    /// <summary>False when no directory can be written: only this process can reach the manager.</summary>
+    bool HasSocket => true;
+
+    /// <summary>It has a log that is only checked when its manager starts.</summary>
+    bool HasUncheckedLog { get; }
 
     /// <summary>The parts of a manager that keeps its log and its state in this slot.</summary>
     ManagerParts PartsOf(ManagerParts usual);
@@ -44,36 +108,4 @@ internal interface ISlot : IDisposable
 
     /// <summary>Nothing is left to do for the log, which is closed: no other process needs to take it over.</summary>
     void MarkSettled();
-}
-
-/// <summary>A slot that another process can take over while its manager still runs.</summary>
-internal interface ISharedSlot
-{
-    INodeState State { get; }
-
-    /// <summary>False when no directory can be written: only this process can reach the manager.</summary>
-    bool HasSocket { get; }
-
-    /// <summary>The application's other slots that have an owner. A hint that does not wait.</summary>
-    IEnumerable<ManagerIdentity> Owners { get; }
-
-    /// <summary>A value of the state of any slot in the store, or null.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
-    byte[]? ReadStateOf(NodeName node, string name);
-
-    /// <summary>A peer needs another slot for recovery. If it is free, it counts as abandoned once.</summary>
-    void AskForOwner(NodeName node);
-
-    /// <summary>Sets what is called once, with the reason, when the slot is no longer this process's.</summary>
-    void OnLost(Action<string> stop);
-
-    /// <summary>Returns when the store has confirmed that nobody had taken the slot over before this call.</summary>
-    /// <exception cref="IOException">It has not.</exception>
-    Task ConfirmOwnerAsync(CancellationToken cancel);
-
-    /// <summary>
-    /// A branch shows that the log has had another owner. The manager is stopped at once. If the store knows of no
-    /// other owner, it is an old copy (SEM-6).
-    /// </summary>
-    void SawOtherOwner(string branch);
 }

@@ -13,6 +13,8 @@ internal sealed class SlotManager(
     /// <summary>The manager in it.</summary>
     public ManagerRuntime Runtime => hosted.Runtime;
 
+    public IEnumerable<IManagerCompanion> Companions => hosted.Companions;
+
     /// <summary>True when nothing was live for some seconds; asked again and again.</summary>
     public async Task<bool> MayBeGivenUpAsync()
     {

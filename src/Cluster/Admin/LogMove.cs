@@ -141,7 +141,7 @@ internal sealed class LogMove(ClusterStore store)
 
     private IDisposable Claim()
     {
-        store.BeginClose(); // a command does not wait for etcd
+        store.Heartbeat.BeginClose(); // a command does not wait for etcd
         _layout.Prepare();
         return _layout.Claim("manager");
     }

@@ -21,7 +21,7 @@ internal sealed class ClusterHealth(ClusterStore store) : IHealthSource
             : null);
         if (trouble is not null)
         {
-            yield return beat.WhyDown is null
+            yield return beat.LastingFailure is null
                 ? new(ProblemKinds.StoreDegraded, HealthLevel.Warning, Subject, trouble, "cluster")
                 : new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, Subject, trouble, "cluster");
         }

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Text;
 using Ccr.AtomicActionLog;
 using Ccr.CcrManager;
-using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Protocol.Names;
@@ -12,13 +11,10 @@ using Ccr.Transport;
 
 namespace Ccr.Clustering;
 
-/// <summary>
-/// Runs the manager of a node whose log is in etcd, and those of the lost nodes that it takes over. When its own name
-/// was taken over, it takes it back and starts the next manager.
-/// </summary>
+/// <summary>Sets up the managers of a node whose log is in etcd: its own, and those of lost nodes.</summary>
 internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions databases) : IManagerRunner
 {
-    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500), TrustPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TrustPause = TimeSpan.FromSeconds(1);
 
     /// <summary>A deputy stays for ten minutes: programs on the lost machine may still prepare branches.</summary>
     private static readonly EmbeddedCcrManagerOptions Deputy =
@@ -27,17 +23,14 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
     /// <summary>Peers ask for an owner when they need one, so a node that stops does not wait for them.</summary>
     private static readonly EmbeddedCcrManagerOptions Own = new() { PeersPatienceMs = 0 };
 
-    private readonly CancellationTokenSource _stopping = new();
-    private ManagerStart _start = null!;
-    private ClusterStore? _store;
-    private Adoption? _adoption;
-    private volatile SlotManager? _own;
-    private Task _ended = Task.CompletedTask, _running = Task.CompletedTask;
-    private string? _trusted;
+    private readonly SlotRunner _runner = new(TimeProvider.System);
+    private readonly PeriodicTimer _trustTimer = new(TrustPause);
+    private Task _trusting = Task.CompletedTask;
+    private volatile Tuple<ClusterSlot, string>? _trusted;
 
-    public ManagerRuntime? Runtime => _own?.Runtime;
+    public ManagerRuntime? Runtime => _runner.Own?.Runtime;
 
-    public ClusterStore Store => _store!;
+    public ClusterStore? Store => (ClusterStore?)_runner.Store;
 
     /// <summary>Waits while etcd is down.</summary>
     /// <inheritdoc/>
@@ -54,33 +47,32 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
         }
 
         ClusterMember member = new(start.Options.Node, layout) { Databases = databases };
-        (_start, _store) = (start, new ClusterStore(new ClusterConnection(options, start.Logger), member).Start());
-        _adoption = new Adoption(
-            _store, Deputy, StartDeputyAsync, () => Runtime is { Failure: null }, start.Time, start.Logger);
-        using CancellationTokenRegistration closing = cancellation.Register(_store.BeginClose);
-        await StartOwnAsync(e => e is EtcdException { Error: < EtcdError.TooLarge }, cancellation)
-            .ConfigureAwait(false);
-        _adoption.Start();
-        _running = Task.Run(RunAsync, CancellationToken.None);
+        ClusterStore store = new ClusterStore(new ClusterConnection(options, start.Logger), member).Start();
+        SlotPlan plan = new(Deputy, StartOf, start.Time, start.Logger)
+        {
+            Policy = SlotPolicy.WaitForSlot,
+            OwnOptions = Own,
+            IsTransient = e => e is EtcdException { Error: < EtcdError.TooLarge },
+            LogFailedClaim = e => ClusterLog.ClusterSlotNotTaken(start.Logger, e.Message),
+        };
+        await _runner.StartAsync(store, plan, cancellation).ConfigureAwait(false);
+        _trusting = Task.Run(WatchTrustAsync, CancellationToken.None);
+
+        ManagerStart StartOf(ISlot slot, bool isAdopted) =>
+            isAdopted ? AsDeputy(start, slot) : AsOwner(start, (ClusterSlot)slot);
     }
 
-    public async Task StopAsync(CancellationToken hurry)
+    public Task StopAsync(CancellationToken hurry)
     {
-        await EndLoopAsync().ConfigureAwait(false);
-        await Task.WhenAll(
-            _adoption?.StopAsync(hurry) ?? Task.CompletedTask, _own?.GiveUpAsync(hurry) ?? Task.CompletedTask)
-            .ConfigureAwait(false);
+        _trustTimer.Dispose();
+        return _runner.StopAsync(hurry);
     }
 
     public async ValueTask DisposeAsync()
     {
-        await EndLoopAsync().ConfigureAwait(false);
-        IAsyncDisposable?[] parts = [Interlocked.Exchange(ref _adoption, null), _own, _store];
-        _own = null;
-        foreach (IAsyncDisposable part in parts.OfType<IAsyncDisposable>())
-        {
-            await part.DisposeAsync().ConfigureAwait(false);
-        }
+        _trustTimer.Dispose();
+        await _runner.DisposeAsync().ConfigureAwait(false);
+        await _trusting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public static void RequireNodeName(string node)
@@ -91,29 +83,16 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
         }
     }
 
-    private async Task EndLoopAsync()
+    private async Task WatchTrustAsync()
     {
-        _store?.BeginClose();
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    private async Task RunAsync()
-    {
-        while (!_stopping.IsCancellationRequested)
+        while (await _trustTimer.WaitForNextTickAsync().ConfigureAwait(false))
         {
-            await _ended.WaitAsync(TrustPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (_ended.IsCompleted)
-            {
-                SlotManager fenced = _own!;
-                _own = null;
-                await fenced.DisposeAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                await StartOwnAsync(_ => true, _stopping.Token).ConfigureAwait(false);
-            }
-
             try
             {
-                NameDeputies((ClusterSlot)_own!.Slot);
+                if (_runner.Own?.Slot is ClusterSlot slot)
+                {
+                    NameDeputies(slot);
+                }
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -122,84 +101,30 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
         }
     }
 
-    private async Task StartOwnAsync(Func<Exception, bool> isRepeated, CancellationToken cancel)
+    private ManagerStart AsOwner(ManagerStart start, ClusterSlot slot)
     {
-        for (string logged = ""; ; await Task.Delay(RetryPause, cancel).ConfigureAwait(false))
-        {
-            ClusterSlot? slot = null;
-            try
-            {
-                slot = (ClusterSlot)await Store.ClaimAsync(null, cancel).ConfigureAwait(false);
-                new MemberFile(slot.Node, slot.Record.Log, slot.Record.Epoch, options).Write(slot.Layout);
-                (slot.Credentials, _trusted) = (DeputyCertificates.CredentialsOf(slot.Layout.Tls), null);
-                NameDeputies(slot);
-                _own = await StartManagerAsync(slot, cancel).ConfigureAwait(false);
-                return;
-            }
-            catch (Exception e)
-            {
-                bool wasFenced = slot?.IsLost == true;
-                slot?.Dispose();
-                if (cancel.IsCancellationRequested || !(wasFenced || isRepeated(e)))
-                {
-                    throw;
-                }
-
-                if (e.Message != logged && Store.Heartbeat.Failure is null)
-                {
-                    ClusterLog.ClusterSlotNotTaken(_start.Logger, logged = e.Message);
-                }
-            }
-        }
+        new MemberFile(slot.Node, slot.Record.Log, slot.Record.Epoch, options).Write(slot.Layout);
+        slot.Credentials = DeputyCertificates.CredentialsOf(slot.Layout.Tls);
+        NameDeputies(slot);
+        return start;
     }
 
-    private async Task<SlotManager> StartManagerAsync(ClusterSlot slot, CancellationToken cancel)
+    private ManagerStart AsDeputy(ManagerStart start, ISlot slot)
     {
-        TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        void End(string reason, int exitCode)
-        {
-            if (exitCode == ManagerFailure.LogExitCode)
-            {
-                ended.TrySetResult();
-            }
-            else
-            {
-                _start.End(reason, exitCode);
-            }
-        }
-
-        HostedManager hosted = await HostedManager.StartAsync(
-            _start with { Parts = slot.PartsOf(_start.Parts), End = End }, cancel).ConfigureAwait(false);
-        hosted.Runtime.Health.Add(new ClusterHealth(Store));
-        hosted.Runtime.Health.Add(new AdoptionHealth(_adoption!));
-        _ended = ended.Task;
-        return new SlotManager(slot, hosted, Own, _start.Time);
-    }
-
-    private async Task<SlotManager> StartDeputyAsync(ISlot slot)
-    {
-        CcrManagerOptions manager = _start.Options.CopyFor(slot.Node, slot.Layout.Root);
-        manager.Trace &= ((ClusterSlot)slot).HasSocket;
+        CcrManagerOptions manager = start.Options.CopyFor(slot.Node, slot.Layout.Root);
+        manager.Trace &= slot.HasSocket;
         (string? tcp, string? osi) = ListenAddresses.Parse(manager.Listen);
         string own = tcp ?? osi!, host = own[..own.LastIndexOf(':')];
         manager.Listen = options.PortRange().Select(port => $"{host}:{port}").FirstOrDefault(IsFree)
             ?? throw new IOException($"All ports of Cluster:TakeoverPorts ({options.TakeoverPorts}) are in use.");
-        ManagerStart start = _start with
-        {
-            Options = manager,
-            Parts = slot.PartsOf(_start.Parts),
-            End = static (_, _) => { },
-            IsAdopted = true,
-        };
-        return new SlotManager(
-            slot, await HostedManager.StartAsync(start, _stopping.Token).ConfigureAwait(false), Deputy, _start.Time);
+        return start with { Options = manager };
     }
 
     /// <summary>Each node that this one trusts gets a certificate for its name (SEM-23).</summary>
     private void NameDeputies(ClusterSlot slot)
     {
-        string trusted = DeputyCertificates.StateOf(slot.Layout.Tls);
-        if (trusted != _trusted)
+        Tuple<ClusterSlot, string> trusted = new(slot, DeputyCertificates.StateOf(slot.Layout.Tls));
+        if (!trusted.Equals(_trusted))
         {
             slot.Write(ClusterMember.Deputies, Encoding.UTF8.GetBytes(DeputyCertificates.Issue(slot.Layout.Tls)));
             _trusted = trusted;

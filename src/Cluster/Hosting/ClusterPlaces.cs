@@ -49,7 +49,7 @@ internal sealed class ClusterPlaces : IPlaceDirectory
         }
     }
 
-    public void Changed() => Heartbeat.Hurry();
+    public void Changed() => Heartbeat.CheckAsync();
 
     public async Task<DirectoryAnswer> FindAsync(string server, TimeSpan limit)
     {

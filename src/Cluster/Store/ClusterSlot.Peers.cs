@@ -14,17 +14,13 @@ internal sealed partial class ClusterSlot
         {
             if (Interlocked.Exchange(ref field, value) != value)
             {
-                _store.Heartbeat.Hurry();
+                _store.Heartbeat.CheckAsync();
             }
         }
     } = "";
 
-    public IEnumerable<ManagerIdentity> Owners => _store.Siblings.Where(one => one.Node.Value != Node);
-
-    public byte[]? ReadStateOf(NodeName node, string name) =>
+    public override byte[]? ReadStateOf(NodeName node, string name) =>
         _cluster.Read(Ops.Get(_keys.State(node.Value, name))).Rows(0).FirstOrDefault()?.Value.ToByteArray();
-
-    public void AskForOwner(NodeName node) => _store.AskForOwner(node.Value);
 
     public ClusterPeer? Find(NodeName node)
     {

@@ -1,14 +1,14 @@
 using System.Collections.Concurrent;
-using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Resources.Databases;
 using Ccr.Transport;
 using Etcdserverpb;
 
 namespace Ccr.Clustering;
 
 /// <summary>A slot in etcd that this process has taken: its log, its state and its lease.</summary>
-internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, INodeState
+internal sealed partial class ClusterSlot : SharedSlot, IMembership, IDatabaseSlot
 {
     /// <summary>A link must not wait for etcd. The peers are durable before the next batch, which is enough.</summary>
     private const string WrittenBehind = "peers";
@@ -19,32 +19,23 @@ internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, IN
     private readonly SlotWriter _writer;
     private readonly ConcurrentDictionary<string, byte[]> _state;
     private readonly ConcurrentDictionary<string, bool> _unwritten = new(StringComparer.Ordinal);
-    private readonly Lock _writing = new(), _losing = new();
+    private readonly Lock _writing = new();
     private readonly IDisposable? _directory;
-    private Action<string>? _stop;
-    private Task _rewriting = Task.CompletedTask;
     private long _lease;
-    private volatile string? _whyLost;
     private volatile bool _isClosing;
-    private bool _isSettled;
-    private int _isDisposed;
 
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
     public ClusterSlot(ClusterStore store, TakenSlot taken, bool isOwn)
+        : base(store, taken.Record.IdentityOf(taken.Node), taken.Batches)
     {
         (_store, _cluster, _keys, IsOwn) = (store, store.Cluster, store.Cluster.Keys, isOwn);
-        (Node, _lease, _state) = (taken.Node, taken.Lease, new(taken.State));
-        _writer = new SlotWriter(_cluster, Node, taken.Record, taken.Head, () => _isClosing || store.IsClosing, Lose);
-        Log = new BatchLog(taken.Record.IdentityOf(Node), taken.Batches, this);
+        (_lease, _state) = (taken.Lease, new(taken.State));
+        _writer = new(_cluster, this, taken.Record, taken.Head, () => _isClosing || store.Heartbeat.IsClosing);
         Missing = isOwn ? [] : store.Member.MissingDatabases(Read);
         (Layout, HasSocket, _directory) = store.Member.DirectoryOf(Node, isOwn);
     }
 
-    public string Node { get; }
-
-    public NodeLayout Layout { get; }
-
-    public BatchLog Log { get; }
+    public override NodeLayout Layout { get; }
 
     public SlotRecord Record => _writer.Record;
 
@@ -54,28 +45,19 @@ internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, IN
     /// <summary>The databases in which this process cannot finish the slot's branches.</summary>
     public string[] Missing { get; }
 
-    public bool HasLog => false; // a damaged one is found before the manager starts
+    public override bool HasSocket { get; }
 
-    public bool HasSocket { get; }
-
-    public bool IsLost => _whyLost is not null;
-
-    public INodeState State => this;
+    public override IMembership Membership => this;
 
     public NodeCredentials? Credentials { get; set; }
 
-    public string? DatabasesFile => _store.Member.DatabasesFile;
+    public bool IsOfOtherNode => !IsOwn && _store.Member.DatabasesFile is not null;
 
-    public string? WhyUnavailable => _store.Heartbeat.WhyDown;
+    public string? WhyUnavailable => _store.Heartbeat.LastingFailure?.Message;
 
-    /// <summary>Why a write is waiting, or null.</summary>
-    public IOException? WriteFailure => _writer.Failure;
+    public override IOException? WriteFailure => _writer.Failure;
 
-    public string Failure => _whyLost ?? _writer.Failure?.Message ?? $"The slot {Node} is closed.";
-
-    public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Shared = this };
-
-    public BatchFate Write(ReadOnlyMemory<byte> batch, bool replaces)
+    public override BatchFate Write(ReadOnlyMemory<byte> batch, bool replaces)
     {
         lock (_writing)
         {
@@ -94,9 +76,9 @@ internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, IN
         }
     }
 
-    public byte[]? Read(string name) => _state.GetValueOrDefault(name);
+    public override byte[]? Read(string name) => _state.GetValueOrDefault(name);
 
-    public void Write(string name, ReadOnlySpan<byte> value)
+    public override void Write(string name, ReadOnlySpan<byte> value)
     {
         _state[name] = value.ToArray();
         bool isFirst = _unwritten.TryAdd(name, true);
@@ -110,7 +92,7 @@ internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, IN
         }
     }
 
-    public string PlaceOf(string name) => $"{_keys.State(Node, name)} in etcd";
+    public override string PlaceOf(string name) => $"{_keys.State(Node, name)} in etcd";
 
     /// <summary>The log has arrived from a directory.</summary>
     public void EndMove()
@@ -135,9 +117,9 @@ internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, IN
         SlotRecord record = Record;
         TxnResponse read = _cluster.Read(Ops.Get(_keys.Head(Node)), Ops.Get(_keys.Lease(Node)));
         bool isOurs = SlotHead.Parse(read.Text(0))?.Mark == _writer.Mark;
-        if ((!isOurs || origin != record.Origin) && _rewriting.IsCompleted)
+        if (!isOurs || origin != record.Origin)
         {
-            _rewriting = Task.Run(TryWriteSnapshot); // the writer tells a takeover from an old copy
+            RewriteLater(work => Task.Run(work)); // the writer tells a takeover from an old copy
         }
 
         if (isOurs && record.Released is null && (read.Text(1) != Address || read.Rows(1)[0].Lease != _lease))
@@ -147,44 +129,12 @@ internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, IN
         }
     }
 
-    public void OnLost(Action<string> stop)
-    {
-        lock (_losing)
-        {
-            _stop = stop;
-            if (_whyLost is null)
-            {
-                return;
-            }
-        }
-
-        stop(_whyLost);
-    }
-
-    /// <summary>Stops the slot's manager.</summary>
-    public void Lose(string why)
-    {
-        Action<string>? stop;
-        lock (_losing)
-        {
-            if (_whyLost is not null)
-            {
-                return;
-            }
-
-            (_whyLost, stop, _writer.MayRewrite) = (why, _stop, false);
-        }
-
-        ClusterLog.ClusterSlotLost(_cluster.Logger, why);
-        stop?.Invoke(why);
-    }
-
-    public Task ConfirmOwnerAsync(CancellationToken cancel) => Task.Run(
+    public override Task ConfirmOwnerAsync(CancellationToken cancel) => Task.Run(
         () => _ = IsOwner() && _cluster.Verify() == Record.Origin ? true
             : throw new IOException($"The slot {Node} has another owner."),
         cancel);
 
-    public void SawOtherOwner(string branch)
+    public override void SawOtherOwner(string branch)
     {
         Lose($"This process no longer runs {Node}: the branch {branch} is from another start of its log.");
         try
@@ -197,27 +147,23 @@ internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, IN
         }
     }
 
-    public void BeginClose() => _isClosing = true;
+    public override void BeginClose() => _isClosing = true;
 
-    public void MarkSettled() => _isSettled = true;
+    public DatabaseRegistry OpenRegistry(DatabasesOptions options) =>
+        DatabaseRegistry.OpenInCluster(this, _store.Member.DatabasesFile, !IsOwn, options);
 
-    /// <summary>If etcd cannot be told, the lease expires.</summary>
-    public void Dispose()
+    protected override void ReportLoss(string why) => ClusterLog.ClusterSlotLost(_cluster.Logger, why);
+
+    protected override void Release(bool isFree)
     {
-        if (Interlocked.Exchange(ref _isDisposed, 1) != 0)
-        {
-            return;
-        }
-
-        BeginClose();
         lock (_writing)
         {
-            string why = _isSettled ? "it was needed for recovery" : $"{Record.Holder} has left work unfinished";
+            string why = isFree ? "it was needed for recovery" : $"{Record.Holder} has left work unfinished";
             if (WriteState() == BatchFate.Written)
             {
                 _writer.WriteRecord(
                     Record with { Released = why },
-                    _isSettled ? Ops.Put(_keys.Lease(Node), ClusterKeys.Free) : Ops.Delete(_keys.Lease(Node)));
+                    isFree ? Ops.Put(_keys.Lease(Node), ClusterKeys.Free) : Ops.Delete(_keys.Lease(Node)));
             }
         }
 
@@ -236,19 +182,6 @@ internal sealed partial class ClusterSlot : ISlot, IClusterSlot, IBatchStore, IN
         }
 
         return fate == BatchFate.Written || (fate == BatchFate.NeedsSnapshot && TryWriteSnapshot());
-    }
-
-    private bool TryWriteSnapshot()
-    {
-        try
-        {
-            Log.WriteSnapshot();
-            return true;
-        }
-        catch (LogFailedException)
-        {
-            return false;
-        }
     }
 
     private BatchFate WriteState()

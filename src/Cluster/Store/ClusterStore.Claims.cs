@@ -8,17 +8,14 @@ internal sealed partial class ClusterStore
     /// <summary>The reason of a change of the owner that is no takeover.</summary>
     public const string Started = "it has started";
 
-    private const int ReplicasMax = 999;
     private static readonly TimeSpan ClaimPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A node waits for the lease of its last run. etcd extends all leases after an election.</summary>
-    /// <inheritdoc/>
-    public async Task<ISlot> ClaimAsync(string? behind, CancellationToken cancel)
+    private async Task<ISlot?> ClaimNameAsync(CancellationToken cancel)
     {
         for (long since = Cluster.Time.GetTimestamp(); ;)
         {
-            if (await Task.Run(() => Member.IsReplica ? TryClaimAny() : TryClaimName(), cancel).ConfigureAwait(false)
-                is { } slot)
+            if (await Task.Run(TryClaimName, cancel).ConfigureAwait(false) is { } slot)
             {
                 return slot;
             }
@@ -66,34 +63,25 @@ internal sealed partial class ClusterStore
 
     public static SlotRecord NewRecord(string origin) => new(Records.NewId(32), 0, origin, "", "", []);
 
-    /// <summary>The lowest slot without an owner that this replica can recover.</summary>
-    private ClusterSlot? TryClaimAny()
+    /// <summary>Null unless the slot has no owner, and this replica can recover it.</summary>
+    private ClusterSlot? TryClaim(string node)
     {
         string origin = Cluster.Verify();
-        IEnumerable<string> taken = ReadSiblings().Where(one => one.HasOwner).Select(one => one.Node)
-            .Concat(Held.Select(one => one.Node));
-        foreach (string node in Enumerable.Range(1, ReplicasMax).Select(one => $"{Member.Name}-r{one}").Except(taken))
+        try
         {
-            try
+            SlotView view = Cluster.ReadSlot(node);
+            if (view.Record is not null)
             {
-                SlotView view = Cluster.ReadSlot(node);
-                if (view.Record is not null)
-                {
-                    RequireUsable(view, origin);
-                }
+                RequireUsable(view, origin);
+            }
 
-                if (!view.HasOwner && Member.MissingDatabases(view.State.GetValueOrDefault).Length == 0
-                    && TryTake(view, view.Record ?? NewRecord(origin), Started, isOwn: true) is { } slot)
-                {
-                    return slot;
-                }
-            }
-            catch (IOException e) when (e is not EtcdException)
-            {
-                // The slot is reported when it needs a takeover.
-            }
+            return view.HasOwner || Holds(node) || Member.MissingDatabases(view.State.GetValueOrDefault).Length > 0
+                ? null
+                : TryTake(view, view.Record ?? NewRecord(origin), Started, isOwn: true);
         }
-
-        throw new IOException($"All {ReplicasMax} slots of {Member.Name} are in use, or wait for recovery.");
+        catch (IOException e) when (e is not EtcdException)
+        {
+            return null; // the slot is reported when it needs a takeover
+        }
     }
 }

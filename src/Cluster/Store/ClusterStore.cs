@@ -1,14 +1,16 @@
 using System.Collections.Concurrent;
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
-using Ccr.Protocol.Names;
+using Ccr.CcrManager.Health;
+using Ccr.Client;
+using Ccr.Resources.Databases;
 using Ccr.Transport;
 using Etcdserverpb;
 
 namespace Ccr.Clustering;
 
 /// <summary>The slots of a cluster in etcd (ADR 0027), as one process uses them.</summary>
-internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
+internal sealed partial class ClusterStore : ISlotStore, IHealthSource
 {
     /// <summary>A node that lacks a database of the lost one leaves the others this much time.</summary>
     private static readonly TimeSpan OthersFirst = TimeSpan.FromMilliseconds(500);
@@ -19,8 +21,9 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
     private readonly ConcurrentDictionary<string, bool> _wanted = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, (string Origin, string Why)> _damaged = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly TakeoverWatch? _takeovers;
     private Task _watching = Task.CompletedTask;
-    private volatile bool _isClosing;
+    private volatile SlotEntry[] _siblings = [];
 
     /// <summary>It does nothing by itself before <see cref="Start"/>. It disposes of the connection.</summary>
     public ClusterStore(ClusterConnection cluster, ClusterMember member)
@@ -28,7 +31,17 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
         (Cluster, Member) = (cluster, member);
         Heartbeat = new ClusterHeartbeat(cluster, Beat);
         Watch = new LeaseWatch(cluster, member);
+        if (member.IsReplica && member.Databases.Databases.Keys.FirstOrDefault() is { } any)
+        {
+            _takeovers = new(this, new(member.Databases, any), cluster.Logger) { FoundBranch = AskForOwner };
+        }
     }
+
+    public StoreInfo Info => new("etcd", $"the cluster {Cluster.Options.Name}")
+    {
+        DownAfter = Cluster.Lease,
+        DownKind = SlotReasonKind.EtcdDown,
+    };
 
     public ClusterConnection Cluster { get; }
 
@@ -40,10 +53,15 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
 
     public IEnumerable<ClusterSlot> Held => _held.Select(one => one.Key);
 
-    /// <summary>The slots of a replica's application that had an owner at the last heartbeat.</summary>
-    public ManagerIdentity[] Siblings { get; private set; } = [];
+    public IEnumerable<string> Names => Member.IsReplica ? SlotClaim.ReplicaNames(Member.Name) : [Member.Name];
 
-    public bool IsClosing => _isClosing;
+    /// <summary>A slot that was just taken no longer shows that its old owner is alive.</summary>
+    public IEnumerable<SlotEntry> Seen =>
+        _siblings.Select(one => Holds(one.Node) ? one with { Tag = Member.Databases.SessionTag ?? "" } : one);
+
+    StoreHeartbeat ISlotStore.Heartbeat => Heartbeat;
+
+    string IHealthSource.Subject => Info.Name;
 
     public IEnumerable<string> Abandoned => Watch.Candidates
         .Where(one => Heartbeat.Failure is null && Cluster.Time.GetElapsedTime(one.Value.Since) >= one.Value.Due)
@@ -57,14 +75,22 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
         }
 
         Heartbeat.Start();
+        _takeovers?.Start();
         _watching = Task.Run(() => Watch.RunAsync(_stopping.Token));
         return this;
     }
 
-    public Task<ISlot?> TryTakeOverAsync(string node, CancellationToken cancel) =>
-        Task.Run<ISlot?>(() => TryTakeOver(node), cancel);
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation) =>
+        new ClusterHealth(this).CheckAsync(findings, cancellation);
 
-    /// <inheritdoc cref="ISlotStore.TryTakeOverAsync"/>
+    public Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel) =>
+        Task.Run(() => Member.IsReplica ? ReadSiblings().ToDictionary(one => one.Node, one => one.Status) : [], cancel);
+
+    public Task<ISlot?> TryTakeAsync(string node, bool isOwn, CancellationToken cancel) => isOwn && !Member.IsReplica
+        ? ClaimNameAsync(cancel)
+        : Task.Run<ISlot?>(() => isOwn ? TryClaim(node) : TryTakeOver(node), cancel);
+
+    /// <summary>Null when its owner is alive, another process was first, or nothing is left to do.</summary>
     public ClusterSlot? TryTakeOver(string node)
     {
         Candidate candidate = Watch.Candidates.GetValueOrDefault(node) ?? new Candidate(Cluster.Time.GetTimestamp());
@@ -78,7 +104,7 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
                 return null;
             }
 
-            if (Held.Any(slot => slot.Node == node)
+            if (Holds(node)
                 || (waited < OthersFirst && Member.MissingDatabases(view.State.GetValueOrDefault).Length > 0))
             {
                 candidate.Due = waited + OthersFirst;
@@ -126,7 +152,9 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
         {
             slot = new ClusterSlot(this, taken, isOwn);
             _held[slot] = Cluster.Time.GetTimestamp();
+            _takeovers?.EndSessions(view.Lease == ClusterKeys.Free ? [] : slot.Record.Takeovers.Select(one => one.Tag));
             slot.Log.WriteSnapshot();
+            (isOwn ? _takeovers : null)?.Claimed();
             return slot;
         }
         catch (InvalidDataException e)
@@ -148,23 +176,21 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
     {
         if (_wanted.TryAdd(node, true))
         {
-            Heartbeat.Hurry();
+            Heartbeat.CheckAsync();
         }
     }
 
     public void Released(ClusterSlot slot) => _held.TryRemove(slot, out _);
 
-    /// <summary>The process is ending, so writes no longer wait for etcd.</summary>
-    public void BeginClose() => _isClosing = true;
-
     /// <summary>The leases of slots that were not released expire.</summary>
     public async ValueTask DisposeAsync()
     {
-        BeginClose();
+        Heartbeat.BeginClose();
         await _stopping.CancelAsync().ConfigureAwait(false);
         Task beating = Heartbeat.StopAsync();
         Cluster.Dispose();
-        await Task.WhenAll(beating, _watching).ConfigureAwait(false);
+        await Task.WhenAll(beating, _watching, _takeovers?.DisposeAsync().AsTask() ?? Task.CompletedTask)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Why no manager may run this log, or null.</summary>
@@ -173,6 +199,8 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
         : record.Origin == origin ? null
         : $"The log of {node} is not used, because etcd is an old copy, and commit records may be missing. If it has "
             + $"lost nothing, run 'ccrctl cluster accept {node}'. Otherwise resolve its branches manually first.";
+
+    private bool Holds(string node) => Held.Any(slot => slot.Node == node);
 
     private void RequireUsable(SlotView view, string origin)
     {
@@ -198,7 +226,7 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
 
         if (Member.IsReplica)
         {
-            Siblings = [.. ReadSiblings().Where(one => one.HasOwner).Select(one => one.Record!.IdentityOf(one.Node))];
+            _siblings = [.. ReadSiblings()];
         }
 
         if (held.Select(slot => slot.WriteFailure).OfType<IOException>().FirstOrDefault() is { } failure)
@@ -210,7 +238,7 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
     /// <summary>A deputy that lacks a database gives others a turn. Each turn is twice as long as the last.</summary>
     private void PassOnIfIncomplete(ClusterSlot slot)
     {
-        int turns = slot.Record.Takeovers.Reverse().Skip(1).TakeWhile(one => one.Reason != Started).Count();
+        int turns = slot.Record.Takeovers.Reverse().Skip(1).TakeWhile(one => one.Reason != Started).Take(11).Count();
         if (!slot.IsOwn && _held.TryGetValue(slot, out long since)
             && Cluster.Time.GetElapsedTime(since) > FirstTurn * (1 << turns) && slot.Missing is [string missing, ..])
         {
@@ -218,18 +246,22 @@ internal sealed partial class ClusterStore : ISlotStore, IAsyncDisposable
         }
     }
 
-    /// <summary>Without their heads and their state. Slots of a later format are left out.</summary>
-    private List<SlotView> ReadSiblings()
+    /// <summary>Slots of a later format are left out.</summary>
+    private List<SlotEntry> ReadSiblings()
     {
         string prefix = $"{Member.Name}-r";
         TxnResponse read = Cluster.Read(Ops.GetAll(Cluster.Keys.Slot(prefix)), Ops.GetAll(Cluster.Keys.Lease(prefix)));
         Dictionary<string, string> leases = read.Rows(1).ToDictionary(Ops.Name, row => row.Value.ToStringUtf8());
-        List<SlotView> slots = [];
+        List<SlotEntry> slots = [];
         foreach (Mvccpb.KeyValue row in read.Rows(0).Where(row => Member.MayTakeOver(row.Name())))
         {
             try
             {
-                slots.Add(new(row.Name(), row.Value.ToStringUtf8(), null, leases.GetValueOrDefault(row.Name()), []));
+                SlotRecord record = SlotRecord.Parse(row.Value.ToStringUtf8())!;
+                SlotStatus status = !leases.TryGetValue(row.Name(), out string? lease) ? SlotStatus.Unfinished
+                    : lease == ClusterKeys.Free ? SlotStatus.Free
+                    : SlotStatus.Taken;
+                slots.Add(new SlotEntry(record.IdentityOf(row.Name()), status, record.Tag));
             }
             catch (IOException)
             {

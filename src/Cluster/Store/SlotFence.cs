@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ccr.CcrManager;
 using Etcdserverpb;
 using Mvccpb;
 
@@ -16,9 +17,6 @@ internal sealed record TakenSlot(
 /// <summary>Changes the owner of a slot, and reads its log in the same transaction.</summary>
 internal static class SlotFence
 {
-    /// <summary>An owner that sleeps through more takeovers cannot learn what became of its last batch.</summary>
-    private const int TakeoversKept = 12;
-
     /// <summary>Null when the slot has changed since it was read. After a lost reply the new lease expires.</summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="view">The slot.</param>
@@ -41,7 +39,7 @@ internal static class SlotFence
         {
             Epoch = takeover.Epoch,
             Released = null,
-            Takeovers = [.. next.Takeovers.TakeLast(TakeoversKept - 1), takeover],
+            Takeovers = [.. next.Takeovers.TakeLast(SharedSlot.TakeoversKept - 1), takeover],
         };
         long lease = cluster.Etcd.Grant(cluster.LeaseSeconds);
         TxnResponse response = cluster.Txn(

@@ -8,7 +8,7 @@ namespace Ccr.Clustering;
 /// etcd has answered. One thread at a time may write.
 /// </summary>
 internal sealed class SlotWriter(
-    ClusterConnection cluster, string node, SlotRecord record, SlotHead head, Func<bool> isClosing, Action<string> lost)
+    ClusterConnection cluster, SharedSlot slot, SlotRecord record, SlotHead head, Func<bool> isClosing)
 {
     /// <summary>etcd accepts 1.5 MiB by default.</summary>
     private const int PartBytesMax = 1 << 20, PartBytesMin = 512;
@@ -16,6 +16,7 @@ internal sealed class SlotWriter(
     private const int RetryMs = 100;
 
     private readonly ClusterKeys _keys = cluster.Keys;
+    private readonly string _node = slot.Node;
     private volatile SlotRecord _record = record;
     private volatile IOException? _failure;
     private SlotHead _head = head;
@@ -33,9 +34,6 @@ internal sealed class SlotWriter(
     /// <summary>etcd is an old copy, and gets the whole slot again.</summary>
     public bool NeedsRewrite => _origin != _record.Origin;
 
-    /// <summary>False once the manager has stopped: its log may be the old copy.</summary>
-    public bool MayRewrite { get; set; } = true;
-
     /// <summary>A large batch is written in parts. It counts when the last one has raised the position.</summary>
     public BatchFate WriteBatch(ReadOnlySpan<byte> batch, bool replaces)
     {
@@ -44,9 +42,9 @@ internal sealed class SlotWriter(
         {
             int size = Math.Min(_partBytes, batch.Length - offset);
             bool isLast = offset + size == batch.Length;
-            RequestOp put = Ops.Put(_keys.Batch(node, position, offset), batch.Slice(offset, size));
+            RequestOp put = Ops.Put(_keys.Batch(_node, position, offset), batch.Slice(offset, size));
             RequestOp[] ops = isLast && replaces
-                ? [put, Ops.Delete(_keys.Log(node), Ops.Bytes(_keys.Batch(node, position)))]
+                ? [put, Ops.Delete(_keys.Log(_node), Ops.Bytes(_keys.Batch(_node, position)))]
                 : [put];
             BatchFate? fate = TryWrite(ops, isLast ? position : position - 1, maySplit: size > PartBytesMin);
             if (fate is null)
@@ -68,7 +66,7 @@ internal sealed class SlotWriter(
 
     public BatchFate WriteRecord(SlotRecord changed, params RequestOp[] more)
     {
-        BatchFate fate = Write([Ops.Put(_keys.Slot(node), changed.ToString()), .. more]);
+        BatchFate fate = Write([Ops.Put(_keys.Slot(_node), changed.ToString()), .. more]);
         _record = fate == BatchFate.Written ? changed : _record;
         return fate;
     }
@@ -79,7 +77,7 @@ internal sealed class SlotWriter(
     /// <summary>Null: the request is too large, and was certainly not executed.</summary>
     private BatchFate? TryWrite(RequestOp[] ops, long position, bool maySplit)
     {
-        string key = _keys.Head(node);
+        string key = _keys.Head(_node);
         SlotHead next = new(_head.Mark, position, _head.Step + 1);
         for (bool mayBeOnItsWay = false; !_isOver;)
         {
@@ -87,12 +85,13 @@ internal sealed class SlotWriter(
             {
                 if (cluster.Origin() is var origin && origin != _origin)
                 {
-                    return Answered(MayRewrite ? Reclaim(origin) : BatchFate.Unknown);
+                    // The log of a manager that has stopped may be the old copy.
+                    return Answered(slot.IsLost ? BatchFate.Unknown : Reclaim(origin));
                 }
 
                 TxnResponse response = cluster.Txn(
                     [Ops.Is(key, _head.ToString())], [Ops.Put(key, next.ToString()), .. ops],
-                    Ops.Get(key), Ops.Get(_keys.Slot(node)));
+                    Ops.Get(key), Ops.Get(_keys.Slot(_node)));
                 if (response.Succeeded || SlotHead.Parse(response.Text(0)) == next)
                 {
                     _head = next;
@@ -122,7 +121,7 @@ internal sealed class SlotWriter(
     /// <summary>Null when the write of that head has not happened, and never will.</summary>
     private BatchFate? Settle(SlotHead next)
     {
-        string key = _keys.Head(node);
+        string key = _keys.Head(_node);
         SlotHead skipped = _head with { Step = next.Step + 1 };
         try
         {
@@ -140,7 +139,7 @@ internal sealed class SlotWriter(
             _failure = e;
         }
 
-        return End($"It is unknown whether etcd has the last batch of {node}.", BatchFate.Unknown);
+        return End($"It is unknown whether etcd has the last batch of {_node}.", BatchFate.Unknown);
     }
 
     private BatchFate Answered(BatchFate fate)
@@ -153,7 +152,7 @@ internal sealed class SlotWriter(
     private BatchFate? Fenced(SlotRecord? stored, SlotHead next)
     {
         bool isBehind = stored?.Log == _record.Log && stored.Epoch <= _record.Epoch;
-        if (cluster.Verify(isBehind ? _origin : null, $"writes of {node} have disappeared") != _origin)
+        if (cluster.Verify(isBehind ? _origin : null, $"writes of {_node} have disappeared") != _origin)
         {
             return null;
         }
@@ -166,15 +165,15 @@ internal sealed class SlotWriter(
     }
 
     private string WhyLost(SlotRecord? stored) => stored is { Takeovers: [.., { } last] }
-        ? $"This process no longer runs {node}: {last.Holder} has it in epoch {last.Epoch}, because {last.Reason}."
-        : $"This process no longer runs {node}: it was removed from the cluster.";
+        ? $"This process no longer runs {_node}: {last.Holder} has it in epoch {last.Epoch}, because {last.Reason}."
+        : $"This process no longer runs {_node}: it was removed from the cluster.";
 
     /// <summary>
     /// Takes the slot in an old copy, unless a later owner has. It stays untrusted until it is whole.
     /// </summary>
     private BatchFate Reclaim(string origin)
     {
-        SlotView view = cluster.ReadSlot(node);
+        SlotView view = cluster.ReadSlot(_node);
         SlotHead? found = SlotHead.Parse(view.Head);
         if (view.Record is { } stored && found?.Mark != Mark
             && (stored.Log != _record.Log || stored.Epoch >= _record.Epoch))
@@ -185,13 +184,13 @@ internal sealed class SlotWriter(
         SlotHead next = new(Mark, found?.Position ?? 0, _head.Step + 2);
         RequestOp[] ops =
         [
-            Ops.Put(_keys.Head(node), next.ToString()),
-            Ops.Put(_keys.Slot(node), _record.ToString()),
-            Ops.Delete(_keys.Batch(node, next.Position + 1), Ops.EndOf(_keys.Log(node))),
+            Ops.Put(_keys.Head(_node), next.ToString()),
+            Ops.Put(_keys.Slot(_node), _record.ToString()),
+            Ops.Delete(_keys.Batch(_node, next.Position + 1), Ops.EndOf(_keys.Log(_node))),
         ];
-        if (!cluster.Txn([Ops.Is(_keys.Head(node), view.Head)], ops).Succeeded)
+        if (!cluster.Txn([Ops.Is(_keys.Head(_node), view.Head)], ops).Succeeded)
         {
-            throw new IOException($"The slot {node} has changed in the restored etcd.");
+            throw new IOException($"The slot {_node} has changed in the restored etcd.");
         }
 
         // The restore may have lost a takeover. A later owner that is still running gets the time to say so.
@@ -203,7 +202,7 @@ internal sealed class SlotWriter(
     private BatchFate End(string why, BatchFate fate)
     {
         _isOver = true;
-        lost(why);
+        slot.Lose(why);
         return fate;
     }
 }

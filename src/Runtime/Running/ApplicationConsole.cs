@@ -2,7 +2,6 @@ using Ccr.CcrManager;
 using Ccr.Client.Watching;
 using Ccr.Monitoring;
 using Ccr.Protocol.Messages;
-using Ccr.Resources.Databases;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr;
@@ -16,8 +15,8 @@ internal sealed class ApplicationConsole(CcrRuntime runtime) : IConsoleSource
 
     public string Directory => runtime.NodeFolder;
 
-    public IEnumerable<Replica> Replicas => runtime.Parts.Replica?.Heartbeat is { } heartbeat
-        ? heartbeat.Seen.Rows.Where(row => row.Status != SlotRow.Free).Select(row => Describe(row, heartbeat))
+    public IEnumerable<Replica> Replicas => runtime.Parts.Manager?.Runner.Store is { } store
+        ? store.Seen.Where(slot => slot.Status != SlotStatus.Free).Select(slot => Describe(slot, store))
         : [];
 
     public static IConsoleSite Create(IServiceProvider services) => new ConsoleSite(
@@ -31,13 +30,12 @@ internal sealed class ApplicationConsole(CcrRuntime runtime) : IConsoleSource
         services.GetServices<IConsoleSection>()
             .Concat(services.GetRequiredService<CcrRuntime>().Setup.Cluster?.Sections ?? []);
 
-    private static Replica Describe(SlotRow row, Heartbeat heartbeat)
+    private Replica Describe(SlotEntry slot, ISlotStore store)
     {
-        (HealthLevel level, string state) = heartbeat.Failure is not null ? (HealthLevel.Unknown, "unknown")
-            : heartbeat.Holds(row.Node) ? (HealthLevel.Ok, "run by this replica")
-            : row.Status != SlotRow.Taken ? (HealthLevel.Warning, "waits for recovery")
-            : heartbeat.Seen.IsOverdue(row) ? (HealthLevel.Warning, "no heartbeat")
-            : (HealthLevel.Ok, "alive");
-        return new Replica(row.Node, row.Owner, level, state);
+        (HealthLevel level, string state) = store.Heartbeat?.Failure is not null ? (HealthLevel.Unknown, "unknown")
+            : slot.Status == SlotStatus.Unfinished ? (HealthLevel.Warning, "waits for recovery")
+            : slot.Status == SlotStatus.Overdue ? (HealthLevel.Warning, "no heartbeat")
+            : (HealthLevel.Ok, slot.Tag == runtime.Setup.Recovery.SessionTag ? "run by this replica" : "alive");
+        return new Replica(slot.Node, slot.Tag, level, state);
     }
 }

@@ -33,10 +33,10 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
     public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
         RunningParts parts = await runtime.PartsAsync(cancellation).ConfigureAwait(false);
-        if (parts.Replica?.WhyDown is { } down)
+        if (parts.Manager?.StoreProblem is { } down)
         {
-            findings.Add(SqlSlotStore.Unreachable(parts.Replica.Database ?? "", down));
-            if (parts.Replica.Current?.Health is { } health)
+            findings.Add(down);
+            if (parts.Manager.Runner.Own?.Runtime.Health is { } health)
             {
                 findings.Include(await health.RefreshAsync(cancellation).ConfigureAwait(false));
             }
@@ -46,15 +46,15 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 
         XaDatabase[] databases = [.. runtime.Setup.Databases.Values];
         Task<string?[]> connecting = Task.WhenAll(databases.Select(one => WhyNotConnectedAsync(one, cancellation)));
-        Task oldLogs = parts.Replica?.OldLogs is { } old
+        Task oldLogs = parts.Manager?.OldLogs is { } old
             ? new AdoptionHealth(old).CheckAsync(findings, cancellation)
             : Task.CompletedTask;
 
         // Without a store, the search for one has just used recovery's connections.
-        NodeHealth? report = parts.Replica is { HasStore: false } ? null
+        NodeHealth? report = parts.Manager is { IsChosen: false } ? null
             : await OfManagerAsync(parts, findings, cancellation).ConfigureAwait(false);
         string?[] failures = await connecting.ConfigureAwait(false);
-        HealthFindings own = new("", parts.Replica is { NodeFolder: "" } ? null : parts.Layout.Root);
+        HealthFindings own = new("", parts.Manager is { NodeFolder: "" } ? null : parts.Layout.Root);
         for (int i = 0; i < databases.Length; i++)
         {
             if ((failures[i] ?? WhyNotRecovered(parts, report, databases[i].Name)) is { } cause)
@@ -81,7 +81,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 
         string? why = report.Problems.FirstOrDefault(
                 one => one.Kind == ProblemKinds.DatabaseUnreachable && one.Subject == name && one.Node == report.Node)
-            ?.Cause.Replace(DatabaseHealth.NoAnswer(name, ""), "", StringComparison.Ordinal);
+            ?.Cause;
         bool isKnown = report.Readings.Any(one => one.Name == ReadingNames.DatabaseUp && one.Subject == name);
         return why is null && isKnown ? null : RecoveryProbe.Explain(parts, name, why ?? DatabaseHealth.NotServed);
     }
@@ -96,7 +96,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         try
         {
             return await (parts.IsEmbedded
-                ? ((parts.Manager ?? parts.Replica?.Current)?.Health ?? throw new IOException("It is not running."))
+                ? (parts.Manager!.Runner.Own?.Runtime.Health ?? throw new IOException("It is not running."))
                     .RefreshAsync(enough.Token)
                 : OfNodeAsync(parts, enough.Token)).ConfigureAwait(false);
         }

@@ -19,16 +19,16 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
 
     private readonly Stack<IAsyncDisposable> _started = new();
 
-    /// <summary>Null where a node's manager is used, or the log is in a database.</summary>
-    public OwnManager? Manager { get; private set; }
+    /// <summary>Null where a node's manager is used.</summary>
+    public ManagerHost? Manager { get; private set; }
 
-    /// <summary>Null unless the log is in a database, or its place was not known at the start.</summary>
-    public ReplicaHost? Replica { get; private set; }
+    /// <summary>The same, if the program also runs while it has no manager.</summary>
+    public ManagerHost? Replica => Manager is { MayBeAbsent: true } ? Manager : null;
 
     /// <summary>False where a node's manager is used.</summary>
     public bool IsEmbedded => setup.Settings.NodeFolder is null;
 
-    public NodeLayout Layout { get => Replica?.Layout ?? field; private set; } = null!;
+    public NodeLayout Layout { get => Manager?.Layout ?? field; private set; } = null!;
 
     public CcrClient Client { get; private set; } = null!;
 
@@ -43,14 +43,16 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     public async Task StartAsync(CancellationToken cancellation)
     {
         Task<bool>[] reached = [];
+        StoreChoice choice = StoreChoice.Of(setup.Store);
         if (setup.Settings.NodeFolder is { } node)
         {
             Layout = new NodeLayout(Path.GetFileName(node) == "manager.sock" ? Path.GetDirectoryName(node)! : node);
-            HostingLog.Store(setup.Logger, setup.Program, $"the node at {Layout.Root}", setup.WhyDirectory!);
+            HostingLog.Store(setup.Logger, setup.Program, $"the node at {Layout.Root}", choice.Reason);
         }
         else
         {
-            Layout = await StartManagerAsync(cancellation).ConfigureAwait(false);
+            Manager = new ManagerHost(setup, lifetime);
+            await Manager.StartAsync(cancellation).ConfigureAwait(false);
             reached = [.. setup.Databases.Values.Select(one => CheckAsync(one, cancellation))];
             await Task.WhenAll(reached).ConfigureAwait(false);
         }
@@ -85,7 +87,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         }
 
         // Without peers a lookup waits for discovery by itself.
-        if (setup.Settings.Services.Count > 0 && (Manager is not null || Replica is { HasStore: true })
+        if (setup.Settings.Services.Count > 0 && Manager is { IsChosen: true }
             && (ServiceNetwork.HasPeers(setup) || File.Exists(Layout.PeersFile)))
         {
             await Task.WhenAll(setup.Settings.Services.Keys.Select(one => FindAsync(one, cancellation)))
@@ -118,34 +120,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
                     await Manager.StopAsync(hurry).ConfigureAwait(false);
                 }
             }
-            else if (Replica is not null)
-            {
-                await using (Replica.ConfigureAwait(false))
-                {
-                    await Replica.StopAsync(hurry).ConfigureAwait(false);
-                }
-            }
         }
-    }
-
-    private async Task<NodeLayout> StartManagerAsync(CancellationToken cancellation)
-    {
-        string? whyDirectory = setup.WhyDirectory;
-        if (whyDirectory is null)
-        {
-            Replica = new ReplicaHost(setup, lifetime);
-            whyDirectory = await Replica.StartAsync(cancellation).ConfigureAwait(false);
-            if (whyDirectory is null)
-            {
-                return Replica.Layout;
-            }
-
-            await Replica.DisposeAsync().ConfigureAwait(false);
-            Replica = null;
-        }
-
-        Manager = OwnManager.InDirectory(setup, lifetime, whyDirectory);
-        return await Manager.StartAsync(cancellation).ConfigureAwait(false);
     }
 
     private T Keep<T>(T part)
@@ -216,7 +191,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         {
             // The store is down. The database is registered when it is first used.
         }
-        catch (CcrRefusedException e) when (Manager is not null && e.Refusal.Code == RefusalCode.RetryLater)
+        catch (CcrRefusedException e)
+            when (Manager is { MayBeAbsent: false } && e.Refusal.Code == RefusalCode.RetryLater)
         {
             // The advice in it needs a running manager, and this one ends with the failed start.
             throw new CcrRefusedException(

@@ -35,8 +35,9 @@ internal sealed class CcrSetup
         Services = new ServiceAddresses(Settings.Services);
         Network = ServiceNetwork.Of(this);
         Cluster = code.Cluster?.Invoke(this);
-        WhyDirectory = Cluster is null ? StoreChoice.WhyDirectory(this) : null;
-        Recovery.SessionTag = WhyDirectory is null ? DatabaseStore.NewTag() : null;
+        Store = StoreSettings.Of(this);
+        Recovery.SessionTag =
+            StoreChoice.Of(Store).Kind is StoreKind.Directory or StoreKind.Node ? null : DatabaseStore.NewTag();
         Databases = Recovery.Databases.ToDictionary(
             one => one.Key, one => Make(one.Key, one.Value), StringComparer.OrdinalIgnoreCase);
         foreach (DatabaseOptions database in Recovery.Databases.Values)
@@ -58,8 +59,7 @@ internal sealed class CcrSetup
 
     public CcrSettings Settings { get; }
 
-    /// <summary>Why the log is in a directory; null where a database should hold it.</summary>
-    public string? WhyDirectory { get; }
+    public StoreSettings Store { get; }
 
     /// <summary>Null unless the log is in etcd.</summary>
     public ClusterSetup? Cluster { get; }

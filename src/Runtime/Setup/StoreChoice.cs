@@ -1,58 +1,117 @@
-using Ccr.CcrManager;
-using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 
 namespace Ccr;
 
-/// <summary>
-/// When an embedded manager keeps its log in a directory although no database was asked yet (ADR 0021). In all other
-/// cases the program names a database, or <see cref="StoreFinder"/> chooses one.
-/// </summary>
-internal static class StoreChoice
+internal enum StoreKind
 {
-    /// <summary>The reason, as the end of a sentence; null: a database should hold the log.</summary>
-    public static string? WhyDirectory(CcrSetup setup) => setup.Settings switch
+    /// <summary>The databases have to be asked, or asked again.</summary>
+    Unknown,
+    Cluster,
+    Database,
+    Node,
+    Directory,
+}
+
+/// <summary>The rule that has chosen the store, or why none could.</summary>
+internal enum StoreRule
+{
+    Named,
+    NoTables,
+    NoDatabase,
+    Required,
+    OwnPeer,
+    ExistingLog,
+    HasSlots,
+    HasTables,
+    CanCreate,
+    NoneCan,
+    NotAsked,
+    Unreachable,
+    Missing,
+    Empty,
+    StartFailed,
+}
+
+/// <summary>Where a program's log is, and why (ADR 0021). The subject of a choice of a database is its name.</summary>
+internal sealed record StoreChoice(StoreKind Kind, StoreRule Rule, string Subject = "", string Detail = "")
+{
+    /// <summary>All databases have answered that there is no log yet, and the program is still to create one.</summary>
+    public bool IsPostponed => Rule is StoreRule.Missing or StoreRule.Empty;
+
+    /// <summary>The text after "because".</summary>
+    public string Reason => Rule switch
     {
-        { LogDatabase: not null } => null,
-        { NodeFolder: not null } => "UseNode or Ccr:NodeFolder names it",
-        { LogFolder: not null } => "UseLog or Ccr:LogFolder names it",
-        _ when !string.IsNullOrEmpty(setup.Configuration[$"{EmbeddedCcrManagerOptions.Section}:Root"]) =>
-            "CcrEmbedded:Root names it",
-        { DatabasesDecide: false } => "DecideInLog or Ccr:DatabasesDecide=false promises that no database gets a table",
-        _ when setup.Recovery.Databases.Count == 0 => "the program has no database",
-        _ => setup.Code.WhyDirectory ?? ForOwnPeers(setup) ?? ForExistingLogs(setup),
+        StoreRule.Named => $"{Detail} names it",
+        StoreRule.NoTables => "DecideInLog or Ccr:DatabasesDecide=false promises that no database gets a table",
+        StoreRule.NoDatabase => "the program has no database",
+        StoreRule.OwnPeer => $"Peers names {Subject}, a directory log of this application",
+        StoreRule.ExistingLog => $"the existing log in {Subject} has {Detail}",
+        StoreRule.HasSlots => "it has the application's slots",
+        StoreRule.HasTables => "it is the first one that has the tables",
+        StoreRule.CanCreate => "it is the first one that can hold it",
+        StoreRule.NoneCan => $"no database can hold it. {Clause}",
+        StoreRule.Unreachable => $"the database {Subject} may hold it, and does not answer: {Clause}",
+        StoreRule.Missing => $"the database {Subject} does not exist yet",
+        StoreRule.Empty => $"the database {Subject} has no tables yet",
+        StoreRule.StartFailed => $"the manager cannot start: {Clause}",
+        _ => Detail,
     };
 
-    /// <summary>The databases in the order of preference: as the code adds them, then the others by name.</summary>
-    public static string[] OrderOf(CcrSetup setup) =>
-    [
-        .. setup.Code.Databases.Select(one => one.Name)
-            .Union(setup.Recovery.Databases.Keys.Order(StringComparer.OrdinalIgnoreCase)),
-    ];
+    private string Clause => Detail.TrimEnd('.').ReplaceLineEndings(" ");
 
-    /// <summary>Such processes share a directory, and tell each other apart by the numbers of its slots.</summary>
-    private static string? ForOwnPeers(CcrSetup setup) => ServiceNetwork.ManagerOptionsOf(setup).Peers.Keys
-        .Where(peer => NodeName.TryParse(peer, out NodeName node) && !SlotNames.IsShared(node)
-            && SlotNames.ApplicationOf(node) == LogPlace.ApplicationOf(setup))
-        .Select(peer => $"Peers names {peer}, a directory log of this application").FirstOrDefault();
+    /// <summary>The table in docs/REPLICAS.md. It depends only on its arguments, so all replicas agree.</summary>
+    /// <param name="program">The program's settings.</param>
+    /// <param name="answers">Those of its databases, in their order. Null before they were asked.</param>
+    /// <param name="isNeeded">A transaction is waiting, so a database without any table will do.</param>
+    public static StoreChoice Of(StoreSettings program, StoreAnswer[]? answers = null, bool isNeeded = false) =>
+        program switch
+        {
+            { UsesCluster: true } => Named(StoreKind.Cluster, "UseCluster"),
+            { Settings.LogDatabase: { } name } => new(
+                StoreKind.Database, StoreRule.Named,
+                program.Databases.First(one => one.Equals(name, StringComparison.OrdinalIgnoreCase)),
+                program.NamesDatabaseInCode ? "UseLogInDatabase" : "the setting Ccr:LogDatabase"),
+            { Settings.NodeFolder: not null } => Named(StoreKind.Node, "UseNode or Ccr:NodeFolder"),
+            { Settings.LogFolder: not null } => Named(StoreKind.Directory, "UseLog or Ccr:LogFolder"),
+            { HasEmbeddedRoot: true } => Named(StoreKind.Directory, "CcrEmbedded:Root"),
+            { Settings.DatabasesDecide: false } => new(StoreKind.Directory, StoreRule.NoTables),
+            { Databases: [] } => new(StoreKind.Directory, StoreRule.NoDatabase),
+            { Requirement: { } why } => new(StoreKind.Directory, StoreRule.Required, Detail: why),
+            { OwnPeer: { } peer } => new(StoreKind.Directory, StoreRule.OwnPeer, peer),
+            { ExistingLog: { } log } => new(StoreKind.Directory, StoreRule.ExistingLog, log.Path, log.Content),
+            _ => answers is null ? new(StoreKind.Unknown, StoreRule.NotAsked) : OfAnswers(answers, isNeeded),
+        };
 
-    /// <summary>Other nodes know such a log by its name and its identity, and files belong to it.</summary>
-    private static string? ForExistingLogs(CcrSetup setup)
+    public static string ObjectionsOf(IEnumerable<StoreAnswer> answers) =>
+        string.Join(' ', answers.Select(one => $"{one.Database}: {one.Facts!.Objection}"));
+
+    private static StoreChoice Named(StoreKind kind, string setting) => new(kind, StoreRule.Named, Detail: setting);
+
+    private static StoreChoice OfAnswers(StoreAnswer[] answers, bool isNeeded)
     {
-        try
+        if ((Array.Find(answers, one => one.Facts is { Slots: SlotUse.InUse })
+            ?? Array.Find(answers, one => one.Facts is { Slots: SlotUse.AllFree })) is { } withSlots)
         {
-            return LogPlace.UsualSlotsOf(setup).Select(slot =>
-                File.Exists(slot.PeersFile) ? $"the existing log in {slot.Root} has peers"
-                : slot.Tls.Exists ? $"the existing log in {slot.Root} has certificates"
-                : HasEntries(slot.FilesStateDirectory) ? $"the existing log in {slot.Root} has a file Server"
-                : null).FirstOrDefault(why => why is not null);
+            return new(StoreKind.Database, StoreRule.HasSlots, withSlots.Database);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null; // this user could not run that log either
-        }
-    }
 
-    private static bool HasEntries(string directory) =>
-        Directory.Exists(directory) && Directory.EnumerateFileSystemEntries(directory).Any();
+        if (Array.Find(answers, one => one is { Facts: null, IsMissing: false }) is { } down)
+        {
+            return new(StoreKind.Unknown, StoreRule.Unreachable, down.Database, down.Error);
+        }
+
+        // EF Core's EnsureCreated creates nothing in a database that has a table already, so Ccr's must come second.
+        StoreAnswer[] possible = Array.FindAll(answers, one => one.Facts?.Objection is null);
+        StoreAnswer? first = Array.Find(possible, one => one.Facts is { HasTables: true })
+            ?? Array.Find(possible, one => isNeeded && one.Facts is { IsEmpty: false })
+            ?? Array.Find(possible, one => isNeeded && !one.IsMissing) ?? possible.FirstOrDefault();
+        return first switch
+        {
+            null => new(StoreKind.Directory, StoreRule.NoneCan, Detail: ObjectionsOf(answers)),
+            { Facts.HasTables: true } => new(StoreKind.Database, StoreRule.HasTables, first.Database),
+            { IsMissing: true } => new(StoreKind.Unknown, StoreRule.Missing, first.Database),
+            { Facts.IsEmpty: true } when !isNeeded => new(StoreKind.Unknown, StoreRule.Empty, first.Database),
+            _ => new(StoreKind.Database, StoreRule.CanCreate, first.Database),
+        };
+    }
 }

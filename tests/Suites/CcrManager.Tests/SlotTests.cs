@@ -91,6 +91,6 @@ public sealed class SlotTests : IAsyncLifetime, IAsyncDisposable
         await using CcrClient client = await CcrClient.ConnectAsync(manager.SocketPath);
         Assert.Equal(manager.Identity, client.Manager);
         await host.StopAsync();
-        Assert.False(Slot.IsUnsettled(new NodeLayout(Path.Combine(_root.Folder, "shop-1"))));
+        Assert.False(DirectorySlot.IsUnsettled(new NodeLayout(Path.Combine(_root.Folder, "shop-1"))));
     }
 }

@@ -82,6 +82,7 @@ internal sealed class Hunt(SeededTree tree, int seeds, int limitSeconds)
     private string[] Arguments(Hunter hunter) => hunter switch
     {
         Hunter.Simulator => [Program("Ccr.Simulation"), $"1..{seeds}", "--jobs", "1", "--until-failure"],
+        Hunter.Store => [Program("Ccr.Simulation"), "1..10", "--store", "--until-failure"],
         Hunter.Core => [Program("Ccr.AtomicActions.Tests")],
         _ => [Program("Ccr.LogDamage.Tests"), ".Damage."],
     };

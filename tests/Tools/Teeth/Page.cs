@@ -37,7 +37,7 @@ internal static class Page
 
     private static string Name(Hunter hunter) => hunter switch
     {
-        Hunter.Simulator => "simulator",
+        Hunter.Simulator or Hunter.Store => "simulator",
         Hunter.Core => "AtomicActions.Tests",
         _ => "LogDamage",
     };

@@ -27,6 +27,9 @@ internal enum Hunter
     /// <summary>The simulator, seed after seed.</summary>
     Simulator,
 
+    /// <summary>The simulator of replicas and their log store.</summary>
+    Store,
+
     /// <summary>The tests of the group AtomicActions.Tests, for what few seeds meet.</summary>
     Core,
 

@@ -103,11 +103,11 @@ internal sealed class SeededTree(string repository, string root)
     {
         IEnumerable<string> projects = hunters.Distinct().Order().Select(hunter => hunter switch
         {
-            Hunter.Simulator => "tests/Tools/Simulation/Ccr.Simulation.csproj",
+            Hunter.Simulator or Hunter.Store => "tests/Tools/Simulation/Ccr.Simulation.csproj",
             Hunter.Core => "tests/Suites/AtomicActions.Tests/Ccr.AtomicActions.Tests.csproj",
             _ => "tests/Suites/LogDamage/Ccr.LogDamage.Tests.csproj",
         });
-        return ["<Solution>", .. projects.Select(path => $"  <Project Path=\"{path}\" />"), "</Solution>"];
+        return ["<Solution>", .. projects.Distinct().Select(path => $"  <Project Path=\"{path}\" />"), "</Solution>"];
     }
 
     // Read once at the start of the program, so that the runtime compiles the faults that are off away.

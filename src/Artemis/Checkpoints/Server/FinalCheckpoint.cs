@@ -1,3 +1,5 @@
+using Ccr.Client;
+
 namespace Ccr.Artemis;
 
 /// <summary>

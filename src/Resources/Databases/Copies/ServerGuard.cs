@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -26,7 +27,7 @@ internal sealed class ServerGuard(
 
     private readonly string _epoch = $"epoch-{parts.Self.Epoch}", _nextEpoch = $"epoch-{parts.Self.Epoch + 1}";
     private readonly CancellationTokenSource _stopping = CancellationTokenSource.CreateLinkedTokenSource(over);
-    private readonly Signal _wake = new();
+    private readonly AsyncSignal _wake = new();
     private readonly FailureLog _failures = new(database, parts.Logger);
     private readonly TaskCompletionSource _checked = NewSource();
     private TaskCompletionSource _nextAttempt = NewSource();

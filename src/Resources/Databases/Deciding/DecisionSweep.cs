@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -10,7 +11,7 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
 {
-    private readonly Signal _wake = new();
+    private readonly AsyncSignal _wake = new();
     private string? _lastFailure;
     private volatile bool _hasOneLeft;
     private long _sweepAtMs = DatabaseLimits.SweepMs;

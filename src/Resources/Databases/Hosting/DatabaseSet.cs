@@ -25,7 +25,7 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     public ManagerSurroundings? Replica { get; init; }
 
     /// <summary>The log is that of a lost node, and the connection strings are this node's (ADR 0027).</summary>
-    public bool IsOfOtherNode => Replica is { IsAdopted: true, Shared: IClusterSlot { DatabasesFile: not null } };
+    public bool IsOfOtherNode => Replica?.Shared is IDatabaseSlot { IsOfOtherNode: true };
 
     /// <summary>All of them.</summary>
     public IReadOnlyList<DatabaseServer> All =>
@@ -53,7 +53,7 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     /// <summary>A database that is not served yet.</summary>
     /// <exception cref="DriverException">There is no such driver.</exception>
     public IDatabase Open(DatabaseDefinition definition) =>
-        definition.Connection.Length > 0 || Replica?.Shared is not IClusterSlot
+        definition.Connection.Length > 0 || Replica is null
             ? drivers.Open(definition, parts.Self.Node)
             : throw new Xa.DriverException("There is no connection string with its address here. Add the database.");
 

@@ -92,7 +92,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     public async Task StartAsync(ManagerSurroundings surroundings, CancellationToken cancellation)
     {
         _around = surroundings;
-        DatabaseRegistry registry = _registry = OpenRegistry(surroundings);
+        DatabaseRegistry registry = _registry = (surroundings.Shared as IDatabaseSlot)?.OpenRegistry(options)
+            ?? DatabaseRegistry.Open(surroundings.Layout.DatabasesFile);
         WorkerParts parts = new(
             surroundings.Identity, registry, options, surroundings.Time, surroundings.Logger);
         string socket = surroundings.Layout.ManagerSocket;
@@ -197,13 +198,6 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _registrar?.Dispose();
         _stopping.Dispose();
     }
-
-    private DatabaseRegistry OpenRegistry(ManagerSurroundings around) => around.Shared switch
-    {
-        IClusterSlot slot => DatabaseRegistry.OpenInCluster(slot.State, slot.DatabasesFile, around.IsAdopted, options),
-        { } slot => DatabaseRegistry.Open(slot.State, [.. options.Databases.Select(Definition)], options),
-        null => DatabaseRegistry.Open(around.Layout.DatabasesFile),
-    };
 
     private DatabaseDefinition Definition(KeyValuePair<string, DatabaseOptions> one) => new(
         one.Key, options.Kinds.Find(one.Value.Kind)?.Name

@@ -6,7 +6,7 @@ namespace Ccr.Resources.Databases;
 /// Deletes the decisions that free slots have left in deciding databases (ADR 0012). Their last owner had to keep the
 /// youngest ones. The steps are those of <see cref="DecisionSweep"/>. The owner of the first taken slot does it.
 /// </summary>
-internal sealed class FreeSlotSweep(StoreParts parts)
+internal sealed class FreeSlotSweep(SqlSlotStore store)
 {
     private static readonly long LastsMs = (long)(DecisionTable.Kept.TotalMilliseconds * 1.5);
 
@@ -16,15 +16,15 @@ internal sealed class FreeSlotSweep(StoreParts parts)
     /// <summary>Does nothing while a database does not answer.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        SlotRow[] rows = [.. parts.Heartbeat.Seen.Rows.Where(row => row.IsUsable)];
+        SlotRow[] rows = [.. store.Heartbeat.Seen.Rows.Where(row => row.IsUsable)];
         SlotRow[] free = [.. rows.Where(row => row is { Status: SlotRow.Free, Epoch: > 0 })];
         long now = Environment.TickCount64;
         _freeSinceMs = free.DistinctBy(row => row.Mark)
             .ToDictionary(row => row.Mark, row => _freeSinceMs.GetValueOrDefault(row.Mark, now));
         _swept = [.. _swept.Where(_freeSinceMs.ContainsKey)];
         SlotRow[] due = [.. free.Where(row => !_swept.Contains(row.Mark))];
-        if (due.Length == 0 || rows.Where(row => row.Status == SlotRow.Taken && parts.Heartbeat.Seen.IsAlive(row.Owner))
-            .MinBy(row => row.Node, StringComparer.Ordinal)?.Owner != parts.Databases.Tag)
+        if (due.Length == 0 || rows.Where(row => row.Status == SlotRow.Taken && store.Heartbeat.Seen.IsAlive(row.Owner))
+            .MinBy(row => row.Node, StringComparer.Ordinal)?.Owner != store.Databases.Tag)
         {
             return;
         }
@@ -34,7 +34,7 @@ internal sealed class FreeSlotSweep(StoreParts parts)
         late.CancelAfter(DatabaseLimits.Patience);
         try
         {
-            await SweepAsync(databases = parts.Databases.OpenAll(), due, late.Token).ConfigureAwait(false);
+            await SweepAsync(databases = store.Databases.OpenAll(), due, late.Token).ConfigureAwait(false);
             _swept.UnionWith(due.Select(row => row.Mark).Where(mark => now - _freeSinceMs[mark] > LastsMs));
         }
         catch (Exception) when (!stop.IsCancellationRequested)
@@ -87,7 +87,7 @@ internal sealed class FreeSlotSweep(StoreParts parts)
         }
     }
 
-    private bool IsFree(SlotRow row, CancellationToken cancel) => parts.Table.Find(row.Node, cancel) is { } now
-        && now.Mark == row.Mark && Fingerprint.AreSame(now.Origin, parts.Table.Origin)
-        && parts.Databases.MissingOf(now) is null;
+    private bool IsFree(SlotRow row, CancellationToken cancel) => store.Table.Find(row.Node, cancel) is { } now
+        && now.Mark == row.Mark && Fingerprint.AreSame(now.Origin, store.Table.Origin)
+        && store.Databases.MissingOf(now) is null;
 }

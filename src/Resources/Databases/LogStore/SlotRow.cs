@@ -51,6 +51,12 @@ internal sealed record SlotRow(
     /// <summary>False for a row of a later version, and for one that was not written by Ccr.</summary>
     public bool IsUsable => Format == CurrentFormat && NodeName.TryParse(Node, out _);
 
+    /// <summary>The last start of the log of a usable row.</summary>
+    public ManagerIdentity Identity => new(NodeName.Parse(Node), Log, Epoch);
+
+    /// <summary>Changes when an objection to the row may have ended.</summary>
+    public string Version => $"{Node} {Mark} {Origin}";
+
     public static SlotRow Read(DbDataReader row)
     {
         _ = UInt128.TryParse(

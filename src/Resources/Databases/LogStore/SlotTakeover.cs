@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
 using Ccr.Protocol.Names;
 
@@ -9,11 +8,8 @@ namespace Ccr.Resources.Databases;
 /// <summary>
 /// Takes one slot: decides whether its log can be trusted here, fences the old owner, and only then reads the log.
 /// </summary>
-internal sealed class SlotTakeover(StoreParts parts, StoreWatch watch)
+internal sealed class SlotTakeover(SqlSlotStore store, TakeoverWatch watch)
 {
-    /// <summary>An owner that sleeps through more takeovers cannot learn what became of its last batch.</summary>
-    private const int TakeoversKept = 16;
-
     /// <summary>Null when the row has changed, or must not be taken. The latter is reported.</summary>
     /// <param name="row">A row with its details, whose owner has stopped or is overdue.</param>
     /// <param name="mayRenew">True: a free slot that cannot be trusted gets a new log.</param>
@@ -23,50 +19,45 @@ internal sealed class SlotTakeover(StoreParts parts, StoreWatch watch)
     public async Task<SqlSlot?> TryAsync(
         SlotRow row, bool mayRenew, Func<SocketDirectory> directory, CancellationToken cancel)
     {
-        string origin = parts.Table.ReadOrigin(isHeartbeat: false, cancel);
-        parts.Databases.Recall(row);
+        string origin = store.Table.ReadOrigin(isHeartbeat: false, cancel);
+        store.Databases.Recall(row);
         bool isTrusted = row.Origin == SlotRow.Accepted || Fingerprint.AreSame(row.Origin, origin);
-        if (await parts.Databases.HasLaterEpochAsync(row, cancel).ConfigureAwait(false) && isTrusted)
+        if (await store.Databases.HasLaterEpochAsync(row, cancel).ConfigureAwait(false) && isTrusted)
         {
             // If the row still has its mark, nobody has raised the epoch in this store.
-            if (parts.Table.TryDistrust(row.Node, row.Mark, SlotRow.OldCopy, cancel))
+            if (store.Table.TryDistrust(row.Node, row.Mark, SlotRow.OldCopy, cancel))
             {
-                parts.Heartbeat.SawOldCopy($"the databases have transactions from a later start of {row.Node}");
+                store.Heartbeat.SawOldCopy($"the databases have transactions from a later start of {row.Node}");
             }
 
             return null;
         }
 
-        string? objection = !isTrusted ? Distrusted(row)
-            : parts.Databases.MissingOf(row) is { } missing
-                ? $"The slot {row.Node} may have unfinished transactions in the database {missing}, and this program "
-                    + "has none of that name at the same place. Start a replica that has it. If it has only moved, "
-                    + $"run: {Accepting(row)}"
+        StoreProblem? objection = row.Origin == SlotRow.Damaged ? new(StoreProblemKind.SlotDamaged, row.Node)
+            : !isTrusted ? new(StoreProblemKind.SlotInOldCopy, row.Node)
+            : store.Databases.MissingOf(row) is { } missing ? new(StoreProblemKind.DatabaseMissing, row.Node, missing)
             : null;
         if (objection is not null && !(mayRenew && row.Status == SlotRow.Free))
         {
-            parts.Reports.Set(SubjectOf(row), objection);
+            store.Reports.Reject(row, objection);
             return null;
         }
 
         SlotRow taken = Next(objection is null ? row : Renewed(row, isTrusted), origin);
-        if (parts.Heartbeat.HasUnsavedSign || !TryFence(row, taken, cancel))
+        if (store.Heartbeat.HasPendingOldCopyMark || !TryFence(row, taken, cancel))
         {
             return null;
         }
 
         if (!isTrusted && row.Origin.Length > 0)
         {
-            parts.Reports.OldCopy(
+            store.Reports.OldCopy(
                 $"the slot {row.Node} was last written in another copy, and gets a new log", showsLoss: false);
         }
 
         watch.EndSessions(row.Status == SlotRow.Free ? [] : taken.Takeovers.Select(one => one.Owner));
         return Open(taken, directory, cancel);
     }
-
-    /// <summary>Names the report about a row, which ends when the row changes.</summary>
-    public static string SubjectOf(SlotRow row) => $"slot {row.Node} {row.Mark} {row.Origin}";
 
     /// <summary>The original of a cloned store may go on with the old log, so the two must not share one.</summary>
     private static SlotRow Renewed(SlotRow row, bool isTrusted) => row with
@@ -89,12 +80,12 @@ internal sealed class SlotTakeover(StoreParts parts, StoreWatch watch)
             Mark = (BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1,
             Beat = row.Beat + 1,
             Origin = origin,
-            Owner = parts.Databases.Tag,
-            IsDirect = parts.Table.IsDirect,
-            Resources = SqlSlot.ResourcesOf(parts.Databases, row),
+            Owner = store.Databases.Tag,
+            IsDirect = store.Table.IsDirect,
+            Resources = SqlSlot.ResourcesOf(store.Databases, row),
             Takeovers =
             [
-                .. isCopy ? [] : row.Takeovers.TakeLast(TakeoversKept - 1),
+                .. isCopy ? [] : row.Takeovers.TakeLast(SharedSlot.TakeoversKept - 1),
                 Takeover.Parse(ended.ToString()) ?? ended with { Owner = "" },
             ],
         };
@@ -104,7 +95,7 @@ internal sealed class SlotTakeover(StoreParts parts, StoreWatch watch)
     {
         try
         {
-            return parts.Table.TryTake(row, taken, cancel);
+            return store.Table.TryTake(row, taken, cancel);
         }
         catch (IOException) when (row.Status == SlotRow.Taken)
         {
@@ -116,9 +107,9 @@ internal sealed class SlotTakeover(StoreParts parts, StoreWatch watch)
     private SqlSlot? Open(SlotRow taken, Func<SocketDirectory> makeDirectory, CancellationToken cancel)
     {
         List<(long Position, byte[] Batch)> batches =
-            taken.FirstPosition == 0 ? [] : parts.Table.ReadLog(taken.Node, taken.FirstPosition, cancel);
-        if (!Fingerprint.AreSame(taken.Origin, parts.Table.ReadOrigin(isHeartbeat: false, cancel))
-            || !parts.Table.TryConfirm(taken.Node, taken.Mark, cancel))
+            taken.FirstPosition == 0 ? [] : store.Table.ReadLog(taken.Node, taken.FirstPosition, cancel);
+        if (!Fingerprint.AreSame(taken.Origin, store.Table.ReadOrigin(isHeartbeat: false, cancel))
+            || !store.Table.TryConfirm(taken.Node, taken.Mark, cancel))
         {
             return null; // a failover or another takeover came in between, so the batches may not be those of the row
         }
@@ -130,43 +121,26 @@ internal sealed class SlotTakeover(StoreParts parts, StoreWatch watch)
             bool isComplete = taken.FirstPosition == 0 || (batches.Count == taken.Position - taken.FirstPosition + 1
                 && batches[^1].Position == taken.Position);
             slot = isComplete
-                ? new SqlSlot(parts, taken, batches.Select(one => one.Batch), directory)
+                ? new SqlSlot(store, taken, batches.Select(one => one.Batch), directory)
                 : throw new InvalidDataException("its batches are not those that the slot names");
         }
         catch (InvalidDataException e)
         {
             directory.Dispose();
-            parts.Reports.Lost($"The log of {taken.Node} is damaged: {e.Message}.");
-            parts.Table.TryDistrust(taken.Node, taken.Mark, SlotRow.Damaged, cancel);
-            parts.Table.Release(taken.Node, taken.Mark, SlotRow.Unfinished, cancel);
+            store.Reports.Lost($"The log of {taken.Node} is damaged: {e.Message}.");
+            store.Table.TryDistrust(taken.Node, taken.Mark, SlotRow.Damaged, cancel);
+            store.Table.Release(taken.Node, taken.Mark, SlotRow.Unfinished, cancel);
             return null;
         }
 
-        parts.Heartbeat.Add(slot);
-        try
+        store.Heartbeat.Add(slot);
+        using CancellationTokenRegistration closing = cancel.Register(slot.BeginClose);
+        if (slot.TryWriteSnapshot())
         {
-            using CancellationTokenRegistration closing = cancel.Register(slot.BeginClose);
-            slot.Log.WriteSnapshot();
             return slot;
         }
-        catch (LogFailedException e)
-        {
-            slot.Dispose();
-            throw new IOException(e.Message, e);
-        }
-    }
 
-    private string Distrusted(SlotRow row)
-    {
-        string delete = $"finish its prepared branches manually, and run: DELETE FROM {parts.Databases.StoreSql.Slots} "
-            + $"WHERE node = '{row.Node}'";
-        return row.Origin == SlotRow.Damaged
-            ? $"The log of the slot {row.Node} is damaged, and is not recovered. Please {delete}"
-            : $"The slot {row.Node} is not recovered, because the store is an old copy: it was restored, cloned or "
-                + "failed over, and commit records may be missing. If it has lost nothing and is no clone, run: "
-                + $"{Accepting(row)}. Otherwise {delete}";
+        slot.Dispose();
+        throw new IOException(slot.Failure);
     }
-
-    private string Accepting(SlotRow row) =>
-        $"UPDATE {parts.Databases.StoreSql.Slots} SET origin = '{SlotRow.Accepted}' WHERE node = '{row.Node}'";
 }

@@ -1,76 +1,45 @@
 using System.Collections.Concurrent;
-using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>What all slots of a process share.</summary>
-internal sealed record StoreParts(StoreDatabases Databases, SlotTable Table, Heartbeat Heartbeat, StoreReports Reports)
-{
-    /// <summary>The pause before a write is sent again.</summary>
-    public int RetryMs { get; init; } = 200;
-
-    /// <summary>Runs work that may block on another thread.</summary>
-    public Action<Action> RunLater { get; init; } = work => _ = Task.Run(work);
-
-    /// <summary>Free slots that a peer needs, with the mark that they had then.</summary>
-    public ConcurrentDictionary<string, long> Wanted { get; } = new(StringComparer.Ordinal);
-}
-
 /// <summary>A slot of the database store that this process has taken, until it is released or lost.</summary>
-internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeState
+internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 {
     /// <summary>Enough for a statement that times out, a new connection, and the question what became of it.</summary>
     private const int CloseMs = 20_000;
 
-    private readonly StoreParts _parts;
+    private readonly SqlSlotStore _store;
     private readonly SlotRow _taken;
     private readonly SocketDirectory _directory;
     private readonly ConcurrentDictionary<string, string> _state;
     private readonly CancellationTokenSource _closing = new();
-    private readonly Lock _lock = new();
-    private Action<string>? _stop;
-    private volatile string? _lost;
     private volatile string _resources = "";
     private volatile string? _otherOwner;
-    private volatile bool _isReleased, _isSettled;
     private long _position, _stored, _numbered, _beat;
-    private int _isRefreshing, _isClosing;
+    private int _isClosing;
 
-    /// <summary>Reads the log. <see cref="BatchLog.WriteSnapshot"/> has to follow.</summary>
-    /// <exception cref="InvalidDataException">It is damaged.</exception>
-    public SqlSlot(StoreParts parts, SlotRow taken, IEnumerable<byte[]> batches, SocketDirectory directory)
+    /// <exception cref="InvalidDataException">The log is damaged.</exception>
+    public SqlSlot(SqlSlotStore store, SlotRow taken, IEnumerable<byte[]> batches, SocketDirectory directory)
+        : base(store, taken.Identity, batches)
     {
-        (_parts, _taken, _directory) = (parts, taken, directory);
+        (_store, _taken, _directory) = (store, taken, directory);
         (_position, _stored, _numbered, _beat) = (taken.Position, taken.Position, taken.Position, taken.Beat);
         _state = new ConcurrentDictionary<string, string>(taken.State, StringComparer.Ordinal);
-        Log = new BatchLog(new ManagerIdentity(NodeName.Parse(taken.Node), taken.Log, taken.Epoch), batches, this);
     }
-
-    public string Node => _taken.Node;
 
     public long Mark => _taken.Mark;
 
     /// <summary>The last batch that the store has confirmed.</summary>
     public long Position => Volatile.Read(ref _position);
 
-    public BatchLog Log { get; }
-
-    public bool IsLost => _lost is not null;
-
     public bool IsClosing => Volatile.Read(ref _isClosing) != 0;
 
-    public NodeLayout Layout => _directory.Layout;
+    public override NodeLayout Layout => _directory.Layout;
 
-    public bool HasSocket => _directory.Exists;
-
-    public bool HasLog => true;
-
-    public INodeState State => this;
-
-    public string Failure => _lost ?? $"The slot {Node} is released.";
+    public override bool HasSocket => _directory.Exists;
 
     /// <summary>The program's databases. Of one that was not reached yet, the earlier owner knew more.</summary>
     public static Dictionary<string, string> ResourcesOf(StoreDatabases databases, SlotRow row) =>
@@ -78,24 +47,10 @@ internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeSt
             one => one.Key,
             one => Fingerprint.IsKnown(one.Value) ? one.Value : row.Resources.GetValueOrDefault(one.Key, one.Value));
 
-    public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Shared = this };
+    public override Task ConfirmOwnerAsync(CancellationToken cancel) => Task.Run(
+        () => _store.Table.TryConfirm(Node, Mark, cancel) ? true : throw new IOException(TakenOver), cancel);
 
-    public void OnLost(Action<string> stop)
-    {
-        lock (_lock)
-        {
-            _stop = stop;
-            if (_lost is { } why)
-            {
-                stop(why);
-            }
-        }
-    }
-
-    public Task ConfirmOwnerAsync(CancellationToken cancel) => Task.Run(
-        () => _parts.Table.TryConfirm(Node, Mark, cancel) ? true : throw new IOException(TakenOver), cancel);
-
-    public void SawOtherOwner(string branch)
+    public override void SawOtherOwner(string branch)
     {
         _otherOwner = branch;
         Lose($"The slot {Node} has had another owner, which prepared the branch {branch}.");
@@ -106,7 +61,7 @@ internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeSt
     /// <param name="position"><see cref="Position"/> before that heartbeat.</param>
     public void Check(SlotRow? row, long position)
     {
-        if (_isReleased || _lost is not null)
+        if (IsReleased || IsLost)
         {
             return;
         }
@@ -120,30 +75,29 @@ internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeSt
         bool hasLostWrites = row.Beat < _beat || row.Position < position;
         if (hasLostWrites)
         {
-            _parts.Heartbeat.SawOldCopy($"it has lost confirmed writes of {Node}");
+            _store.Heartbeat.SawOldCopy($"it has lost confirmed writes of {Node}");
         }
 
         _beat = row.Beat + 1;
-        if ((hasLostWrites || !Fingerprint.AreSame(row.Origin, _parts.Table.Origin)
-            || _resources != SlotRow.TextOf(ResourcesOf(_parts.Databases, _taken)))
-            && Interlocked.Exchange(ref _isRefreshing, 1) == 0)
+        if (hasLostWrites || !Fingerprint.AreSame(row.Origin, _store.Table.Origin)
+            || _resources != SlotRow.TextOf(ResourcesOf(_store.Databases, _taken)))
         {
-            _parts.RunLater(Refresh);
+            RewriteLater(_store.RunLater);
         }
     }
 
-    BatchFate IBatchStore.Write(ReadOnlyMemory<byte> batch, bool replaces)
+    public override BatchFate Write(ReadOnlyMemory<byte> batch, bool replaces)
     {
-        if (_lost is not null)
+        if (IsLost)
         {
             return BatchFate.Rejected; // it was never sent
         }
 
         long number = ++_numbered;
-        string resources = replaces ? SlotRow.TextOf(ResourcesOf(_parts.Databases, _taken)) : _resources;
+        string resources = replaces ? SlotRow.TextOf(ResourcesOf(_store.Databases, _taken)) : _resources;
         BatchWrite write = new(
             Node, Mark, _stored, number, Convert.ToHexString(batch.Span),
-            !replaces ? null : $"first_position = {number}, origin = '{_parts.Table.Origin}', "
+            !replaces ? null : $"first_position = {number}, origin = '{_store.Table.Origin}', "
                 + $"resources = '{resources}', state = '{SlotRow.TextOf(_state.ToArray())}'");
         do
         {
@@ -160,32 +114,44 @@ internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeSt
                 // It may be committed. The same statement is sent again, and the position keeps it from counting twice.
             }
         }
-        while (!_closing.Token.WaitHandle.WaitOne(_parts.RetryMs));
+        while (!_closing.Token.WaitHandle.WaitOne(_store.RetryMs));
         Lose($"The slot {Node} is closed, and the store did not confirm its last write.");
         return BatchFate.Unknown;
     }
 
-    byte[]? INodeState.Read(string name) =>
+    public override byte[]? Read(string name) =>
         _state.TryGetValue(name, out string? value) ? Convert.FromBase64String(value) : null;
 
-    void INodeState.Write(string name, ReadOnlySpan<byte> value)
+    public override void Write(string name, ReadOnlySpan<byte> value)
     {
         _state[name] = Convert.ToBase64String(value);
+        if (!TryWriteSnapshot())
+        {
+            throw new IOException(Failure);
+        }
+    }
+
+    public override byte[]? ReadStateOf(NodeName node, string name)
+    {
         try
         {
-            Log.WriteSnapshot();
+            return _store.Table.Find(node.Value, _closing.Token)?.State.GetValueOrDefault(name) is { } value
+                ? Convert.FromBase64String(value)
+                : null;
         }
-        catch (LogFailedException e)
+        catch (Exception e) when (e is OperationCanceledException or FormatException)
         {
             throw new IOException(e.Message, e);
         }
     }
 
-    string INodeState.PlaceOf(string name) => $"'{name}' of the slot {Node}";
+    public DatabaseRegistry OpenRegistry(DatabasesOptions options) => DatabaseRegistry.Open(this, options);
 
-    public void BeginClose()
+    public override string PlaceOf(string name) => $"'{name}' of the slot {Node}";
+
+    public override void BeginClose()
     {
-        if (_parts.Heartbeat.Failure is not null)
+        if (_store.Heartbeat.Failure is not null)
         {
             _closing.Cancel();
         }
@@ -195,34 +161,28 @@ internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeSt
         }
     }
 
-    public void MarkSettled() => _isSettled = true;
+    /// <summary>Its writes fail instead of waiting for the store.</summary>
+    public void StopWaiting() => _closing.Cancel();
 
-    public void Dispose()
+    protected override void ReportLoss(string why) => _store.Reports.Lost(why);
+
+    protected override void Release(bool isFree)
     {
-        if (_isReleased)
-        {
-            return;
-        }
-
-        BeginClose();
-        Log.Dispose();
-        _isReleased = true;
         try
         {
-            if (_otherOwner is { } branch && _parts.Table.TryDistrust(Node, Mark, SlotRow.OldCopy, _closing.Token))
+            if (_otherOwner is { } branch && _store.Table.TryDistrust(Node, Mark, SlotRow.OldCopy, _closing.Token))
             {
-                _parts.Heartbeat.SawOldCopy($"it knows nothing of the owner that prepared the branch {branch}");
+                _store.Heartbeat.SawOldCopy($"it knows nothing of the owner that prepared the branch {branch}");
             }
 
-            string status = _isSettled && _lost is null ? SlotRow.Free : SlotRow.Unfinished;
-            _parts.Table.Release(Node, Mark, status, _closing.Token);
+            _store.Table.Release(Node, Mark, isFree ? SlotRow.Free : SlotRow.Unfinished, _closing.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             // Its heartbeat stops, and so another process takes it over.
         }
 
-        _parts.Heartbeat.Remove(this);
+        _store.Heartbeat.Remove(this);
         _directory.Dispose();
         _closing.Cancel();
     }
@@ -233,13 +193,13 @@ internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeSt
     /// <summary>Null: it has to be sent again.</summary>
     private BatchFate? TryWrite(BatchWrite write)
     {
-        if (_parts.Table.TryWrite(write, _closing.Token))
+        if (_store.Table.TryWrite(write, _closing.Token))
         {
             Volatile.Write(ref _position, _stored = write.To);
             return BatchFate.Written;
         }
 
-        SlotRow? row = _parts.Table.Find(Node, _closing.Token);
+        SlotRow? row = _store.Table.Find(Node, _closing.Token);
         if (row?.Mark != Mark)
         {
             LoseTo(row);
@@ -250,7 +210,7 @@ internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeSt
         // Nobody else has had the slot, so this process knows all that belongs in its log.
         if (row.Position < _stored)
         {
-            _parts.Heartbeat.SawOldCopy($"it has lost confirmed writes of {Node}");
+            _store.Heartbeat.SawOldCopy($"it has lost confirmed writes of {Node}");
         }
 
         _stored = row.Position;
@@ -259,43 +219,15 @@ internal sealed partial class SqlSlot : ISlot, ISharedSlot, IBatchStore, INodeSt
 
     private void LoseTo(SlotRow? row)
     {
-        if (_lost is null && (row is null || row.Epoch <= _taken.Epoch))
+        if (!IsLost && (row is null || row.Epoch <= _taken.Epoch))
         {
             // A program that recreates its database before its first transaction has lost nothing.
-            _parts.Heartbeat.SawOldCopy(row is null && _parts.Heartbeat.HasSeenNoWork
+            _store.Heartbeat.SawOldCopy(row is null && _store.Heartbeat.HasSeenNoWork
                 ? null
                 : $"it does not know that this process had taken the slot {Node}");
             Lose($"The store has lost the slot {Node}.");
         }
 
         Lose(TakenOver);
-    }
-
-    private void Lose(string why)
-    {
-        lock (_lock)
-        {
-            if (_lost is null)
-            {
-                _lost = why;
-                _stop?.Invoke(why);
-                _parts.Reports.Lost(why);
-            }
-        }
-    }
-
-    /// <summary>A snapshot restores what the store has lost, and vouches for the log in this copy of it.</summary>
-    private void Refresh()
-    {
-        try
-        {
-            Log.WriteSnapshot();
-        }
-        catch (LogFailedException)
-        {
-            // The slot is lost or released, which has been reported.
-        }
-
-        Volatile.Write(ref _isRefreshing, 0);
     }
 }

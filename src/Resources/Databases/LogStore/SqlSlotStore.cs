@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
@@ -10,212 +9,173 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Databases;
 
 /// <summary>The slots of an application in one of its own databases (ADR 0021), as one process uses them.</summary>
-internal sealed class SqlSlotStore : ISlotStore, IHealthSource, IAsyncDisposable
+internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 {
-    private const int SlotsMax = 999, ClaimsMax = 100, EndedLogsKept = 8;
-    private const int RetryMs = 1_000, ReportedRetryMs = 20_000;
-    private const string StatusCommand = "ccrctl status --store CONNECTION-STRING";
+    private static readonly TimeSpan Retry = TimeSpan.FromSeconds(1), RejectedRetry = TimeSpan.FromSeconds(20);
 
-    private readonly string _application, _database;
-    private readonly StoreParts _parts;
-    private readonly StoreWatch _watch;
-    private readonly SlotTakeover _takeover;
-    private readonly SocketDirectory _directory;
-    private readonly ConcurrentDictionary<string, (string Subject, long AtMs)> _tried = new(StringComparer.Ordinal);
-    private readonly ConcurrentQueue<(ManagerIdentity Manager, LastCommits Commits)> _ownLogs = [];
+    private readonly string _application;
+    private readonly TimeProvider _time;
+    private readonly TakeoverWatch _watch;
+    private readonly ConcurrentDictionary<string, Attempt> _tried = new(StringComparer.Ordinal);
 
-    /// <param name="options">The program's databases, and the tag of its sessions.</param>
-    /// <param name="database">The name of the one that holds the store.</param>
-    /// <param name="application">The start of the slots' names.</param>
-    /// <param name="logger">Gets what needs an operator.</param>
-    /// <param name="directory">Where the manager listens; null: in a new temporary directory.</param>
-    /// <param name="isNamed">See <see cref="StoreDatabases.IsNamed"/>.</param>
+    /// <summary>Free slots that are needed for recovery, as they were then.</summary>
+    private readonly ConcurrentDictionary<string, SlotRow> _wanted = new(StringComparer.Ordinal);
+
+    /// <summary>It does nothing by itself before <see cref="Start"/>. The simulator passes its connections.</summary>
     public SqlSlotStore(
-        DatabasesOptions options, string database, string application, ILogger logger,
-        SocketDirectory? directory = null, bool isNamed = true)
+        StoreDatabases databases, string application, ILogger logger, TimeProvider time,
+        Func<bool, IStoreConnection>? connect = null)
     {
-        _application = SlotNames.SharedNameOf(application);
-        _database = database;
-        _directory = directory ?? SocketDirectory.Create();
-        StoreDatabases databases = new(options, database) { IsNamed = isNamed };
-        SlotTable table = new(databases, _application);
-        StoreReports reports = new(database, logger);
-        _parts = new StoreParts(databases, table, new Heartbeat(table, reports), reports);
-        _watch = new StoreWatch(_parts, _application);
-        _takeover = new SlotTakeover(_parts, _watch);
-        _parts.Heartbeat.Start();
-        _watch.Start();
+        (Databases, _application, _time) = (databases, SlotNames.SharedNameOf(application), time);
+        Info = new StoreInfo(databases.StoreName, $"the database {databases.StoreName}")
+        {
+            DownAfter = SqlHeartbeat.DownAfter,
+            MayBeDropped = true,
+        };
+        Table = new SlotTable(databases, _application, connect);
+        Reports = new StoreReports(Info.Name, databases.StoreSql.Slots, logger);
+        Heartbeat = new SqlHeartbeat(databases, Table, Reports, time);
+        _watch = new(this, databases, logger) { Reports = Reports, Sweep = new FreeSlotSweep(this).RunAsync };
     }
 
-    /// <summary>Where the manager of this process's own slot listens, whichever slot that is.</summary>
-    public NodeLayout Layout => _directory.Layout;
+    public StoreInfo Info { get; }
 
-    public StoreParts Parts => _parts;
+    public StoreDatabases Databases { get; }
 
-    public Heartbeat Heartbeat => _parts.Heartbeat;
+    public SlotTable Table { get; }
 
-    /// <summary>True when the last heartbeat found the database dropped, or still without tables.</summary>
-    public bool IsMissing => Heartbeat.Failure?.InnerException is { } error
-        && (error is StoreMissingException || _parts.Databases.StoreSql.IsMissing(error));
+    public StoreReports Reports { get; }
+
+    public SqlHeartbeat Heartbeat { get; }
+
+    /// <summary>Makes the directory of a manager's socket. The flag is true for the process's own slot.</summary>
+    public Func<bool, SocketDirectory> DirectoryOf { get; init; } = static _ => SocketDirectory.Create();
+
+    /// <summary>The pause before a write is sent again.</summary>
+    public int RetryMs { get; init; } = 200;
+
+    /// <summary>Runs work that may block on another thread.</summary>
+    public Action<Action> RunLater { get; init; } = work => _ = Task.Run(work);
+
+    /// <summary>The first claim waits until it is known which owners are alive: the program may not run long.</summary>
+    public bool WaitsForLiveness { get; init; } = true;
+
+    public IEnumerable<string> Names => SlotClaim.ReplicaNames(_application);
+
+    public IEnumerable<SlotEntry> Seen => Heartbeat.Seen.Rows
+        .Where(row => row.Epoch > 0 && NodeName.TryParse(row.Node, out _)).Select(row => new SlotEntry(
+            row.Identity,
+            row.Status == SlotRow.Free ? SlotStatus.Free
+                : row.Status != SlotRow.Taken ? SlotStatus.Unfinished
+                : Heartbeat.Seen.IsOverdue(row) ? SlotStatus.Overdue
+                : SlotStatus.Taken,
+            row.Owner));
+
+    public IEnumerable<string> Abandoned => Heartbeat.Seen.Rows.Where(IsDue).Select(row => row.Node);
 
     /// <summary>What needs an operator now.</summary>
-    public IEnumerable<string> Problems
+    public IEnumerable<StoreProblem> Problems =>
+        Reports.Open(Heartbeat.Seen.Rows.ToArray() is [_, ..] rows ? Array.FindAll(rows, IsAbandoned) : null);
+
+    StoreHeartbeat ISlotStore.Heartbeat => Heartbeat;
+
+    public SqlSlotStore Start()
     {
-        get
-        {
-            Suspicion seen = Heartbeat.Seen;
-            if (seen.Rows.Any())
-            {
-                HashSet<string> open = [.. seen.Rows.Where(IsAbandoned).Select(SlotTakeover.SubjectOf)];
-                _parts.Reports.Clear(one => one.StartsWith("slot ", StringComparison.Ordinal) && !open.Contains(one));
-            }
-
-            return _parts.Reports.All.Concat(seen.Rows.Where(row => !row.IsUsable && IsAbandoned(row)).Select(row =>
-                $"A slot has the format {row.Format}, which this version of Ccr cannot recover. Start the newer one."));
-        }
+        Heartbeat.Start();
+        _watch.Start();
+        return this;
     }
-
-    public IEnumerable<string> Abandoned => Heartbeat.Seen.Rows
-        .Where(row => row.IsUsable && IsAbandoned(row) && IsDue(row))
-        .Select(row => row.Node).OrderBy(node => NumberOf(_application, node));
-
-    /// <summary>Null while the store answers the heartbeat.</summary>
-    public string? WhyDown => Heartbeat.Failure is var failure && (failure is not null || Heartbeat.IsDown)
-        ? $"The log store in the database {_database} does not answer. {failure?.Message}".TrimEnd()
-        : null;
-
-    public static HealthProblem Unreachable(string database, string cause) =>
-        new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, database, cause, StatusCommand);
 
     /// <summary>It reports what the heartbeat has seen, and sends no statement.</summary>
     public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
-        if (WhyDown is { } why)
+        if (Heartbeat.Failure is var failure && (failure is not null || Heartbeat.Silence > Info.DownAfter))
         {
-            findings.Add(Unreachable(_database, why));
+            findings.Add(Info.Unreachable(Info.Down(failure)));
         }
 
-        foreach (string cause in Problems)
+        foreach (string cause in Problems.Select(Reports.TextOf))
         {
-            findings.Add(
-                new HealthProblem(ProblemKinds.StoreDegraded, HealthLevel.Critical, _database, cause, StatusCommand));
+            findings.Add(new HealthProblem(
+                ProblemKinds.StoreDegraded, HealthLevel.Critical, Info.Name, cause, StoreInfo.StatusCommand));
         }
 
         return Task.CompletedTask;
     }
 
-    /// <inheritdoc cref="Heartbeat.LookAsync"/>
-    /// <param name="isNeeded">A transaction is waiting, so even an empty database gets the tables.</param>
-    public async Task LookAsync(bool isNeeded)
-    {
-        _parts.Databases.AddWaiting(isNeeded ? 1 : 0);
-        await Heartbeat.LookAsync().ConfigureAwait(false);
-        _parts.Databases.AddWaiting(isNeeded ? -1 : 0);
-    }
-
-    /// <summary>The N of "APPLICATION-rN"; null for another name.</summary>
-    public static int? NumberOf(string application, string node) =>
-        node.StartsWith($"{application}-r", StringComparison.Ordinal) && int.TryParse(
-            node.AsSpan(application.Length + 2), NumberStyles.None, CultureInfo.InvariantCulture, out int number)
-            ? number
-            : null;
-
-    /// <inheritdoc cref="IManagerHost.OutcomeOf"/>
-    public Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action) =>
-        _ownLogs.FirstOrDefault(one => one.Manager == manager).Commits is { } commits
-            ? commits.Of(action)
-            : Outcome.InDoubt;
-
-    /// <summary>Abandoned slots come first, so a program that keeps crashing does not add a slot each time.</summary>
-    /// <inheritdoc/>
-    public async Task<ISlot> ClaimAsync(string? behind, CancellationToken cancel)
+    public async Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel)
     {
         await Heartbeat.First.WaitAsync(cancel).ConfigureAwait(false);
-        while (Heartbeat.Seen.IsUndecided && _ownLogs.IsEmpty)
+        while (Heartbeat.Seen.IsUndecided && !_watch.HasClaimed && WaitsForLiveness)
         {
-            await Task.Delay(DatabaseLimits.OrdersGapMs, cancel).ConfigureAwait(false); // the program may not run long
+            await Task.Delay(DatabaseLimits.OrdersGapMs, cancel).ConfigureAwait(false);
         }
 
-        for (int attempt = 0; attempt < ClaimsMax && behind is null; attempt++)
+        if (Heartbeat.Status is { Failure: { } down } status)
         {
-            if (Heartbeat.Failure is { } down)
-            {
-                throw new IOException(down.Message, down.InnerException as StoreDeniedException);
-            }
-
-            Heartbeat.SaveSigns(cancel);
-            string node = Abandoned.FirstOrDefault() ?? FindFree(isContended: attempt > 2, cancel);
-            if (await TryTakeAsync(node, isOwn: true, cancel).ConfigureAwait(false) is { } slot)
-            {
-                _watch.ScanSoon(wasFenced: !_ownLogs.IsEmpty);
-                _ownLogs.Enqueue((slot.Log.Self, slot.Log.Commits));
-                _ = _ownLogs.Count > EndedLogsKept && _ownLogs.TryDequeue(out _);
-                return slot;
-            }
+            throw new IOException(down.Message, status.Denial);
         }
 
-        throw new IOException("Other replicas have taken each slot that this process tried.");
+        Heartbeat.MarkSlotsAsOldCopy(cancel);
+        return Table.List(cancel).ToDictionary(row => row.Node, row => IsDue(row) ? SlotStatus.Unfinished
+            : row is { IsUsable: true, Status: SlotRow.Free } && !_watch.HasBranches(row.Identity) ? SlotStatus.Free
+            : SlotStatus.Taken);
     }
 
-    public async Task<ISlot?> TryTakeOverAsync(string node, CancellationToken cancel) =>
-        await TryTakeAsync(node, isOwn: false, cancel).ConfigureAwait(false);
+    public async Task<ISlot?> TryTakeAsync(string node, bool isOwn, CancellationToken cancel)
+    {
+        if (Heartbeat.Seen.Rows.FirstOrDefault(one => one.Node == node) is { } seen)
+        {
+            _tried[node] = new Attempt(seen.Version, _time.GetTimestamp());
+        }
+
+        SlotRow? row = Table.Find(node, cancel);
+        if (row is null && isOwn)
+        {
+            Table.Add(node, cancel);
+            row = Table.Find(node, cancel);
+        }
+
+        SqlSlot? slot = row is { IsUsable: true } && (IsAbandoned(row) || (isOwn && row.Status == SlotRow.Free))
+            ? await new SlotTakeover(this, _watch)
+                .TryAsync(row, mayRenew: isOwn && !_watch.HasBranches(row.Identity), () => DirectoryOf(isOwn), cancel)
+                .ConfigureAwait(false)
+            : null;
+        if (slot is not null && isOwn)
+        {
+            _watch.Claimed();
+        }
+
+        return slot;
+    }
+
+    public void AskForOwner(string node)
+    {
+        if (Heartbeat.Seen.Rows.FirstOrDefault(row => row.Node == node) is { Status: SlotRow.Free } free)
+        {
+            _wanted[node] = free;
+        }
+    }
 
     /// <summary>All slots have to be released before.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _watch.DisposeAsync().ConfigureAwait(false);
         await Heartbeat.DisposeAsync().ConfigureAwait(false);
-        _parts.Table.Dispose();
-        await _parts.Databases.DisposeAsync().ConfigureAwait(false);
-        _directory.Dispose();
-    }
-
-    private async Task<SqlSlot?> TryTakeAsync(string node, bool isOwn, CancellationToken cancel)
-    {
-        if (Heartbeat.Seen.Rows.FirstOrDefault(one => one.Node == node) is { } seen)
-        {
-            _tried[node] = (SlotTakeover.SubjectOf(seen), Environment.TickCount64);
-        }
-
-        return _parts.Table.Find(node, cancel) is { IsUsable: true } row
-            && (IsAbandoned(row) || (isOwn && row.Status == SlotRow.Free))
-            ? await _takeover.TryAsync(
-                row, mayRenew: isOwn && !_watch.HasBranches(row), isOwn ? _directory.Borrow : SocketDirectory.Create,
-                cancel).ConfigureAwait(false)
-            : null;
+        Table.Dispose();
+        await _watch.DisposeAsync().ConfigureAwait(false);
     }
 
     private bool IsAbandoned(SlotRow row) => !Heartbeat.Holds(row.Node) && row.Status switch
     {
         SlotRow.Taken => Heartbeat.Seen.IsOverdue(row),
-        SlotRow.Free => _watch.HasBranches(row) || _parts.Wanted.GetValueOrDefault(row.Node, -1) == row.Mark,
+        SlotRow.Free => (row.IsUsable && _watch.HasBranches(row.Identity))
+            || _wanted.GetValueOrDefault(row.Node)?.Mark == row.Mark,
         _ => true,
     };
 
-    private bool IsDue(SlotRow row) =>
-        !_tried.TryGetValue(row.Node, out (string Subject, long AtMs) last)
-        || last.Subject != SlotTakeover.SubjectOf(row)
-        || Environment.TickCount64 - last.AtMs >= (_parts.Reports.Has(last.Subject) ? ReportedRetryMs : RetryMs);
+    private bool IsDue(SlotRow row) => row.IsUsable && IsAbandoned(row)
+        && (_tried.GetValueOrDefault(row.Node) is not { } last || last.Version != row.Version
+            || _time.GetElapsedTime(last.At) >= (Reports.HasRejected(row) ? RejectedRetry : Retry));
 
-    /// <summary>The lowest free slot, added if there is none. Replicas that start together spread out.</summary>
-    private string FindFree(bool isContended, CancellationToken cancel)
-    {
-        Dictionary<string, SlotRow> rows = _parts.Table.List(cancel).ToDictionary(row => row.Node);
-        string[] names = [.. Enumerable.Range(1, SlotsMax).Select(number => $"{_application}-r{number}")];
-        string[] free = [.. names.Where(node =>
-            rows.GetValueOrDefault(node) is { IsUsable: true, Status: SlotRow.Free } row && !_watch.HasBranches(row))];
-        string[] choice = free.Length > 0 ? free : [.. names.Where(node => !rows.ContainsKey(node)).Take(8)];
-        if (choice.Length == 0)
-        {
-            throw new IOException($"All {SlotsMax} slots of {_application} are in use, or wait for recovery.");
-        }
-
-        string chosen = choice[isContended ? Random.Shared.Next(choice.Length) : 0];
-        if (free.Length == 0)
-        {
-            _parts.Table.Add(chosen, cancel);
-        }
-
-        return chosen;
-    }
+    private sealed record Attempt(string Version, long At);
 }

@@ -32,6 +32,8 @@ internal sealed class StoreDatabases : IAsyncDisposable
     /// <summary>Sixteen hexadecimal digits that mark all sessions of this process.</summary>
     public string Tag => _options.SessionTag!;
 
+    public string StoreName => _store.Name;
+
     public string StoreAddress { get; }
 
     public StoreSql StoreSql => _options.Kinds.Find(_store.Kind)!.Store!;

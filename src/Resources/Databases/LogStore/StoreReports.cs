@@ -1,54 +1,94 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Databases;
 
+internal enum StoreProblemKind
+{
+    /// <summary>The store has lost something.</summary>
+    OldCopy,
+
+    /// <summary>The store is a copy that shows no loss.</summary>
+    OtherCopy,
+    SlotInOldCopy,
+    SlotDamaged,
+    DatabaseMissing,
+    UnknownBranch,
+    LaterFormat,
+}
+
+/// <summary>Something that needs an operator. Its subject is a slot or a database.</summary>
+internal sealed record StoreProblem(StoreProblemKind Kind, string Subject, string Detail = "");
+
 /// <summary>What the store tells the operator, in the log and in the health check.</summary>
-internal sealed partial class StoreReports(string database, ILogger logger)
+internal sealed partial class StoreReports(string database, string table, ILogger logger)
 {
     /// <summary>How long the health check reports a loss, and a copy that shows no loss.</summary>
-    private static readonly TimeSpan LossLasts = TimeSpan.FromHours(1), CopyLasts = TimeSpan.FromMinutes(1);
+    private const long LossLastsMs = 3_600_000, CopyLastsMs = 60_000;
 
-    private readonly ConcurrentDictionary<string, (string Text, long? At)> _open = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, StoreProblem> _rejected = new(StringComparer.Ordinal);
+    private volatile Tuple<StoreProblem, long>? _loss, _copy;
+
+    /// <summary>A prepared branch whose log is not in the store, or null.</summary>
+    public StoreProblem? Unknown { get; set => field = LogIfNew(field, value); }
 
     /// <summary>What needs an operator now.</summary>
-    public IEnumerable<string> All => _open.ToArray().OrderBy(one => one.Key, StringComparer.Ordinal)
-        .Where(one => one.Value.At is not { } at || Stopwatch.GetElapsedTime(at) < LastsOf(one.Key))
-        .Select(one => one.Value.Text);
-
-    /// <summary>Reports a condition, until it is cleared with null.</summary>
-    public void Set(string subject, string? text)
+    /// <param name="abandoned">The rows that need an owner. Null while they are not known.</param>
+    public IEnumerable<StoreProblem> Open(SlotRow[]? abandoned)
     {
-        if (text is null)
+        foreach (string version in _rejected.Keys.Where(key => abandoned?.All(row => row.Version != key) == true))
         {
-            _open.TryRemove(subject, out _);
+            _rejected.TryRemove(version, out _);
         }
-        else if (_open.GetValueOrDefault(subject).Text != text)
-        {
-            _open[subject] = (text, null);
-            StoreProblem(logger, text);
-        }
+
+        return new[] { _loss, _copy }.Select(one => one?.Item2 > Environment.TickCount64 ? one.Item1 : null)
+            .Concat(_rejected.Values.OrderBy(one => one.Subject, StringComparer.Ordinal)).Append(Unknown)
+            .OfType<StoreProblem>().Concat((abandoned ?? []).Where(row => !row.IsUsable)
+                .Select(row => new StoreProblem(StoreProblemKind.LaterFormat, row.Node, $"{row.Format}")));
     }
 
-    public bool Has(string subject) => _open.ContainsKey(subject);
+    /// <summary>Reports why a row is not taken, until it changes.</summary>
+    public void Reject(SlotRow row, StoreProblem why) =>
+        _rejected[row.Version] = LogIfNew(_rejected.GetValueOrDefault(row.Version), why)!;
 
-    /// <summary>Clears the conditions whose subject is over.</summary>
-    public void Clear(Func<string, bool> isOver)
-    {
-        foreach (string subject in _open.Keys.Where(isOver))
-        {
-            _open.TryRemove(subject, out _);
-        }
-    }
+    public bool HasRejected(SlotRow row) => _rejected.ContainsKey(row.Version);
 
     /// <summary>Reports a sign that the store is an old copy (SEM-6).</summary>
     public void OldCopy(string evidence, bool showsLoss = true)
     {
-        string text = $"The log store in the database {database} is an old copy: {evidence}. It was restored, cloned, "
-            + "recreated or failed over. Unless that was a failover to a synchronous standby, compare the data.";
-        _open[showsLoss ? "old copy" : "other copy"] = (text, Stopwatch.GetTimestamp());
-        StoreProblem(logger, text);
+        StoreProblem problem = new(
+            showsLoss ? StoreProblemKind.OldCopy : StoreProblemKind.OtherCopy, database, evidence);
+        _ = showsLoss
+            ? _loss = new(problem, Environment.TickCount64 + LossLastsMs)
+            : _copy = new(problem, Environment.TickCount64 + CopyLastsMs);
+        LogIfNew(null, problem);
+    }
+
+    public string TextOf(StoreProblem problem)
+    {
+        (StoreProblemKind kind, string subject, string detail) = problem;
+        string accept = $"UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}'";
+        string delete = $"finish its prepared branches manually, and run: DELETE FROM {table} WHERE node = '{subject}'";
+        return kind switch
+        {
+            StoreProblemKind.SlotDamaged =>
+                $"The log of the slot {subject} is damaged, and is not recovered. Please {delete}",
+            StoreProblemKind.SlotInOldCopy =>
+                $"The slot {subject} is not recovered, because the store is an old copy: it was restored, cloned or "
+                + "failed over, and commit records may be missing. If it has lost nothing and is no clone, run: "
+                + $"{accept}. Otherwise {delete}",
+            StoreProblemKind.DatabaseMissing =>
+                $"The slot {subject} may have unfinished transactions in the database {detail}, and this program has "
+                + "none of that name at the same place. Start a replica that has it. If it has only moved, "
+                + $"run: {accept}",
+            StoreProblemKind.UnknownBranch =>
+                $"The database {subject} has a prepared branch whose log is not in the store: {detail}. It belongs to "
+                + "another application, or the store is an old copy. No replica commits it or rolls it back.",
+            StoreProblemKind.LaterFormat =>
+                $"A slot has the format {detail}, which this version of Ccr cannot recover. Start the newer one.",
+            _ => $"The log store in the database {subject} is an old copy: {detail}. It was restored, cloned, "
+                + "recreated or failed over. Unless that was a failover to a synchronous standby, compare the data.",
+        };
     }
 
     public void FailedOver(bool isSynchronous) => StoreNotice(
@@ -63,10 +103,18 @@ internal sealed partial class StoreReports(string database, ILogger logger)
 
     public void Lost(string why) => StoreNotice(logger, why);
 
-    public void SessionsStay(string why) => StoreNotice(
+    public static void SessionsStay(ILogger logger, string why) => StoreNotice(
         logger, $"The sessions of a replica that was taken over cannot be ended, and may hold locks. {why}");
 
-    private static TimeSpan LastsOf(string subject) => subject == "old copy" ? LossLasts : CopyLasts;
+    private StoreProblem? LogIfNew(StoreProblem? before, StoreProblem? now)
+    {
+        if (now != before && now is not null && TextOf(now) is var text)
+        {
+            StoreProblem(logger, text);
+        }
+
+        return now;
+    }
 
     [LoggerMessage(50, LogLevel.Error, "{Text}")]
     private static partial void StoreProblem(ILogger logger, string text);

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using Polly;
@@ -13,7 +14,7 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed partial class RecoveryWorker(string name, IDatabase database, OrderTable orders, WorkerParts parts)
 {
-    private readonly Signal _wake = new();
+    private readonly AsyncSignal _wake = new();
     private readonly DemandQueue _demands = new();
     private readonly ScanSchedule _schedule = new(parts);
     private readonly FailureLog _failures = new(name, parts.Logger) { Write = DatabasesLog.DatabaseUnreachable };

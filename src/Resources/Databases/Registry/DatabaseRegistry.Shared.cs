@@ -15,9 +15,9 @@ internal sealed partial class DatabaseRegistry
 
     /// <summary>Reads it. The store gives a slot only to a program that has all of its databases.</summary>
     /// <exception cref="IOException">It cannot be read.</exception>
-    public static DatabaseRegistry Open(
-        INodeState state, IReadOnlyList<DatabaseDefinition> configured, DatabasesOptions options)
+    public static DatabaseRegistry Open(INodeState state, DatabasesOptions options)
     {
+        DatabaseDefinition[] configured = ConfiguredOf(options);
         Content content;
         try
         {

@@ -22,7 +22,7 @@ public sealed class OutageTests(Servers servers, ITestOutputHelper output) : Rep
         Assert.Equal("holding", await only.AnswerAsync());
 
         await only.SignalAsync("STOP");
-        await Until.PassedAsync(Resources.Databases.Heartbeat.DownAfter + TimeSpan.FromSeconds(1));
+        await Until.PassedAsync(Resources.Databases.SqlHeartbeat.DownAfter + TimeSpan.FromSeconds(1));
         only.Write(0);
         await only.SignalAsync("CONT");
 

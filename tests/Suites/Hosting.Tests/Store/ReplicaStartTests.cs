@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Ccr.Client;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -108,6 +109,19 @@ public sealed class ReplicaStartTests(Servers servers, ITestOutputHelper output)
         await AssertEndedAsync(1, isThere: true, orders, stock);
         Assert.Equal("Healthy", await HealthAsync(next));
         Assert.Equal("1", await orders.AskAsync("SELECT count(*) FROM ccr.slots"));
+    }
+
+    /// <summary>Npgsql loads the database's types when a data source is first opened.</summary>
+    [Fact]
+    public async Task A_type_that_a_migration_adds_after_the_start_is_known()
+    {
+        Db orders = await DatabaseAsync("orders");
+        CcrRuntime ccr = CcrOf(await StartReplicaAsync(DefaultsOf(orders)));
+        await orders.AskAsync("CREATE TYPE mood AS ENUM ('good')");
+
+        await using DbCommand query = ccr.Database("orders").Source.CreateCommand("SELECT 'good'::mood");
+
+        Assert.Equal("good", await query.ExecuteScalarAsync());
     }
 
     private static string SlotState(string text) =>

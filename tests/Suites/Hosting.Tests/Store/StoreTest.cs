@@ -1,6 +1,5 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
-using Ccr.Clustering;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
@@ -18,51 +17,41 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
     private readonly List<IAsyncDisposable> _stores = [];
     private readonly List<Owner> _owners = [];
 
-    /// <summary>Takes the place of the directory.</summary>
-    internal Demo.LocalEtcd? Etcd { get; set; }
-
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
+    public virtual async Task DisposeAsync()
     {
         _owners.ForEach(owner => owner.Dispose());
         foreach (IAsyncDisposable store in _stores)
         {
             await store.DisposeAsync();
         }
-
-        Etcd?.Dispose();
     }
 
     internal static string Slots(Db database) => database.IsMariaDb ? "ccr_slots" : "ccr.slots";
 
     internal static string Log(Db database) => database.IsMariaDb ? "ccr_log" : "ccr.log";
 
-    /// <summary>Null stands for the test's directory.</summary>
-    internal ISlotStore StoreIn(Db? database)
+    internal T Keep<T>(T store)
+        where T : ISlotStore
     {
-        if (Etcd is not null)
-        {
-            ClusterConnection cluster = new(new() { Etcd = [Etcd.Urls], LeaseMs = 60_000 }, Seen.CreateLogger("store"));
-            _stores.Add(new ClusterStore(cluster, new ClusterMember("shop", new(Folder)) { IsReplica = true }).Start());
-            return (ISlotStore)_stores[^1];
-        }
+        _stores.Add(store);
+        return store;
+    }
 
-        if (database is null)
-        {
-            return new SlotSet(new EmbeddedCcrManagerOptions { Root = Folder, Application = "shop" }, null);
-        }
-
+    internal SqlSlotStore StoreIn(Db database)
+    {
         DatabasesOptions options = new() { SessionTag = $"{Guid.NewGuid():N}"[..16] };
         (options.Drivers["postgresql"], options.Drivers["mysql"]) =
             (NpgsqlFactory.Instance, MySqlConnectorFactory.Instance);
         options.Databases[database.Name] =
             new DatabaseOptions { Kind = database.IsMariaDb ? "mysql" : "postgresql", Connection = database.Text };
-        _stores.Add(new SqlSlotStore(options, database.Name, "shop", Seen.CreateLogger("store")));
-        return (ISlotStore)_stores[^1];
+        StoreDatabases databases = new(options, database.Name);
+        return Keep(new SqlSlotStore(databases, "shop", Seen.CreateLogger("store"), TimeProvider.System).Start());
     }
 
-    internal async Task<Owner> ClaimAsync(ISlotStore store) => Own(await store.ClaimAsync(null, Wait.Token()));
+    internal async Task<Owner> ClaimAsync(ISlotStore store) =>
+        Own(await store.ClaimAsync([], Random.Shared, Wait.Token()));
 
     /// <summary>Waits until one of the stores has taken the slot over. They all try at the same time.</summary>
     internal async Task<Owner> TakeOverAsync(string node, params ISlotStore[] stores)
@@ -72,14 +61,14 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
             async () =>
             {
                 taken = [.. (await Task.WhenAll(stores.Select(
-                    store => Task.Run(() => store.TryTakeOverAsync(node, Wait.Token()))))).OfType<ISlot>()];
+                    store => Task.Run(() => store.TryTakeAsync(node, false, Wait.Token()))))).OfType<ISlot>()];
                 return taken.Length > 0;
             },
             $"{node} is taken over");
         return Assert.Single(taken.Select(Own).ToArray());
     }
 
-    private Owner Own(ISlot slot)
+    internal Owner Own(ISlot slot)
     {
         _owners.Add(new Owner(slot));
         return _owners[^1];
@@ -114,6 +103,8 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
             Log.Append(new LogCommit(Action(counter), null, null, [], []));
             Log.Force();
         }
+
+        public Outcome? OutcomeOf(ulong counter) => ((BatchLog)Log).Commits.Of(Action(counter));
 
         public void Forget(ulong counter) => Log.Append(new Forget(Action(counter), null, Outcome.Committed));
 

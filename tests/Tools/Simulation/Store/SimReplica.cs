@@ -1,21 +1,21 @@
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
+using Ccr.CcrManager;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Simulation.Store;
 
 /// <summary>
-/// One process. Its heartbeat, its suspicion, its takeovers and its log are the product's. It chooses slots as
-/// <see cref="SqlSlotStore"/> does, and <see cref="SimSlotOwner"/> stands in for the manager.
+/// One process. Its <see cref="SlotOwner"/>, its store and its log are the product's. This class stands in for
+/// <see cref="SlotRunner"/>, and <see cref="SimSlotManager"/> for the manager.
 /// </summary>
 internal sealed class SimReplica : ILogger, IDisposable
 {
     private const long HeartbeatUs = 1_200_000;
 
     private readonly StoreWorld _world;
-    private readonly StoreParts _parts;
-    private readonly SlotTakeover _takeover;
+    private readonly SqlSlotStore _store;
     private readonly SimThread _worker, _adopter;
     private long _cutOffUntilUs;
 
@@ -25,18 +25,25 @@ internal sealed class SimReplica : ILogger, IDisposable
         DatabasesOptions options = new() { SessionTag = Tag };
         options.Drivers["mysql"] = new NoDriver();
         options.Databases["orders"] = new DatabaseOptions { Kind = "mysql" };
-        StoreDatabases databases = new(options, "orders");
-        SlotTable table = new(databases, "shop", _ => new SimStoreConnection(world, this));
-        StoreReports reports = new("orders", this);
-        _parts = new StoreParts(databases, table, new Heartbeat(table, reports), reports)
+        SimTime time = new(world.Clock);
+        _store = new SqlSlotStore(new(options, "orders"), "shop", this, time, _ => new SimStoreConnection(world, this))
         {
             RetryMs = 0,
             RunLater = Later.Add,
+            WaitsForLiveness = false,
+            DirectoryOf = _ => world.Directory.Borrow(),
         };
-        _takeover = new SlotTakeover(_parts, new StoreWatch(_parts, "shop"));
+        Owner = new SlotOwner(time);
+        Owner.Chosen(_store.Info, SlotPolicy.RunWithoutSlot);
+        _store.Heartbeat.Changed = () => Owner.Observed(_store.Heartbeat.Status);
         (_worker, _adopter) = (new SimThread(world, this, Work), new SimThread(world, this, Adopt));
         Beat();
     }
+
+    internal SlotOwner Owner { get; }
+
+    /// <summary>When the store last got a heartbeat of this process.</summary>
+    internal long HeardAtUs { get; set; }
 
     internal string Name { get; }
 
@@ -116,13 +123,15 @@ internal sealed class SimReplica : ILogger, IDisposable
 
         if (!IsPaused)
         {
-            if (_parts.Heartbeat.TryBeat() is { InnerException: { } unexpected })
+            _store.Heartbeat.Beat();
+            if (_store.Heartbeat.Failure is { InnerException: { } unexpected })
             {
                 _world.Fail($"Exception: {unexpected}");
             }
 
             _worker.Wake();
-            if (_parts.Heartbeat.Seen.Rows.Any(IsAbandoned))
+            _store.Heartbeat.Seen.Rows.Where(_world.HasBranches).ToList().ForEach(row => _store.AskForOwner(row.Node));
+            if (_store.Abandoned.Any())
             {
                 _adopter.Wake();
             }
@@ -133,16 +142,22 @@ internal sealed class SimReplica : ILogger, IDisposable
 
     private void Work()
     {
-        while (true)
+        Random random = new((int)_world.Chance.Between(0, int.MaxValue));
+        while (Owner.NextClaim is { } pause)
         {
-            if (TryTake(FindFree, isOwn: true) is { } slot)
+            _worker.Sleep((long)pause.TotalMicroseconds);
+            Owner.ClaimBegun();
+            if (TryTake(_store.ClaimAsync([], random, default)!) is { } slot)
             {
-                new SimSlotOwner(_world, this, slot).Serve();
+                Owner.Claimed(slot.Log.Self, slot.Log.Commits);
+                new SimSlotManager(_world, this, slot).Serve();
             }
             else
             {
-                _worker.Sleep(200_000);
+                Owner.ClaimFailed("The store does not answer.", isTransient: true);
             }
+
+            Owner.Released();
         }
     }
 
@@ -151,45 +166,25 @@ internal sealed class SimReplica : ILogger, IDisposable
         while (true)
         {
             _adopter.Park();
-            foreach (SlotRow row in _parts.Heartbeat.Seen.Rows.Where(IsAbandoned).ToArray())
+            foreach (string node in _store.Abandoned.ToArray())
             {
-                if (TryTake(() => row.Node, isOwn: false) is { } slot)
+                if (TryTake(_store.TryTakeAsync(node, isOwn: false, default)) is { } slot)
                 {
-                    new SimSlotOwner(_world, this, slot).Settle();
+                    new SimSlotManager(_world, this, slot).Settle();
                 }
             }
         }
     }
 
-    private string FindFree()
-    {
-        List<SlotRow> rows = _parts.Table.List(default);
-        if (rows.Find(row => row.Status == SlotRow.Free) is { } free)
-        {
-            return free.Node;
-        }
-
-        string added = $"shop-r{rows.Count + 1}";
-        _parts.Table.Add(added, default);
-        return added;
-    }
-
-    private SqlSlot? TryTake(Func<string> choose, bool isOwn)
+    /// <summary>The attempt has already run, on the calling thread.</summary>
+    private SqlSlot? TryTake(Task<ISlot?> attempt)
     {
         try
         {
-            if (_parts.Table.Find(choose(), default) is not { } row
-                || !(IsAbandoned(row) || (isOwn && row.Status == SlotRow.Free)))
-            {
-                return null;
-            }
-
-            bool mayRenew = isOwn && !_world.HasBranches(row);
-            SqlSlot? slot =
-                _takeover.TryAsync(row, mayRenew, _world.Directory.Borrow, default).GetAwaiter().GetResult();
+            SqlSlot? slot = (SqlSlot?)attempt.GetAwaiter().GetResult();
             if (slot is not null)
             {
-                _world.Opened(this, slot.Log.Self, isTakeover: row.Status == SlotRow.Taken);
+                _world.Opened(this, slot.Log.Self);
             }
 
             return slot;
@@ -199,13 +194,6 @@ internal sealed class SimReplica : ILogger, IDisposable
             return null;
         }
     }
-
-    private bool IsAbandoned(SlotRow row) => !_parts.Heartbeat.Holds(row.Node) && row.Status switch
-    {
-        SlotRow.Taken => _parts.Heartbeat.Seen.IsOverdue(row),
-        SlotRow.Free => _world.HasBranches(row),
-        _ => true,
-    };
 
     /// <summary>The search for branches of a later epoch finds no database. It concerns old copies only.</summary>
     private sealed class NoDriver : DbProviderFactory

@@ -47,6 +47,7 @@ internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica) :
             throw new IOException("The store does not answer.");
         }
 
+        replica.HeardAtUs = world.Clock.NowUs;
         world.Tables.Sessions.Add(replica.Tag);
         return world.Tables.Execute(statements);
     }

@@ -67,6 +67,11 @@ internal sealed class StoreWorld : IDisposable
             world.Fail($"V1: {left.Action} is still prepared, long after the last fault.");
         }
 
+        if (world._replicas.Find(one => !one.IsDead && one.Owner.State != SlotState.Running) is { } idle)
+        {
+            world.Fail($"V1: {idle.Name} is still {idle.Owner.State}, long after the last fault.");
+        }
+
         return new StoreResult(world._sentence, world._counts, world._transcript.Text);
     }
 
@@ -94,8 +99,11 @@ internal sealed class StoreWorld : IDisposable
         _transcript.Say(replica.Name, $"{what} {subject}");
     }
 
-    internal void Opened(SimReplica replica, ManagerIdentity owner, bool isTakeover)
+    internal void Opened(SimReplica replica, ManagerIdentity owner)
     {
+        // The last takeover has the tag of an owner that had not released the slot.
+        bool isTakeover = Tables.Execute($"SELECT takeovers FROM ccr_slots WHERE node = '{owner.Node}'")
+            is [[string and not [.., ':']]];
         Count(replica, isTakeover ? "takeovers" : "released slots taken", $"{owner.Node}, epoch {owner.Epoch}");
         if (!_epochs.Add((owner.Node, owner.Epoch)))
         {

@@ -6,10 +6,10 @@ using Ccr.Resources.Databases;
 namespace Ccr.Simulation.Store;
 
 /// <summary>
-/// Stands in for the manager of a slot: two-phase commit with presumed abort, on the product's log. It does not stop
-/// when the slot is lost, until a write fails. So only the fence protects the transactions.
+/// Stands in for the manager of a slot: two-phase commit with presumed abort, on the product's log. A transaction
+/// that has begun continues when the slot is lost, until a write fails. So only the fence protects it.
 /// </summary>
-internal sealed class SimSlotOwner(StoreWorld world, SimReplica replica, SqlSlot slot)
+internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSlot slot)
 {
     private readonly AtomicActionId[] _committed = [.. slot.Log.Recovered.OfType<LogCommit>().Select(c => c.Action)];
     private ulong _counter;
@@ -18,10 +18,16 @@ internal sealed class SimSlotOwner(StoreWorld world, SimReplica replica, SqlSlot
     /// <summary>Recovers the slot, and runs transactions in it until it is lost.</summary>
     internal void Serve() => Use(() =>
     {
-        Recover();
-        while (world.IsOpen || !_isLost)
+        slot.OnLost(why =>
         {
-            if (world.IsOpen)
+            _isLost = true;
+            replica.Owner.ManagerEnded(why, hasLostLog: true);
+        });
+        Recover();
+        replica.Owner.Started(slot.Log.Self);
+        while (MayBegin() || !_isLost)
+        {
+            if (MayBegin())
             {
                 Transact();
                 world.Running!.Sleep(world.Chance.Between(1_000, 400_000));
@@ -47,9 +53,29 @@ internal sealed class SimSlotOwner(StoreWorld world, SimReplica replica, SqlSlot
         slot.MarkSettled();
     });
 
+    /// <summary>Asks the slot's owner, and checks its answer against what has really happened.</summary>
+    private bool MayBegin()
+    {
+        if (!world.IsOpen)
+        {
+            return false;
+        }
+
+        bool isSafe = !_isLost && world.Clock.NowUs - replica.HeardAtUs <= SqlHeartbeat.DownAfter.TotalMicroseconds;
+        if (isSafe != replica.Owner.WhyUnavailable is null)
+        {
+            world.Fail($"SEM17: {slot.Node} wrongly {(isSafe ? "refuses" : "admits")} a transaction.");
+        }
+        else if (!isSafe)
+        {
+            world.Count(replica, $"refusals in the state {replica.Owner.State}");
+        }
+
+        return isSafe;
+    }
+
     private void Use(Action use)
     {
-        slot.OnLost(_ => _isLost = true);
         try
         {
             use();
@@ -99,7 +125,7 @@ internal sealed class SimSlotOwner(StoreWorld world, SimReplica replica, SqlSlot
         catch (LogFailedException)
         {
             slot.Log.Dispose();
-            Finish(transaction, slot.Log.Commits.Of(transaction.Action)!.Value);
+            Finish(transaction, replica.Owner.OutcomeOf(slot.Log.Self, transaction.Action)!.Value);
             throw;
         }
 

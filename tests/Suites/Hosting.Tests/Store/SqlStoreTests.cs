@@ -1,7 +1,4 @@
 using System.Globalization;
-using Ccr.AtomicActions.Contract;
-using Ccr.CcrManager;
-using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Npgsql;
@@ -9,87 +6,16 @@ using Xunit.Abstractions;
 
 namespace Ccr.Hosting.Tests;
 
-/// <summary>The log in a database, when replies are lost and when its owner is taken over while it is alive.</summary>
-public sealed class FenceTests(Servers servers, ITestOutputHelper output) : StoreTest(servers, output)
+/// <summary>What the store in a database does beyond <see cref="StoreContractTests"/>.</summary>
+public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : StoreTest(servers, output)
 {
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task An_owner_that_was_taken_over_writes_nothing(bool isMariaDb)
-    {
-        Db orders = await DatabaseAsync("orders", isMariaDb);
-        ISlotStore store = StoreIn(orders);
-        Owner old = await ClaimAsync(store);
-        old.Commit(1);
-        Owner next = await SuspectAsync(orders, old);
-
-        Assert.Throws<LogFailedException>(() => old.Commit(2));
-        Assert.Throws<IOException>(() => old.State.Write("held", "x"u8));
-        await Assert.ThrowsAsync<IOException>(() => ((ISharedSlot)old.Slot).ConfirmOwnerAsync(Wait.Token()));
-        old.Settle();
-
-        Assert.Equal("taken", await orders.AskAsync($"SELECT status FROM {Slots(orders)}"));
-        Assert.Equal((Outcome.Committed, Outcome.RolledBack), (OutcomeOf(store, old, 1), OutcomeOf(store, old, 2)));
-        next.Commit(3);
-        Owner last = await SuspectAsync(orders, next);
-        Assert.Equal([1ul, 3ul], last.Recovered);
-        Assert.Null(last.State.Read("held"));
-    }
-
-    [Theory]
-    [InlineData(false, false)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    [InlineData(true, true)]
-    public async Task A_write_whose_reply_is_lost_counts_once(bool isMariaDb, bool isTakenOver)
-    {
-        Db orders = await DatabaseAsync("orders", isMariaDb);
-        using Gate gate = new(orders.Gate.Port);
-        ISlotStore store = StoreIn(orders with { Gate = gate });
-        Owner old = await ClaimAsync(store);
-        long before = await PositionAsync(orders);
-        Task lost = gate.LoseAnswerAsync(isMariaDb ? "INTO ccr_log SELECT node" : "EXECUTE ccr_log");
-        Task commit = Task.Run(() => old.Commit(1));
-        await lost;
-        await Until.TrueAsync(async () => await PositionAsync(orders) > before, "the batch is stored");
-        Assert.False(commit.IsCompleted);
-        Owner? next = isTakenOver ? await SuspectAsync(orders, old) : null;
-
-        gate.Open();
-        await commit.WaitAsync(Wait.Limit);
-
-        Assert.Equal(before + (isTakenOver ? 2 : 1), await PositionAsync(orders)); // a takeover writes a snapshot
-        old.Dispose();
-        Assert.Equal(Outcome.Committed, OutcomeOf(store, old, 1));
-        Assert.Equal([1ul], (next ?? await TakeOverAsync(old.Slot.Node, StoreIn(orders))).Recovered);
-    }
-
-    [Fact]
-    public async Task A_write_that_the_store_never_confirms_is_in_doubt()
-    {
-        Db orders = await DatabaseAsync("orders");
-        ISlotStore store = StoreIn(orders);
-        Owner owner = await ClaimAsync(store);
-        Task lost = orders.Gate.LoseAnswerAsync("EXECUTE ccr_log");
-        Task commit = Task.Run(() => owner.Commit(1));
-        await lost;
-        orders.Gate.Shut();
-        await Until.TrueAsync(() => ((SqlSlotStore)store).Heartbeat.Failure is not null, "the heartbeat fails");
-        Assert.Null(OutcomeOf(store, owner, 1));
-
-        owner.Dispose();
-
-        await Assert.ThrowsAsync<LogFailedException>(() => commit);
-        Assert.Equal(Outcome.InDoubt, OutcomeOf(store, owner, 1));
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_living_owner_writes_again_what_the_store_has_lost(bool isMariaDb)
     {
         Db orders = await DatabaseAsync("orders", isMariaDb);
-        ISlotStore store = StoreIn(orders);
+        SqlSlotStore store = StoreIn(orders);
         Owner owner = await ClaimAsync(store);
         owner.Commit(1);
         await orders.AskAsync(
@@ -98,9 +24,9 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
 
         owner.Commit(2);
 
-        Assert.Contains("has lost confirmed writes", Assert.Single(((SqlSlotStore)store).Problems));
+        Assert.Equal(StoreProblemKind.OldCopy, Assert.Single(store.Problems).Kind);
         await Until.TrueAsync(
-            async () => !((SqlSlotStore)store).Heartbeat.HasUnsavedSign
+            async () => !store.Heartbeat.HasPendingOldCopyMark
                 && await orders.AskAsync($"SELECT origin FROM {Slots(orders)}") != "old copy",
             "the owner has written its log again");
         Assert.Equal([1ul, 2ul], (await SuspectAsync(orders, owner)).Recovered);
@@ -112,7 +38,7 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
     public async Task The_tables_stay_small(bool isMariaDb)
     {
         Db orders = await DatabaseAsync("orders", isMariaDb);
-        ISlotStore store = StoreIn(orders);
+        SqlSlotStore store = StoreIn(orders);
         for (int start = 0; start < 3; start++)
         {
             (await ClaimAsync(store)).Settle();
@@ -133,11 +59,11 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
     }
 
     [Theory]
-    [InlineData("DELETE FROM ccr.log WHERE position = 2", "is damaged")]
-    [InlineData("UPDATE ccr.log SET batch = set_byte(batch, 9, 255 - get_byte(batch, 9))", "is damaged")]
-    [InlineData("UPDATE ccr.slots SET format = 2", "has the format 2")]
-    [InlineData("UPDATE ccr.slots SET resources = resources || ' stock=1-2-3'", "in the database stock")]
-    public async Task A_slot_that_cannot_be_recovered_here_is_left_alone_and_reported(string change, string report)
+    [InlineData("DELETE FROM ccr.log WHERE position = 2", "SlotDamaged")]
+    [InlineData("UPDATE ccr.log SET batch = set_byte(batch, 9, 255 - get_byte(batch, 9))", "SlotDamaged")]
+    [InlineData("UPDATE ccr.slots SET format = 2", "LaterFormat")]
+    [InlineData("UPDATE ccr.slots SET resources = resources || ' stock=1-2-3'", "DatabaseMissing")]
+    public async Task A_slot_that_cannot_be_recovered_here_is_left_alone_and_reported(string change, string kind)
     {
         Db orders = await DatabaseAsync("orders");
         Owner first = await ClaimAsync(StoreIn(orders));
@@ -145,15 +71,15 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
         first.Commit(2);
         first.Dispose();
         await orders.AskAsync(change);
-        SqlSlotStore store = (SqlSlotStore)StoreIn(orders);
+        SqlSlotStore store = StoreIn(orders);
 
         Assert.Equal("shop-r2", (await ClaimAsync(store)).Slot.Node);
 
         await Until.TrueAsync(
             async () =>
             {
-                Assert.Null(await store.TryTakeOverAsync("shop-r1", Wait.Token()));
-                return store.Problems.Any(one => one.Contains(report, StringComparison.Ordinal));
+                Assert.Null(await store.TryTakeAsync("shop-r1", false, Wait.Token()));
+                return store.Problems.Any(one => one.Kind == Enum.Parse<StoreProblemKind>(kind));
             },
             "it is reported");
     }
@@ -184,7 +110,7 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
     public async Task The_old_decisions_of_a_free_slot_are_deleted_and_no_others()
     {
         Db orders = await DatabaseAsync("orders");
-        SqlSlotStore store = (SqlSlotStore)StoreIn(orders);
+        SqlSlotStore store = StoreIn(orders);
         Owner living = await ClaimAsync(store), stopped = await ClaimAsync(StoreIn(orders));
         string Row(Owner owner, ulong counter, string age) =>
             $"('{AssistedName.For(owner.Log.Self, owner.Action(counter))}', true, now() - interval '{age}')";
@@ -203,7 +129,7 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
         await Until.TrueAsync(
             async () =>
             {
-                await new FreeSlotSweep(store.Parts).RunAsync(Wait.Token());
+                await new FreeSlotSweep(store).RunAsync(Wait.Token());
                 return await NumberAsync(orders, "SELECT count(*) FROM ccr.decisions WHERE committed") < 3;
             },
             "a decision is deleted", 60_000);
@@ -211,9 +137,6 @@ public sealed class FenceTests(Servers servers, ITestOutputHelper output) : Stor
         Assert.Equal(2, await NumberAsync(orders, "SELECT count(*) FROM ccr.decisions WHERE committed"));
         Assert.Equal([2UL, 3UL], (await FormerIdentities.ReadAsync(connection, orders.Name, default)).Order());
     }
-
-    private static Outcome? OutcomeOf(ISlotStore store, Owner owner, ulong counter) =>
-        ((SqlSlotStore)store).OutcomeOf(owner.Log.Self, owner.Action(counter));
 
     private static Task<long> PositionAsync(Db database) =>
         NumberAsync(database, $"SELECT position FROM {Slots(database)}");

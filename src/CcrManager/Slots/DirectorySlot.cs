@@ -4,14 +4,14 @@ using Ccr.Client;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// One slot of a root, claimed by this process: the folder of a node whose manager may run here. The claim is the
+/// One slot of a root, claimed by this process: the directory of a node whose manager may run here. The claim is the
 /// operating system's, so it ends with the process whatever happens (SEM-17).
 /// </summary>
-internal sealed class Slot : ISlot
+internal sealed class DirectorySlot : ISlot
 {
     private readonly IDisposable _claim;
 
-    private Slot(string node, NodeLayout layout, IDisposable claim)
+    private DirectorySlot(string node, NodeLayout layout, IDisposable claim)
     {
         Node = node;
         Layout = layout;
@@ -21,19 +21,19 @@ internal sealed class Slot : ISlot
     /// <summary>The node's name, "shop-1".</summary>
     public string Node { get; }
 
-    /// <summary>The node's folder.</summary>
+    /// <summary>The node's directory.</summary>
     public NodeLayout Layout { get; }
 
     /// <inheritdoc/>
-    public bool HasLog => LogInspector.HasBegun(Layout.LogDirectory);
+    public bool HasUncheckedLog => LogInspector.HasBegun(Layout.LogDirectory);
 
-    /// <summary>Claims a slot whose folder is there; null when another has it.</summary>
-    public static Slot? TryClaim(string node, NodeLayout layout)
+    /// <summary>Claims a slot whose directory is there; null when another has it.</summary>
+    public static DirectorySlot? TryClaim(string node, NodeLayout layout)
     {
         try
         {
-            // The same claim as that of ccr-manager, so that a slot's folder is never run by both.
-            return new Slot(node, layout, layout.Claim("manager"));
+            // The same claim as that of ccr-manager, so that a slot's directory is never run by both.
+            return new DirectorySlot(node, layout, layout.Claim("manager"));
         }
         catch (IOException)
         {

@@ -4,8 +4,8 @@ using Ccr.Transport;
 
 namespace Ccr.CcrManager;
 
-/// <summary>A slot in a store that also knows all other nodes (ADR 0027).</summary>
-internal interface IClusterSlot : ISharedSlot
+/// <summary>What a store that knows all nodes offers to the manager of a slot (ADR 0027).</summary>
+internal interface IMembership
 {
     /// <summary>Where the slot's manager listens. The other members find it there.</summary>
     string Address { set; }
@@ -13,15 +13,15 @@ internal interface IClusterSlot : ISharedSlot
     /// <summary>Null without node certificates.</summary>
     NodeCredentials? Credentials { get; }
 
-    /// <summary>The connection strings of the node that this process is. Null in a replica.</summary>
-    string? DatabasesFile { get; }
-
     /// <summary>Why no transaction should begin now, or null.</summary>
     string? WhyUnavailable { get; }
 
     /// <summary>Blocks. Null for a node that is no member.</summary>
     /// <exception cref="IOException">The store does not answer.</exception>
     ClusterPeer? Find(NodeName node);
+
+    /// <inheritdoc cref="ISlotStore.AskForOwner"/>
+    void AskForOwner(NodeName node);
 }
 
 /// <param name="Identity">The last start of a member's log.</param>

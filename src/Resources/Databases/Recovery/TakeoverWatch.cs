@@ -1,15 +1,19 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Ccr.CcrManager;
+using Ccr.Client;
 using Ccr.Protocol;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// The store's work in all databases of the program. It ends the sessions of processes that were taken over. It also
+/// A replica's work in its databases, for any store. It ends the sessions of processes that were taken over. It also
 /// scans for branches that no owner looks after: a process that wakes up can prepare one after its slot was freed.
 /// </summary>
-internal sealed class StoreWatch(StoreParts parts, string application) : IAsyncDisposable
+internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, ILogger logger) : IAsyncDisposable
 {
     private const int ScanMs = 20_000, FastScanMs = 2_000, FastForMs = 10_000, EndSessionsMs = 1_000;
 
@@ -21,26 +25,38 @@ internal sealed class StoreWatch(StoreParts parts, string application) : IAsyncD
 
     private readonly ConcurrentDictionary<string, (int Rounds, int Attempts)> _toEnd = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Signal _end = new(), _scan = new(), _sweep = new();
-    private readonly FreeSlotSweep _freeSlots = new(parts);
-    private volatile HashSet<(string Node, long Mark)> _withBranches = [];
+    private readonly AsyncSignal _end = new(), _scan = new(), _sweep = new();
+    private volatile HashSet<ManagerIdentity> _withBranches = [];
     private Dictionary<string, long> _unknownSince = [];
     private Task _running = Task.CompletedTask;
     private long _fastUntilMs, _claimedAtMs;
+
+    /// <summary>Gets the branches whose log is not in the store.</summary>
+    public StoreReports? Reports { get; init; }
+
+    /// <summary>Gets each free slot that has a prepared branch, after each scan.</summary>
+    public Action<string>? FoundBranch { get; init; }
+
+    /// <summary>More work that is due as often as a scan.</summary>
+    public Func<CancellationToken, Task>? Sweep { get; init; }
+
+    public bool HasClaimed => Volatile.Read(ref _claimedAtMs) != 0;
+
+    private bool HasTakenOver =>
+        store.Seen.Count(one => one.Status == SlotStatus.Taken && one.Tag == databases.Tag) > 1;
 
     public void Start() => _running = Task.WhenAll(
         Task.Run(() => RepeatAsync(_end, EndSessionsAsync)), Task.Run(() => RepeatAsync(_scan, ScanAsync)),
         Task.Run(() => RepeatAsync(_sweep, SweepAsync)));
 
     /// <summary>True when the last scan showed a branch of this free slot.</summary>
-    public bool HasBranches(SlotRow row) => _withBranches.Contains((row.Node, row.Mark));
+    public bool HasBranches(ManagerIdentity slot) => _withBranches.Contains(slot);
 
-    /// <summary>Scans now.</summary>
-    /// <param name="wasFenced">This process may have left branches behind: it scans often for a while.</param>
-    public void ScanSoon(bool wasFenced)
+    /// <summary>Scans now. After a fence this process may have left branches, so it scans often for a while.</summary>
+    public void Claimed()
     {
+        Volatile.Write(ref _fastUntilMs, HasClaimed ? Environment.TickCount64 + FastForMs : 0);
         Volatile.Write(ref _claimedAtMs, Environment.TickCount64);
-        Volatile.Write(ref _fastUntilMs, wasFenced ? Environment.TickCount64 + FastForMs : 0);
         _scan.Set();
     }
 
@@ -55,15 +71,16 @@ internal sealed class StoreWatch(StoreParts parts, string application) : IAsyncD
         _end.Set();
     }
 
+    /// <summary>It also disposes of the databases.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _stopping.Dispose();
+        await databases.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <summary>The work returns the pause before its next turn.</summary>
-    private async Task RepeatAsync(Signal wake, Func<CancellationToken, Task<int>> work)
+    private async Task RepeatAsync(AsyncSignal wake, Func<CancellationToken, Task<int>> work)
     {
         for (int pauseMs = ScanMs; !_stopping.IsCancellationRequested;)
         {
@@ -76,16 +93,16 @@ internal sealed class StoreWatch(StoreParts parts, string application) : IAsyncD
     private async Task<int> EndSessionsAsync(CancellationToken stop)
     {
         string[] tags = [.. _toEnd.Keys];
-        string[] gone = [.. tags.Where(tag => tag != parts.Databases.Tag && !parts.Heartbeat.Seen.IsAlive(tag))];
+        string[] gone = [.. tags.Where(tag => tag != databases.Tag && !IsAlive(tag))];
         string[] errors =
-            gone.Length == 0 ? [] : await parts.Databases.EndSessionsAsync(gone, stop).ConfigureAwait(false);
+            gone.Length == 0 ? [] : await databases.EndSessionsAsync(gone, stop).ConfigureAwait(false);
         bool isFirstAttempt = false;
         foreach (string tag in tags)
         {
             (int rounds, int attempts) = _toEnd[tag];
             isFirstAttempt |= attempts == 0;
             _toEnd[tag] = (rounds += errors.Length == 0 ? 1 : 0, ++attempts);
-            if (rounds == Rounds || attempts == AttemptsMax)
+            if (rounds == Rounds || (attempts >= AttemptsMax && !HasTakenOver))
             {
                 _toEnd.TryRemove(new KeyValuePair<string, (int, int)>(tag, (rounds, attempts)));
             }
@@ -93,7 +110,7 @@ internal sealed class StoreWatch(StoreParts parts, string application) : IAsyncD
 
         if (isFirstAttempt && errors.Length > 0)
         {
-            parts.Reports.SessionsStay(string.Join(' ', errors));
+            StoreReports.SessionsStay(logger, string.Join(' ', errors));
         }
 
         return _toEnd.IsEmpty ? ScanMs : EndSessionsMs;
@@ -102,37 +119,41 @@ internal sealed class StoreWatch(StoreParts parts, string application) : IAsyncD
     private async Task<int> ScanAsync(CancellationToken stop)
     {
         // The rows are from before the scan: a branch of a slot that was free then is no owner's work.
-        SlotRow[] before = [.. parts.Heartbeat.Seen.Rows];
+        SlotEntry[] before = [.. store.Seen];
         IReadOnlyList<(string Database, PreparedBranch Branch)> shown =
-            await parts.Databases.ScanAsync(stop).ConfigureAwait(false);
+            await databases.ScanAsync(stop).ConfigureAwait(false);
         _withBranches =
         [
-            .. before.Where(row => row.Status == SlotRow.Free && shown.Any(one => IsOf(one.Branch, row)))
-                .Select(row => (row.Node, row.Mark)),
+            .. before.Where(row => row.Status == SlotStatus.Free && shown.Any(one => IsOf(one.Branch, row)))
+                .Select(row => row.Identity),
         ];
-        SlotRow[] rows = [.. parts.Heartbeat.Seen.Rows];
+        _withBranches.ToList().ForEach(slot => FoundBranch?.Invoke(slot.Node.Value));
+        SlotEntry[] rows = [.. store.Seen];
         if (rows.Length > 0)
         {
             ReportUnknown([.. shown.Where(one => MayBeOurs(one.Branch) && !rows.Any(row => IsOf(one.Branch, row)))]);
         }
 
         long now = Environment.TickCount64;
-        bool isFast = now < Volatile.Read(ref _fastUntilMs) || parts.Reports.Has("unknown")
+        bool isFast = now < Volatile.Read(ref _fastUntilMs) || Reports?.Unknown is not null
             || (now < Volatile.Read(ref _claimedAtMs) + FastForMs && (rows.Length == 0 || _unknownSince.Count > 0));
         return isFast ? FastScanMs : ScanMs;
     }
 
     private async Task<int> SweepAsync(CancellationToken stop)
     {
-        await _freeSlots.RunAsync(stop).ConfigureAwait(false);
+        await (Sweep?.Invoke(stop) ?? Task.CompletedTask).ConfigureAwait(false);
         return ScanMs;
     }
 
-    private static bool IsOf(PreparedBranch branch, SlotRow row) => StoreBranches.EpochOf(branch, row.Log) is not null;
+    private bool IsAlive(string tag) => store.Seen.Any(one => one.Tag == tag && one.Status == SlotStatus.Taken);
+
+    private static bool IsOf(PreparedBranch branch, SlotEntry slot) =>
+        StoreBranches.EpochOf(branch, slot.Identity.Log) is not null;
 
     /// <summary>The name of an assisted branch does not say which application it belongs to.</summary>
     private bool MayBeOurs(PreparedBranch branch) => branch.Managed is not { } name
-        || SqlSlotStore.NumberOf(application, name.Manager.Node.Value) is not null;
+        || store.Names.Contains(name.Manager.Node.Value);
 
     private void ReportUnknown((string Database, PreparedBranch Branch)[] unknown)
     {
@@ -141,9 +162,7 @@ internal sealed class StoreWatch(StoreParts parts, string application) : IAsyncD
             .ToDictionary(name => name, name => _unknownSince.GetValueOrDefault(name, now));
         (string database, PreparedBranch? old) = unknown.FirstOrDefault(
             one => (one.Branch.Age ?? Stopwatch.GetElapsedTime(_unknownSince[one.Branch.NativeName])) >= UnknownAfter);
-        parts.Reports.Set("unknown", old is null ? null
-            : $"The database {database} has a prepared branch whose log is not in the store: "
-                + $"{Printable.Of(old.NativeName)}. It belongs to another application, or the store is an old copy. "
-                + "No replica commits it or rolls it back.");
+        Reports?.Unknown =
+            old is null ? null : new(StoreProblemKind.UnknownBranch, database, Printable.Of(old.NativeName));
     }
 }

@@ -1,7 +1,7 @@
-namespace Ccr.Artemis;
+namespace Ccr.Client;
 
 /// <summary>
-/// An event for one asynchronous waiter, such as the scheduler. Setting it twice before the waiter resets it wakes the
+/// An event for one asynchronous waiter. Setting it twice before the waiter resets it wakes the
 /// waiter once.
 /// </summary>
 internal sealed class AsyncSignal

@@ -3,35 +3,10 @@ using Etcdserverpb;
 
 namespace Ccr.Clustering.Tests;
 
-/// <summary>The comparison alone decides which writes count.</summary>
+/// <summary>What the store in etcd does beyond the contract of all stores, which Hosting.Tests checks.</summary>
 [Trait("Category", "Smoke")]
-public sealed class FenceTests(ITestOutputHelper output) : EtcdTest(output)
+public sealed class EtcdStoreTests(ITestOutputHelper output) : EtcdTest(output)
 {
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_fenced_owner_learns_whether_its_last_batch_counts(bool arrivesFirst)
-    {
-        (ClusterSlot tokyo, SpyEtcd spy) = await StartAsync();
-        ClusterSlot? deputy = null;
-        await CommitAsync(tokyo, 1);
-        spy.LoseBatch(send =>
-        {
-            _ = arrivesFirst ? send() : null;
-            deputy = Fence("tokyo");
-        });
-
-        Exception? failure = await Record.ExceptionAsync(() => CommitAsync(tokyo, 2));
-
-        Assert.Equal(arrivesFirst, failure is null);
-        Assert.Equal(arrivesFirst ? [1, 2] : [1], DecisionsOf(deputy!));
-        failure = await Assert.ThrowsAsync<LogFailedException>(() => CommitAsync(tokyo, 3));
-        Assert.Contains("osaka has it in epoch", failure.Message);
-        Assert.Throws<IOException>(() => tokyo.Write("held", "late"u8));
-        tokyo.Log.Dispose();
-        Assert.Equal(arrivesFirst ? Outcome.Committed : Outcome.RolledBack, tokyo.Log.Commits.Of(ActionOf(tokyo, 2)));
-    }
-
     [Fact]
     public async Task Repeated_and_late_requests_store_nothing_twice_and_need_no_lease()
     {

@@ -1,0 +1,82 @@
+using Ccr.Client;
+using Ccr.Transport;
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.CcrManager;
+
+/// <summary>Slots as the directories of one root. A file lock is both the fence and the liveness signal.</summary>
+internal sealed class DirectoryStore(EmbeddedCcrManagerOptions options) : ISlotStore
+{
+    private readonly string _root = NodeFiles.WholePath(options.Root);
+
+    public StoreInfo Info => new(options.Root, $"the directory {options.Root}")
+    {
+        Exhausted = $"All {options.SlotsMax} slots of '{_root}' are in use, {options.Application}-1 to "
+            + $"{options.Application}-{options.SlotsMax}: stop a process of the application, or raise SlotsMax.",
+    };
+
+    public IEnumerable<string> Names =>
+        Enumerable.Range(1, options.SlotsMax).Select(number => $"{options.Application}-{number}");
+
+    public IEnumerable<string> Abandoned => Names.Where(
+        node => Directory.Exists(LayoutOf(node).LogDirectory) && DirectorySlot.IsUnsettled(LayoutOf(node)));
+
+    /// <summary>Only an attempt shows whether a slot is locked, so none is listed.</summary>
+    public Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel)
+    {
+        PrepareRoot();
+        return Task.FromResult<Dictionary<string, SlotStatus>>([]);
+    }
+
+    public Task<ISlot?> TryTakeAsync(string node, bool isOwn, CancellationToken cancel)
+    {
+        if (isOwn)
+        {
+            LayoutOf(node).Prepare();
+        }
+
+        DirectorySlot? slot = DirectorySlot.TryClaim(node, LayoutOf(node));
+        bool isWanted = false;
+        try
+        {
+            isWanted = slot is not null && (isOwn || DirectorySlot.IsUnsettled(slot.Layout));
+            return Task.FromResult<ISlot?>(isWanted ? slot : null);
+        }
+        finally
+        {
+            (isWanted ? null : slot)?.Dispose();
+        }
+    }
+
+    public void WarnIfTemporary(ILogger logger)
+    {
+        string root = Path.GetFullPath(options.Root);
+        if (ContainerStorage.WhereVanishing(root) is { } where)
+        {
+            ManagerLog.LogVanishes(logger, root, where);
+        }
+    }
+
+    public ValueTask DisposeAsync() => default;
+
+    private NodeLayout LayoutOf(string node) => new(Path.Combine(_root, node));
+
+    private void PrepareRoot()
+    {
+        try
+        {
+            NodeFiles.MakePrivateFolder(_root);
+            string probe = Path.Combine(_root, $".probe-{Environment.ProcessId}-{Environment.CurrentManagedThreadId}");
+            File.WriteAllText(probe, "");
+            File.Delete(probe);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException(
+                $"The root directory '{_root}' of the embedded managers cannot be written "
+                + $"({failure.Message.TrimEnd('.')}): set Root to another directory, or give this user write "
+                + "permission.",
+                failure);
+        }
+    }
+}

@@ -1,0 +1,151 @@
+using Ccr.AtomicActions.Contract;
+using Ccr.Client;
+using Ccr.Protocol.Names;
+
+namespace Ccr.CcrManager;
+
+/// <summary>A slot that another process can take over while its manager still runs. A store adds its fence.</summary>
+internal abstract class SharedSlot : ISlot, IBatchStore, INodeState
+{
+    /// <summary>An owner that sleeps through more takeovers cannot learn what became of its last batch.</summary>
+    public const int TakeoversKept = 16;
+
+    private readonly ISlotStore _store;
+    private readonly Lock _losing = new();
+    private Action<string>? _stop;
+    private volatile string? _whyLost;
+    private volatile bool _isSettled;
+    private int _isRewriting, _isReleased;
+
+    /// <summary>Reads the log. <see cref="TryWriteSnapshot"/> has to follow.</summary>
+    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    protected SharedSlot(ISlotStore store, ManagerIdentity self, IEnumerable<byte[]> batches) =>
+        (_store, Log) = (store, new BatchLog(self, batches, this));
+
+    public BatchLog Log { get; }
+
+    public string Node => Log.Self.Node.Value;
+
+    public abstract NodeLayout Layout { get; }
+
+    public abstract bool HasSocket { get; }
+
+    public bool HasUncheckedLog => false;
+
+    public bool IsLost => _whyLost is not null;
+
+    public string Failure => _whyLost ?? WriteFailure?.Message ?? $"The slot {Node} is released.";
+
+    /// <summary>Why a write is waiting, where the store knows.</summary>
+    public virtual IOException? WriteFailure => null;
+
+    /// <summary>Null unless the store also knows the addresses of all other nodes.</summary>
+    public virtual IMembership? Membership => null;
+
+    /// <summary>The application's other slots that have an owner. A hint that does not wait.</summary>
+    public IEnumerable<ManagerIdentity> Owners => _store.Seen
+        .Where(one => one.Status is SlotStatus.Taken or SlotStatus.Overdue && one.Node != Node)
+        .Select(one => one.Identity);
+
+    protected bool IsReleased => Volatile.Read(ref _isReleased) != 0;
+
+    public abstract BatchFate Write(ReadOnlyMemory<byte> batch, bool replaces);
+
+    public abstract byte[]? Read(string name);
+
+    public abstract void Write(string name, ReadOnlySpan<byte> value);
+
+    public abstract string PlaceOf(string name);
+
+    /// <summary>A value of the state of any slot in the store, or null.</summary>
+    /// <exception cref="IOException">It cannot be read.</exception>
+    public abstract byte[]? ReadStateOf(NodeName node, string name);
+
+    /// <summary>Returns when the store has confirmed that nobody had taken the slot over before this call.</summary>
+    /// <exception cref="IOException">It has not.</exception>
+    public abstract Task ConfirmOwnerAsync(CancellationToken cancel);
+
+    /// <summary>
+    /// A branch shows that the log has had another owner. The manager is stopped at once. If the store knows of no
+    /// other owner, it is an old copy (SEM-6).
+    /// </summary>
+    public abstract void SawOtherOwner(string branch);
+
+    public abstract void BeginClose();
+
+    /// <inheritdoc cref="ISlotStore.AskForOwner"/>
+    public void AskForOwner(NodeName node) => _store.AskForOwner(node.Value);
+
+    public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Shared = this };
+
+    /// <summary>Sets what is called once, with the reason, when the slot is no longer this process's.</summary>
+    public void OnLost(Action<string> stop)
+    {
+        lock (_losing)
+        {
+            _stop = stop;
+            if (_whyLost is { } why)
+            {
+                stop(why);
+            }
+        }
+    }
+
+    /// <summary>When this returns, the slot's manager sends nothing more.</summary>
+    public void Lose(string why)
+    {
+        lock (_losing)
+        {
+            if (_whyLost is null)
+            {
+                _whyLost = why;
+                _stop?.Invoke(why);
+                ReportLoss(why);
+            }
+        }
+    }
+
+    /// <summary>False when the slot is lost or released; see <see cref="Failure"/>.</summary>
+    public bool TryWriteSnapshot()
+    {
+        try
+        {
+            Log.WriteSnapshot();
+            return true;
+        }
+        catch (LogFailedException)
+        {
+            return false;
+        }
+    }
+
+    public void MarkSettled() => _isSettled = true;
+
+    public void Dispose()
+    {
+        BeginClose();
+        Log.Dispose();
+        if (Interlocked.Exchange(ref _isReleased, 1) == 0)
+        {
+            Release(isFree: _isSettled && !IsLost);
+        }
+    }
+
+    /// <summary>If the store cannot be told, the slot's heartbeat stops, and another process takes it over.</summary>
+    protected abstract void Release(bool isFree);
+
+    protected abstract void ReportLoss(string why);
+
+    /// <summary>A snapshot restores what the store has lost. The heartbeat must not wait for it.</summary>
+    protected void RewriteLater(Action<Action> runLater)
+    {
+        if (Interlocked.Exchange(ref _isRewriting, 1) == 0)
+        {
+            runLater(() =>
+            {
+                TryWriteSnapshot();
+                Volatile.Write(ref _isRewriting, 0);
+            });
+        }
+    }
+}

@@ -1,0 +1,182 @@
+using System.Collections.Concurrent;
+using Ccr.CcrManager;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>Raises the beat of this process's slots about once a second, and reads all.</summary>
+internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, StoreReports reports, TimeProvider time)
+    : StoreHeartbeat(time, TimeSpan.FromMilliseconds(IntervalMs), TimeSpan.FromMilliseconds(RetryMs), new()),
+    IAsyncDisposable
+{
+    /// <summary>MySQL needs two statements for a heartbeat, and an idle replica stays below three a second.</summary>
+    private const int IntervalMs = 1_200;
+    private const int RetryMs = 500;
+
+    private const string Exclusive = "The database is being dropped, renamed or copied.";
+
+    /// <summary>Behind a pooler the server can change without a new connection.</summary>
+    private const int BeatsPerOrigin = 20;
+
+    public static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(5);
+
+    private readonly ConcurrentDictionary<SqlSlot, bool> _held = [];
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly FailoverCheck _failover = new(table, reports);
+    private volatile Suspicion _seen = Suspicion.AtStart;
+    private volatile bool _isAlone;
+    private int _beats, _signs;
+
+    /// <summary>What the latest heartbeats have shown.</summary>
+    public Suspicion Seen => _seen;
+
+    /// <summary>True when neither this process nor another one can have had a transaction in the store.</summary>
+    public bool HasSeenNoWork => IsUnused && _isAlone;
+
+    /// <summary>True from a sign of an old copy until all slots are marked. Nothing may be taken meanwhile.</summary>
+    public bool HasPendingOldCopyMark => Volatile.Read(ref _signs) > 0;
+
+    public void Add(SqlSlot slot) => _held[slot] = true;
+
+    public void Remove(SqlSlot slot) => _held.TryRemove(slot, out _);
+
+    public bool Holds(string node) => _held.Any(one => one.Key.Node == node);
+
+    /// <summary>The store has lost something, so it may have lost records of any slot (SEM-6).</summary>
+    /// <param name="evidence">What is reported; null: nothing.</param>
+    public void SawOldCopy(string? evidence)
+    {
+        Interlocked.Increment(ref _signs);
+        _failover.Forget();
+        if (evidence is not null)
+        {
+            reports.OldCopy(evidence);
+        }
+    }
+
+    /// <summary>While a transaction waits, even an empty database gets the tables.</summary>
+    public override async Task CheckAsync(bool isNeeded = false)
+    {
+        databases.AddWaiting(isNeeded ? 1 : 0);
+        await base.CheckAsync(isNeeded).ConfigureAwait(false);
+        databases.AddWaiting(isNeeded ? -1 : 0);
+    }
+
+    /// <summary>Marks all slots after <see cref="SawOldCopy"/>; false when there was no sign.</summary>
+    public bool MarkSlotsAsOldCopy(CancellationToken cancel)
+    {
+        int signs = Volatile.Read(ref _signs);
+        if (signs > 0)
+        {
+            table.DistrustAll(cancel);
+            Interlocked.CompareExchange(ref _signs, 0, signs);
+        }
+
+        return signs > 0;
+    }
+
+    public ValueTask DisposeAsync() => new(Task.WhenAll(StopAsync(), _stopping.CancelAsync()));
+
+    /// <summary>It is no heartbeat, because their number stands for time.</summary>
+    protected override bool TryConfirm()
+    {
+        if (Failure is not null)
+        {
+            return false;
+        }
+
+        try
+        {
+            SqlSlot[] held = [.. _held.Keys.Where(one => !one.IsLost)];
+            List<long> marks = table.Marks(_stopping.Token);
+            Status = Status with { NeedsRecheck = !held.All(one => marks.Contains(one.Mark)) };
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            Status = Interrupted();
+        }
+
+        return !Status.NeedsRecheck;
+    }
+
+    protected override void Send()
+    {
+        bool wasUp = Status is { AnsweredAt: not null, Failure: null };
+        try
+        {
+            Beat(_stopping.Token);
+        }
+        catch (Exception e) when (wasUp && e.InnerException is not TimeoutException)
+        {
+            Status = Interrupted();
+            Beat(_stopping.Token); // only the connection may have been broken
+        }
+    }
+
+    protected override StoreStatus Failed(IOException failure)
+    {
+        if (Failure is null)
+        {
+            reports.Down(failure.Message);
+        }
+
+        _held.Keys.Where(one => IsClosing || one.IsClosing).ToList().ForEach(slot => slot.StopWaiting());
+        Exception cause = failure.InnerException ?? failure;
+        return Interrupted() with
+        {
+            Failure = failure,
+            IsMissing = cause is StoreMissingException || databases.StoreSql.IsMissing(cause),
+            Denial = cause as StoreDeniedException,
+        };
+    }
+
+    private StoreStatus Interrupted()
+    {
+        (_seen, _beats) = (Suspicion.AfterFailure, 0);
+        return Status with { NeedsRecheck = true };
+    }
+
+    private void Beat(CancellationToken stop)
+    {
+        if (_beats++ % BeatsPerOrigin == 0)
+        {
+            table.ReadOrigin(isHeartbeat: true, stop);
+        }
+
+        (SqlSlot Slot, long Position)[] own = [.. _held.Select(one => (one.Key, one.Key.Position))];
+        string started = table.Server.Started;
+        List<SlotRow> rows = table.Beat([.. own.Select(one => (one.Slot.Node, one.Slot.Mark))], stop);
+        if (table.Server.IsExclusive)
+        {
+            table.Dispose(); // a new connection waits until that statement has ended
+            throw new IOException(Exclusive, new StoreMissingException(Exclusive));
+        }
+
+        if (started.Length > 0 && table.Server.Started != started)
+        {
+            table.ReadOrigin(isHeartbeat: true, stop);
+        }
+
+        if (Failure is not null) // first: a slot that is found to be lost may still ask what became of its last batch
+        {
+            reports.Up();
+            Status = new StoreStatus(Status.AnsweredAt, NeedsRecheck: true);
+        }
+
+        foreach ((SqlSlot slot, long position) in own)
+        {
+            slot.Check(rows.Find(row => row.Node == slot.Node), position);
+        }
+
+        SlotRow[] raised = [.. rows.Where(row => own.Any(one => one.Slot.Mark == row.Mark && !one.Slot.IsLost))];
+        _isAlone = rows.TrueForAll(row => row.Status == SlotRow.Free || row.Owner == table.Tag);
+        Answered();
+        if (MarkSlotsAsOldCopy(stop))
+        {
+            _seen = Suspicion.AfterFailure;
+            return;
+        }
+
+        _seen = _seen.With(rows);
+        _failover.Saw(rows, raised, stop);
+    }
+}

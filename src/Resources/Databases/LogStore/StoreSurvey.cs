@@ -1,0 +1,60 @@
+using System.Data.Common;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>What a database says about the store. Without facts, it does not exist or does not answer.</summary>
+internal sealed record StoreAnswer(
+    string Database, StoreFacts? Facts, bool IsMissing = false, string Error = "", bool IsUnreadable = false);
+
+/// <summary>Asks a program's databases whether they have its store, or could have it (ADR 0021).</summary>
+internal sealed class StoreSurvey(DatabasesOptions options, string application) : IAsyncDisposable
+{
+    private static readonly NodeName SessionName = NodeName.Parse(StoreSql.SessionName);
+
+    private readonly DatabaseDrivers _drivers = new(options, TimeProvider.System);
+
+    /// <summary>A connection with recovery's settings. The caller disposes of it.</summary>
+    public Task<DbConnection> ConnectAsync(string name, CancellationToken cancel) =>
+        _drivers.ConnectAsync(DefinitionOf(name), SessionName, null, cancel);
+
+    public ValueTask DisposeAsync() => _drivers.DisposeAsync();
+
+    /// <summary>Asks one database, on request after creating the tables in it.</summary>
+    public async Task<StoreAnswer> AskAsync(string name, bool creates, CancellationToken cancel)
+    {
+        DatabaseKind kind = options.Kinds.Find(options.Databases[name].Kind)!;
+        try
+        {
+            return new StoreAnswer(name, await _drivers.UseAsync(DefinitionOf(name), SessionName, LookAsync, cancel)
+                .ConfigureAwait(false));
+        }
+        catch (StoreDeniedException e)
+        {
+            StoreFacts facts = new(HasTables: false, IsEmpty: false, SlotUse.None, e.Message);
+            return new StoreAnswer(name, facts, IsUnreadable: e.HasTables);
+        }
+        catch (Exception e) when (!cancel.IsCancellationRequested)
+        {
+            string why = e is OperationCanceledException ? "No answer came in time" : e.Message;
+            return new StoreAnswer(name, null, kind.Store!.IsMissing(e), why);
+        }
+
+        async Task<StoreFacts> LookAsync(DatabaseKind _, DbConnection connection, CancellationToken late)
+        {
+            await kind.Dialect.SetUpOwnSessionAsync(connection, late).ConfigureAwait(false);
+            await kind.Dialect.RequirePrimaryAsync(connection, late).ConfigureAwait(false);
+            if (creates)
+            {
+                await kind.Store!.CreateAsync(connection, late).ConfigureAwait(false);
+            }
+
+            return await kind.Store!.LookAsync(connection, SlotNames.SharedNameOf(application), late)
+                .ConfigureAwait(false);
+        }
+    }
+
+    private DatabaseDefinition DefinitionOf(string name) => new(
+        name, options.Kinds.Find(options.Databases[name].Kind)!.Name, options.Databases[name].Connection, "", "");
+}

@@ -1,0 +1,114 @@
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr;
+
+/// <summary>Gives each embedded manager the program's databases, and waits for their recovery.</summary>
+internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : IManagerCompanionFactory
+{
+    /// <summary>A caller that has moved can finish a branch only when the service answers at its address.</summary>
+    private const int ServiceStartMs = 2_000;
+
+    private volatile Tuple<SlotManager, NodeDatabases>? _own;
+    private int _startMs;
+    private string _left = "";
+
+    private IEnumerable<SlotManager?> Managers => [runner.Own, .. runner.Adoption?.Adopted ?? []];
+
+    public IManagerCompanion Create() => new NodeDatabases(setup.Recovery);
+
+    /// <summary>Finishes what earlier owners of the slots have left prepared.</summary>
+    public async Task BeginStartAsync(SlotManager own, bool mayHaveMoved, CancellationToken cancellation)
+    {
+        _own = new(own, own.Companions.OfType<NodeDatabases>().Single());
+        _startMs = mayHaveMoved && setup.Settings is { ServeAs: not null, RecoveryTimeoutMs: < 0 or > ServiceStartMs }
+            ? ServiceStartMs
+            : setup.Settings.RecoveryTimeoutMs;
+        _left = await FinishAsync(Managers, isLast: false, _startMs, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>The databases are registered: what could not be reached before may be at a new address.</summary>
+    public async Task EndStartAsync(CancellationToken cancellation)
+    {
+        if (_left.Length > 0 && _own!.Item2.HasReplacements)
+        {
+            _left = await FinishAsync(Managers, isLast: false, _startMs, cancellation).ConfigureAwait(false);
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        ThrowIfFailed(_own!.Item1);
+        if (_left.Length > 0)
+        {
+            HostingLog.NotRecovered(setup.Logger, _left);
+        }
+    }
+
+    /// <summary>Finishes the logs that are abandoned now, and keeps looking for more.</summary>
+    public async Task StartAsync(Adoption adoption, CancellationToken cancellation)
+    {
+        await adoption.LookAsync().ConfigureAwait(false);
+        adoption.Start();
+        if (await FinishAsync(adoption.Adopted, isLast: false, setup.Settings.RecoveryTimeoutMs, cancellation)
+            .ConfigureAwait(false) is [_, ..] left)
+        {
+            HostingLog.NotRecovered(setup.Logger, left);
+        }
+    }
+
+    /// <summary>Records that a branch is about to begin in a database.</summary>
+    public void BeforeUse(XaDatabase database, CancellationToken outage)
+    {
+        (SlotManager manager, NodeDatabases databases) = _own!;
+        if (outage.CanBeCanceled && databases.IsUnused(database.Name))
+        {
+            // The first use is written to the store, which can go down just now.
+            Blocking.Run(Task.Factory.StartNew(
+                () => databases.IsInUse(database.Name), CancellationToken.None, TaskCreationOptions.LongRunning,
+                TaskScheduler.Default).WaitAsync(outage));
+        }
+        else
+        {
+            databases.IsInUse(database.Name);
+        }
+
+        ThrowIfFailed(manager); // a database could still decide, without the manager
+    }
+
+    /// <summary>Finishes what the program has left to its managers, and stops them.</summary>
+    public Task StopAsync(CancellationToken hurry) =>
+        StopAsync(runner.Own?.Runtime.Failure is null ? Managers : [], runner.StopAsync, hurry);
+
+    public async Task StopAsync(
+        IEnumerable<SlotManager?> managers, Func<CancellationToken, Task> stop, CancellationToken hurry)
+    {
+        if (await FinishAsync(managers, isLast: true, setup.Settings.RecoveryTimeoutMs, hurry).ConfigureAwait(false)
+            is [_, ..] left)
+        {
+            HostingLog.LeftBehind(setup.Logger, left);
+            hurry = new CancellationToken(canceled: true); // it was waited for already
+        }
+
+        await stop(hurry).ConfigureAwait(false);
+    }
+
+    private static void ThrowIfFailed(SlotManager manager)
+    {
+        if (manager.Runtime.Failure is { } failure)
+        {
+            throw new CcrManagerLostException(failure);
+        }
+    }
+
+    private static async Task<string> FinishAsync(
+        IEnumerable<SlotManager?> managers, bool isLast, int timeoutMs, CancellationToken cancellation)
+    {
+        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        enough.CancelAfter(timeoutMs);
+        IReadOnlyList<string>[] left = await Task.WhenAll(
+            managers.SelectMany(one => one?.Companions ?? []).OfType<NodeDatabases>().Where(one => one.IsRunning)
+                .Select(one => one.FinishAsync(isLast, enough.Token))).ConfigureAwait(false);
+        return string.Join(' ', left.SelectMany(one => one).Distinct());
+    }
+}

@@ -1,0 +1,217 @@
+using System.Net.Sockets;
+using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Resources.Databases;
+using Microsoft.Extensions.Logging;
+
+namespace Ccr;
+
+/// <content>Gathers the facts for the choice of the store, until there is one, and opens that store.</content>
+internal sealed partial class ManagerHost
+{
+    /// <summary>A program that has created no table after so many attempts may never do so.</summary>
+    private const int QuickAttempts = 120;
+    private const int QuickPauseMs = 500, SlowPauseMs = 5_000;
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly SemaphoreSlim _oneChoice = new(1);
+    private volatile StoreChoice _choice;
+    private volatile Task _asked = Task.CompletedTask;
+
+    private EmbeddedCcrManagerOptions SharedOptions => field ??= DatabaseStore.OptionsOf(_setup);
+
+    /// <summary>The program starts without a manager while its store is unknown or down.</summary>
+    /// <exception cref="IOException">The store may not be used.</exception>
+    public async Task StartAsync(CancellationToken cancellation)
+    {
+        _choice = IsChosen ? _choice : await ChooseAsync(isNeeded: false, cancellation).ConfigureAwait(false);
+        _sockets = _choice.Kind == StoreKind.Directory ? null : SocketDirectory.Create();
+        _setup.Databases.Values.ToList().ForEach(Attach);
+        if (_sockets is not null)
+        {
+            (Layout, string? root) = (_sockets.Layout, LogPlace.UsualRootOf(_setup));
+            _setup.Recovery.Added = new AddedDatabases(root is null ? null : new NodeLayout(root).DatabasesFile);
+            _ = Task.Run(SocketDirectory.DeleteStale, CancellationToken.None);
+            if (root is not null && LogPlace.Of(_setup) is var old)
+            {
+                OldLogs = PlanOf(old).AdoptionOf(new DirectoryStore(old), static () => true);
+                await _recovery.StartAsync(OldLogs, cancellation).ConfigureAwait(false);
+            }
+        }
+
+        await OpenAsync(_choice, cancellation).ConfigureAwait(false);
+        if (!IsChosen)
+        {
+            LogLevel level = _choice.IsPostponed ? LogLevel.Information : LogLevel.Warning;
+            HostingLog.NoStoreYet(_setup.Logger, level, SharedOptions.Application, _choice.Reason);
+            _ = Task.Run(KeepChoosingAsync, CancellationToken.None);
+        }
+    }
+
+    /// <summary>Asks all databases, and creates the tables in the one that is chosen.</summary>
+    private async Task<StoreChoice> ChooseAsync(bool isNeeded, CancellationToken cancel)
+    {
+        StoreSurvey survey = new(_setup.Recovery, SharedOptions.Application);
+        await using (survey.ConfigureAwait(false))
+        {
+            StoreAnswer[] answers = await Task.WhenAll(
+                _setup.Store.Databases.Select(name => survey.AskAsync(name, false, cancel))).ConfigureAwait(false);
+            StoreChoice choice;
+            while ((choice = StoreChoice.Of(_setup.Store, answers, isNeeded)).Rule == StoreRule.CanCreate)
+            {
+                // MySQL cannot be asked beforehand whether the user may create a table.
+                StoreAnswer answer = await survey.AskAsync(choice.Subject, creates: true, cancel).ConfigureAwait(false);
+                answers[Array.IndexOf(_setup.Store.Databases, choice.Subject)] = answer;
+                if (answer.Facts is { Objection: null })
+                {
+                    break;
+                }
+            }
+
+            if (choice is { Kind: not StoreKind.Unknown, Rule: not StoreRule.HasSlots }
+                && StoreChoice.ObjectionsOf(answers.Where(one => one.IsUnreadable)) is [_, ..] unreadable)
+            {
+                HostingLog.UnreadableStore(_setup.Logger, SharedOptions.Application, unreadable);
+            }
+
+            return choice;
+        }
+    }
+
+    private async Task KeepChoosingAsync()
+    {
+        for (int attempts = 0; !IsChosen; attempts++)
+        {
+            bool isSlow = _choice.Rule == StoreRule.StartFailed || (attempts > QuickAttempts && _choice.IsPostponed);
+            await Task.Delay(isSlow ? SlowPauseMs : QuickPauseMs, _stopping.Token).ConfigureAwait(false);
+            await ChooseAgainAsync(isNeeded: false).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>An unreachable database may only be slow. Callers share one attempt, which can take seconds.</summary>
+    private Task ChooseForCallerAsync(bool isNeeded) =>
+        _choice.IsPostponed ? DetachedTask.Run(() => ChooseAgainAsync(isNeeded))
+        : _choice.Rule != StoreRule.Unreachable || !isNeeded ? Task.CompletedTask
+        : _asked = _asked.IsCompleted ? DetachedTask.Run(() => ChooseAgainAsync(isNeeded)) : _asked;
+
+    /// <summary>Its errors appear in <see cref="WhyUnavailable"/>.</summary>
+    private async Task ChooseAgainAsync(bool isNeeded)
+    {
+        await _oneChoice.WaitAsync().ConfigureAwait(false);
+        StoreChoice choice = _choice;
+        try
+        {
+            if (!IsChosen && !_stopping.IsCancellationRequested)
+            {
+                choice = await ChooseAsync(isNeeded, _stopping.Token).ConfigureAwait(false);
+                await OpenAsync(choice, _stopping.Token).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e)
+        {
+            StoreChoice failed = new(StoreKind.Unknown, StoreRule.StartFailed, Detail: e.Message);
+            if (failed != _choice && !_stopping.IsCancellationRequested)
+            {
+                HostingLog.NoStoreYet(_setup.Logger, LogLevel.Error, SharedOptions.Application, failed.Reason);
+            }
+
+            if (Database is null) // otherwise the runner keeps trying
+            {
+                choice = failed;
+                Runner.Tell(owner => owner.NotChosen(failed.Reason));
+            }
+        }
+        finally
+        {
+            _choice = choice; // only now: callers keep waiting while the manager starts
+            _oneChoice.Release();
+        }
+    }
+
+    private async Task StopChoosingAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _oneChoice.WaitAsync().ConfigureAwait(false);
+        _oneChoice.Release();
+    }
+
+    private Task OpenAsync(StoreChoice choice, CancellationToken cancel)
+    {
+        Runner.Tell(owner => owner.NotChosen(
+            choice.Kind == StoreKind.Unknown ? choice.Reason : "its manager is still starting"));
+        return choice.Kind switch
+        {
+            StoreKind.Directory => RunInDirectoryAsync(choice, cancel),
+            StoreKind.Cluster => RunAsync(_setup.Cluster!.Open(SharedOptions.Application, _sockets!), choice, cancel),
+            StoreKind.Database => RunAsync(OpenDatabase(choice), choice, cancel),
+            _ => Task.CompletedTask,
+        };
+    }
+
+    private SqlSlotStore OpenDatabase(StoreChoice choice) => new SqlSlotStore(
+        new StoreDatabases(_setup.Recovery, choice.Subject) { IsNamed = choice.Rule == StoreRule.Named },
+        SharedOptions.Application, _setup.Logger, TimeProvider.System)
+    {
+        DirectoryOf = isOwn => isOwn ? _sockets!.Borrow() : SocketDirectory.Create(),
+        Heartbeat = { IsUnused = true },
+    }.Start();
+
+    private async Task RunAsync(ISlotStore store, StoreChoice choice, CancellationToken cancel)
+    {
+        Database = store.Info.Name;
+        HostingLog.Store(_setup.Logger, SharedOptions.Application, store.Info.Place, choice.Reason);
+        SlotPlan plan = PlanOf(SharedOptions) with
+        {
+            Policy = SlotPolicy.RunWithoutSlot,
+            IsTransient = e => e is IOException or LogFailedException or CcrException or OperationCanceledException
+                && (store.Heartbeat!.Failure is not null || (e.InnerException as SocketException)?.SocketErrorCode
+                    is not (SocketError.AddressAlreadyInUse or SocketError.AddressNotAvailable)),
+            LogFailedClaim = e => HostingLog.NoSlot(_setup.Logger, e.Message),
+        };
+        await Runner.StartAsync(store, plan, cancel).ConfigureAwait(false);
+        if (store.Heartbeat!.Status.Denial is { } denial)
+        {
+            throw new IOException($"The log cannot be kept in {store.Info.Place}. {denial.Message}");
+        }
+    }
+
+    private async Task RunInDirectoryAsync(StoreChoice choice, CancellationToken cancel)
+    {
+        await StopOldLogsAsync(cancel).ConfigureAwait(false);
+        EmbeddedCcrManagerOptions options = LogPlace.Of(_setup);
+        (DirectoryStore store, SlotPlan plan) = (new(options), PlanOf(options));
+        HostingLog.Store(_setup.Logger, options.Application, store.Info.Place, choice.Reason);
+        try
+        {
+            await Runner.StartAsync(store, plan, cancel).ConfigureAwait(false);
+        }
+        catch (Exception e)
+            when (e is FormatException or IOException { InnerException: IOException or UnauthorizedAccessException })
+        {
+            throw new IOException(
+                $"{e.Message} UseLog, or the setting Ccr:LogFolder, names that directory."
+                + (choice.Rule == StoreRule.NoneCan ? $" The log needs a directory, because {choice.Reason}." : ""), e);
+        }
+
+        store.WarnIfTemporary(plan.Logger);
+    }
+
+    private SlotPlan PlanOf(EmbeddedCcrManagerOptions options) => SlotPlan.Embedded(
+        options, _setup.Configuration, _lifetime, [_recovery, new OwnLocationServer.Factory(_setup)],
+        TimeProvider.System, _setup.Loggers.CreateLogger<EmbeddedCcrManager>(), _setup.Network) with
+    {
+        Recover = async (own, cancel) =>
+        {
+            Layout = own.Slot.Layout;
+            await _recovery.BeginStartAsync(own, mayHaveMoved: Database is not null, cancel).ConfigureAwait(false);
+            await (MayBeAbsent ? _recovery.EndStartAsync(cancel) : Task.CompletedTask).ConfigureAwait(false);
+        },
+    };
+
+    private Task StopOldLogsAsync(CancellationToken hurry)
+    {
+        (Adoption? old, OldLogs) = (OldLogs, null);
+        return old is null ? Task.CompletedTask : _recovery.StopAsync(old.Adopted, old.StopAsync, hurry);
+    }
+}

@@ -1,0 +1,130 @@
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
+using Microsoft.Extensions.Hosting;
+
+namespace Ccr;
+
+/// <summary>
+/// The manager inside a program. It opens the store that <see cref="StoreChoice"/> names, starts a
+/// <see cref="SlotRunner"/> on it, and passes the questions of transactions to the <see cref="SlotOwner"/>.
+/// </summary>
+internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
+{
+    private readonly CcrSetup _setup;
+    private readonly IHostApplicationLifetime? _lifetime;
+    private readonly ApplicationRecovery _recovery;
+    private SocketDirectory? _sockets;
+
+    public ManagerHost(CcrSetup setup, IHostApplicationLifetime? lifetime)
+    {
+        (_setup, _lifetime, _choice) = (setup, lifetime, StoreChoice.Of(setup.Store));
+
+        // Not the container's clock: a program's tests stop that one.
+        Runner = new(TimeProvider.System) { OutageLimit = TimeSpan.FromMilliseconds(setup.Settings.RecoveryTimeoutMs) };
+        _recovery = new ApplicationRecovery(setup, Runner);
+    }
+
+    public SlotRunner Runner { get; }
+
+    /// <summary>The program also runs while it has no manager, and the next one may have another log.</summary>
+    public bool MayBeAbsent => _sockets is not null;
+
+    public bool IsChosen => _choice.Kind != StoreKind.Unknown;
+
+    /// <summary>Recovers the logs that earlier runs have left in the default directory.</summary>
+    public Adoption? OldLogs { get; private set; }
+
+    public NodeLayout Layout { get; private set; } = null!;
+
+    public string Socket => Layout.ManagerSocket;
+
+    /// <summary>The directory of the manager's socket; empty when none could be created.</summary>
+    public string NodeFolder => Layout == _sockets?.Layout && !_sockets.Exists ? "" : Layout.Root;
+
+    public string? Database { get; private set; }
+
+    public CancellationToken Outage => Database is null ? default : Runner.Outage;
+
+    public ManagerIdentity? Identity => Runner.Ask(static owner => owner.Manager);
+
+    public string? WhyUnavailable => Runner.Ask(static owner => owner.WhyUnavailable)?.ToString();
+
+    /// <summary>Null while the store works, or is not needed yet. A manager reports its own failure.</summary>
+    public HealthProblem? StoreProblem => !_choice.IsPostponed
+        && Runner.Ask(static owner => owner.WhyUnhealthy) is { Kind: not SlotReasonKind.ManagerFailed } why
+            ? (Runner.Store?.Info ?? new("", "")).Unreachable(why)
+            : null;
+
+    public Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action) =>
+        Runner.Ask(owner => owner.OutcomeOf(manager, action));
+
+    public void Ended() => Runner.Tell(static owner => owner.Used());
+
+    public ValueTask PrepareAsync(bool isNeeded, CancellationToken cancellation) => IsChosen
+        ? Runner.PrepareAsync(isNeeded, cancellation)
+        : new ValueTask(ChooseForCallerAsync(isNeeded).WaitAsync(cancellation));
+
+    /// <inheritdoc cref="ApplicationRecovery.EndStartAsync"/>
+    public Task EndStartAsync(CancellationToken cancellation) =>
+        MayBeAbsent ? Task.CompletedTask : _recovery.EndStartAsync(cancellation);
+
+    /// <summary>Finishes what the program has left to the manager, and releases its slots.</summary>
+    public async Task StopAsync(CancellationToken hurry)
+    {
+        await StopChoosingAsync().ConfigureAwait(false);
+        await Runner.StopClaimingAsync().ConfigureAwait(false);
+        try
+        {
+            await Task.WhenAll(StopOldLogsAsync(hurry), _recovery.StopAsync(hurry)).ConfigureAwait(false);
+        }
+        catch (IOException e) when (MayBeAbsent)
+        {
+            HostingLog.LeftBehind(_setup.Logger, e.Message); // the slot is not marked as free
+        }
+    }
+
+    /// <summary><see cref="StopAsync"/> has to come first.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await Runner.DisposeAsync().ConfigureAwait(false);
+        _sockets?.Dispose();
+    }
+
+    private void Attach(XaDatabase database)
+    {
+        database.BeforeUse = () => BeforeUse(database);
+        if (MayBeAbsent)
+        {
+            database.SessionTag = _setup.Recovery.SessionTag;
+            database.WhyFenced = manager => Runner.Ask(owner => owner.WhyFenced(manager))?.ToString();
+            database.SlotOwner = () => Database is null ? null : Identity;
+        }
+    }
+
+    /// <summary>A database could decide without the manager, but nobody would recover the branches.</summary>
+    private void BeforeUse(XaDatabase database)
+    {
+        if (Runner.Ask(static owner => owner.WasPaused))
+        {
+            Blocking.Run(Runner.PrepareAsync(isNeeded: true, CancellationToken.None).AsTask());
+        }
+
+        if (WhyUnavailable is { } why)
+        {
+            throw new CcrManagerLostException(why);
+        }
+
+        try
+        {
+            Runner.Store!.Heartbeat?.IsUnused = false;
+            _recovery.BeforeUse(database, Outage);
+        }
+        catch (Exception e) when (MayBeAbsent && e is IOException or OperationCanceledException)
+        {
+            throw new CcrManagerLostException(WhyUnavailable ?? e.Message, e);
+        }
+    }
+}

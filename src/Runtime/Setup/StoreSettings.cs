@@ -1,0 +1,71 @@
+using Ccr.CcrManager;
+using Ccr.Protocol.Names;
+
+namespace Ccr;
+
+/// <summary>What <see cref="StoreChoice"/> needs to know of a program.</summary>
+/// <param name="Settings">From the code and the configuration.</param>
+/// <param name="Databases">In the order of preference: as the code adds them, then the others by name.</param>
+internal sealed record StoreSettings(CcrSettings Settings, string[] Databases)
+{
+    public bool UsesCluster { get; init; }
+
+    public bool NamesDatabaseInCode { get; init; }
+
+    public bool HasEmbeddedRoot { get; init; }
+
+    /// <summary>Why another part of the host needs a directory, or null.</summary>
+    public string? Requirement { get; init; }
+
+    /// <summary>A directory node of this application that Peers names, or null.</summary>
+    public string? OwnPeer { get; init; }
+
+    /// <summary>A log in the default directory that must stay there, and what it has; or null.</summary>
+    public (string Path, string Content)? ExistingLog { get; init; }
+
+    /// <summary>It reads the default directory only if that can change the choice.</summary>
+    public static StoreSettings Of(CcrSetup setup)
+    {
+        IEnumerable<string> configured = setup.Recovery.Databases.Keys.Order(StringComparer.OrdinalIgnoreCase);
+        StoreSettings named = new(setup.Settings, [.. setup.Code.Databases.Select(one => one.Name).Union(configured)])
+        {
+            UsesCluster = setup.Cluster is not null,
+            NamesDatabaseInCode = setup.Code.Settings.LogDatabase is not null,
+            HasEmbeddedRoot = !string.IsNullOrEmpty(setup.Configuration[$"{EmbeddedCcrManagerOptions.Section}:Root"]),
+            Requirement = setup.Code.WhyDirectory,
+        };
+        return StoreChoice.Of(named).Kind != StoreKind.Unknown
+            ? named
+            : named with { OwnPeer = OwnPeerOf(setup), ExistingLog = ExistingLogOf(setup) };
+    }
+
+    /// <summary>Such processes share a directory, and tell each other apart by the numbers of its slots.</summary>
+    private static string? OwnPeerOf(CcrSetup setup) => ServiceNetwork.ManagerOptionsOf(setup).Peers.Keys
+        .FirstOrDefault(peer => NodeName.TryParse(peer, out NodeName node) && !SlotNames.IsShared(node)
+            && SlotNames.ApplicationOf(node) == LogPlace.ApplicationOf(setup));
+
+    /// <summary>Other nodes know such a log by its name and its identity, and files belong to it.</summary>
+    private static (string, string)? ExistingLogOf(CcrSetup setup)
+    {
+        try
+        {
+            foreach (Client.NodeLayout slot in LogPlace.UsualSlotsOf(setup))
+            {
+                if ((File.Exists(slot.PeersFile) ? "peers" : slot.Tls.Exists ? "certificates"
+                    : HasEntries(slot.FilesStateDirectory) ? "a file Server" : null) is { } content)
+                {
+                    return (slot.Root, content);
+                }
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // this user could not run that log either
+        }
+    }
+
+    private static bool HasEntries(string directory) =>
+        Directory.Exists(directory) && Directory.EnumerateFileSystemEntries(directory).Any();
+}
