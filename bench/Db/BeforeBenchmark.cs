@@ -9,7 +9,7 @@ namespace Ccr.Bench.Db;
 /// </summary>
 internal sealed class BeforeBenchmark : IBenchmark
 {
-    private const string Variable = "CCR_BEFORE";
+    private const string Variable = OtherBuild.Variable;
     private const int Sets = 2;
     private const double Least = 0.95; // two processes of the same build differ by so much
 
@@ -27,19 +27,18 @@ internal sealed class BeforeBenchmark : IBenchmark
 
     public string Group => "before";
 
-    public string Summary => $"All modes against those of another checkout: {Variable} names its ccr-bench.dll";
+    public string Summary => $"All modes against those of another checkout: {Variable} names it";
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
-        string before = Environment.GetEnvironmentVariable(Variable) is { } path && File.Exists(path)
-            ? path
-            : throw new FileNotFoundException($"Build another checkout, and name its ccr-bench.dll in {Variable}.");
+        string before = await OtherBuild.BenchAsync()
+            ?? throw new FileNotFoundException($"Name a commit, or another build's ccr-bench.dll, in {Variable}.");
         report.Progress($"{Name}: starting two clusters");
         await using DbParties parties = await DbParties.StartAsync();
         LoadTurns turns = new(parties.Addresses, report)
         {
             Time = TimeSpan.FromSeconds(0.4),
-            Rounds = 17,
+            Rounds = OtherBuild.IsShort ? 9 : 17,
             WarmRoundsOfAKind = 3,
             ProgramOf = process => process % 2 == 0 ? before : null,
         };
@@ -49,7 +48,9 @@ internal sealed class BeforeBenchmark : IBenchmark
         {
             LoadKind[] kinds = [.. modes.SelectMany(mode => new[] { mode.Kind, mode.Kind })];
             foreach ((int clients, LoadComparison run) in
-                await turns.RunAsync(Name, [1, 8, 32, 64], Sets, kinds, cancellation))
+                await turns.RunAsync(
+                    Name, OtherBuild.IsShort ? [1, 32] : [1, 8, 32, 64], OtherBuild.IsShort ? 1 : Sets,
+                    kinds, cancellation))
             {
                 foreach ((int i, (string how, _)) in modes.Index())
                 {

@@ -24,8 +24,11 @@ internal static class DbLoad
     {
         TimeSpan warm = time / 4;
         long start = Stopwatch.GetTimestamp();
-        List<double>[] tookMs = await Task.WhenAll(Enumerable.Range(0, clients).Select(client => Task.Run(
-            () => ClientAsync(client, start, warm, warm + time, transaction, cancellation), cancellation)));
+
+        // A synchronous client stays on its own thread. An asynchronous one moves to the pool at its first wait.
+        List<double>[] tookMs = await Task.WhenAll(Enumerable.Range(0, clients).Select(client => Task.Factory.StartNew(
+            () => ClientAsync(client, start, warm, warm + time, transaction, cancellation), cancellation,
+            TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap()));
         double[] all = [.. tookMs.SelectMany(ms => ms).Order()];
         return all.Length == 0
             ? throw new InvalidOperationException("No transaction ended in the time of the load.")

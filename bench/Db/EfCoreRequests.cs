@@ -8,13 +8,10 @@ namespace Ccr.Bench.Db;
 /// <summary>Requests of an application with AddDbContext. Each saves one row in both databases, in one scope.</summary>
 internal sealed class EfCoreRequests : IDisposable
 {
-    private const int Threads = 256;
-
     private readonly ServiceProvider _services;
 
     private EfCoreRequests(IReadOnlyList<XaDatabase> databases, bool usesCcr)
     {
-        ThreadPool.SetMinThreads(Threads, Threads); // a scope's end blocks its thread
         _services = new ServiceCollection()
             .AddDbContext<Orders>(options => Configure(options, databases[0]))
             .AddDbContext<Stock>(options => Configure(options, databases[1]))

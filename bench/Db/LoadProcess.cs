@@ -45,13 +45,13 @@ internal static class LoadProcess
             LoadKind.ServiceDecided => node!.Decided.RunAsync,
             LoadKind.Deciding => node!.Deciding.RunAsync,
             LoadKind.DecidingDecided => node!.DecidingDecided.RunAsync,
-            LoadKind.PlainScopeOne => Blocking(plain.RunOne),
-            LoadKind.PlainScope => Blocking(plain.RunTwo),
-            LoadKind.LeastScope => Blocking(least!.Run),
-            LoadKind.ManagedScopeOne => Blocking(scopes!.RunManagedOne),
-            LoadKind.ManagedScope => Blocking(scopes!.RunManaged),
-            LoadKind.AssistedScope => Blocking(scopes!.RunAssisted),
-            LoadKind.DecidingScope => Blocking(scopes!.RunDeciding),
+            LoadKind.PlainScopeOne => DbLoad.Of(plain.RunOne),
+            LoadKind.PlainScope => DbLoad.Of(plain.RunTwo),
+            LoadKind.LeastScope => DbLoad.Of(least!.Run),
+            LoadKind.ManagedScopeOne => DbLoad.Of(scopes!.RunManagedOne),
+            LoadKind.ManagedScope => DbLoad.Of(scopes!.RunManaged),
+            LoadKind.AssistedScope => DbLoad.Of(scopes!.RunAssisted),
+            LoadKind.DecidingScope => DbLoad.Of(scopes!.RunDeciding),
             LoadKind.EfCreateConnection or LoadKind.EfUseCcr => requests!.RunAsync,
             _ => throw new ArgumentException($"Nobody runs {kind}."),
         });
@@ -85,17 +85,5 @@ internal static class LoadProcess
 
             await Console.Out.WriteLineAsync(result.ToLine());
         }
-    }
-
-    /// <summary>A scope's end blocks its thread, with and without us.</summary>
-    private static Func<int, Task> Blocking(Action<int> scope)
-    {
-        const int Threads = 256;
-        ThreadPool.SetMinThreads(Threads, Threads);
-        return row =>
-        {
-            scope(row);
-            return Task.CompletedTask;
-        };
     }
 }

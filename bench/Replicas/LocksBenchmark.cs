@@ -22,9 +22,23 @@ internal sealed class LocksBenchmark(bool isKilled) : IBenchmark
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
+        if (await OtherBuild.BenchAsync() is { } before)
+        {
+            await RunAsync(report, before, cancellation);
+        }
+
+        await RunAsync(report, null, cancellation);
+    }
+
+    private async Task RunAsync(IReport report, string? bench, CancellationToken cancellation)
+    {
+        Figure Of(string name, double value, double[] all, double target) => new(
+            bench is null ? name : $"before: {name}", Math.Round(value, 1), "s", $"of {all.Length}", null,
+            $"{DbFigures.Text(target)} s or less", value <= target);
+
         await using ReplicaServers servers = await ReplicaServers.StartAsync();
         string[] direct = [servers.Setting(0), servers.Setting(1)];
-        Trials trials = new(servers, report, cancellation);
+        Trials trials = new(servers, bench, report, cancellation);
         if (isKilled)
         {
             double[] seconds = await trials.RunAsync("killed", 7, direct, Failure.Kill);
@@ -46,10 +60,6 @@ internal sealed class LocksBenchmark(bool isKilled) : IBenchmark
         }
     }
 
-    private static Figure Of(string name, double value, double[] all, double target) => new(
-        name, Math.Round(value, 1), "s", $"of {all.Length}", null, $"{DbFigures.Text(target)} s or less",
-        value <= target);
-
     private enum Failure
     {
         Kill,
@@ -57,14 +67,14 @@ internal sealed class LocksBenchmark(bool isKilled) : IBenchmark
         Cut,
     }
 
-    private sealed class Trials(ReplicaServers servers, IReport report, CancellationToken cancellation)
+    private sealed class Trials(ReplicaServers servers, string? bench, IReport report, CancellationToken cancellation)
     {
         private readonly RowLocks _locks = new(servers.ConnectionTo(0), servers.ConnectionTo(1));
 
         internal async Task<double[]> RunAsync(string application, int count, string[] databases, Failure failure)
         {
             string name = $"Ccr:Application={application}";
-            using ChildProcess survivor = await ReplicaServers.StartReplicaAsync([name, .. databases]);
+            using ChildProcess survivor = await ReplicaServers.StartReplicaAsync([name, .. databases], bench);
             await servers.RequireStoreAsync(application);
             double[] seconds = new double[ReplicaServers.IsQuick ? 1 : count];
             for (int i = 0; i < seconds.Length; i++)
@@ -74,7 +84,7 @@ internal sealed class LocksBenchmark(bool isKilled) : IBenchmark
                 Relay[] relays = failure == Failure.Cut ? [first, second] : [];
                 IEnumerable<string> own = relays.Length == 0 ? databases : relays.Select((relay, which) =>
                     ReplicaServers.Setting(which, servers.All[which].TcpConnectionString(more: $"Port={relay.Port}")));
-                using ChildProcess victim = await ReplicaServers.StartReplicaAsync([name, .. own]);
+                using ChildProcess victim = await ReplicaServers.StartReplicaAsync([name, .. own], bench);
                 try
                 {
                     seconds[i] = (await FailAsync(victim, relays, failure)).TotalSeconds;

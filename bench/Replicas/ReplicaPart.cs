@@ -25,11 +25,10 @@ internal static class ReplicaPart
     /// <summary>A line of input that asks for the seconds that the JIT compiler has worked.</summary>
     internal const string JitTime = "jit";
 
-    private const int Threads = 256, EndlessClients = 2;
+    private const int EndlessClients = 2;
 
     internal static async Task<int> RunAsync(string[] settings)
     {
-        ThreadPool.SetMinThreads(Threads, Threads); // a scope's end blocks its thread
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Configuration.AddCommandLine(settings);
         builder.Logging.SetMinimumLevel(LogLevel.Error)

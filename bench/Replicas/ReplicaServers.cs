@@ -19,8 +19,8 @@ internal sealed class ReplicaServers : IAsyncDisposable
     internal static async Task<ReplicaServers> StartAsync() =>
         new(await DbParties.StartAsync(which: 0), await DbParties.StartAsync(which: 1));
 
-    internal static Task<ChildProcess> StartReplicaAsync(IEnumerable<string> settings) =>
-        ChildProcess.StartAsync([ReplicaPart.Verb, .. settings]);
+    internal static Task<ChildProcess> StartReplicaAsync(IEnumerable<string> settings, string? bench = null) =>
+        ChildProcess.StartOfAsync(bench, [ReplicaPart.Verb, .. settings]);
 
     /// <summary>The setting for one database, at any address.</summary>
     internal static string Setting(int which, string connection) =>

@@ -4,26 +4,27 @@ using Ccr.Demo;
 
 namespace Ccr.Bench.Replicas;
 
-/// <summary>samples/Replicas, built with this source and with release 0.2.0, whose log is in a directory.</summary>
+/// <summary>samples/Replicas, built with this source and with the last release.</summary>
 internal sealed class StartupBenchmark : IBenchmark
 {
-    private const string Release = "2f236be";
-    private const double Target = 1.1;
+    private const string Release = ReleaseBuild.Last;
+    private const double TimeTarget = 0.85, MemoryTarget = 1.1;
     private const int PollMs = 10, IdleMs = 1_000;
 
     public string Name => "replicas-startup";
 
     public string Group => ReplicaServers.Group;
 
-    public string Summary => "Startup time and idle memory of an AddCcr application, against release 0.2.0";
+    public string Summary => "Startup time and idle memory of an AddCcr application, against the last release";
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
         report.Progress($"{Name}: building {Release}, once");
-        string[] programs = [ThisBuild.OutputOf("Replicas", "Replicas.dll"), await BuildReleaseAsync(cancellation)];
+        string released = await ReleaseBuild.OfAsync(Release, "samples/Replicas", "Replicas.dll");
+        string[] programs = [ThisBuild.OutputOf("Replicas", "Replicas.dll"), released];
         await using ReplicaServers servers = await ReplicaServers.StartAsync();
         using LogScratch home = new();
-        PairedFigure time = new("time until ready", "ms", "0.2.0"), memory = new("idle memory", "MiB", "0.2.0");
+        PairedFigure time = new("time until ready", "ms", Release), memory = new("idle memory", "MiB", Release);
         for (int pair = -1; pair < (ReplicaServers.IsQuick ? 1 : 7); pair++)
         {
             report.Progress($"{Name}: pair {pair + 1}");
@@ -33,7 +34,7 @@ internal sealed class StartupBenchmark : IBenchmark
                 seen[which] = await MeasureAsync(programs[which], servers, $"{home.Root}/{which}", cancellation);
             }
 
-            if (pair >= 0) // the first start creates the tables or the directory
+            if (pair >= 0) // the first start creates the tables
             {
                 time.Add(seen[0].Ms, seen[1].Ms);
                 memory.Add(seen[0].MiB, seen[1].MiB);
@@ -41,32 +42,8 @@ internal sealed class StartupBenchmark : IBenchmark
         }
 
         await servers.RequireStoreAsync("shop");
-        report.Add(time.AtMost(Target));
-        report.Add(memory.AtMost(Target));
-    }
-
-    private static async Task<string> BuildReleaseAsync(CancellationToken cancellation)
-    {
-        const string Script = """
-            mkdir -p "$1" && git archive -o "$1/source.tar" "$2" && tar -C "$1" -xf "$1/source.tar" &&
-            cp -rp samples/Replicas "$1/samples/" && cd "$1" &&
-            dotnet build samples/Replicas -c Release -v q --nologo -p:RunAnalyzers=false --disable-build-servers >&2
-            """;
-        string checkout = Path.Combine(ThisBuild.Artifacts, "bench", Release);
-        string program = Path.Combine(checkout, "artifacts", "bin", "Replicas", "release", "Replicas.dll");
-        string source = Path.Combine(Results.Checkout(), "samples", "Replicas", "Program.cs");
-        if (File.GetLastWriteTimeUtc(program) < File.GetLastWriteTimeUtc(source))
-        {
-            using Process build = Process.Start(new ProcessStartInfo("sh", ["-c", Script, "sh", checkout, Release])
-            {
-                WorkingDirectory = Results.Checkout(),
-                Environment = { ["CCR_ARTIFACTS"] = null },
-            })!;
-            await build.WaitForExitAsync(cancellation);
-            return build.ExitCode == 0 ? program : throw new InvalidOperationException($"{Release} cannot be built.");
-        }
-
-        return program;
+        report.Add(time.AtMost(TimeTarget));
+        report.Add(memory.AtMost(MemoryTarget));
     }
 
     private static async Task<(double Ms, double MiB)> MeasureAsync(

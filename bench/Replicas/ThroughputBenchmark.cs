@@ -6,7 +6,7 @@ using Ccr.Demo;
 
 namespace Ccr.Bench.Replicas;
 
-/// <summary>The same application with its log in the store and in a directory, in short turns.</summary>
+/// <summary>An application with its log in the store, against a directory or <see cref="OtherBuild"/>.</summary>
 /// <param name="hasService">True: the second database belongs to a service that is called over HTTP.</param>
 internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
 {
@@ -22,33 +22,35 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
+        string? before = await OtherBuild.BenchAsync();
+        string baseline = before is null ? "directory" : "before";
         await using ReplicaServers servers = await ReplicaServers.StartAsync();
         using LogScratch scratch = new();
         List<ChildProcess> all = [];
         try
         {
-            ChildProcess store = await StartAsync(servers, all, "store", null);
-            ChildProcess directory = await StartAsync(servers, all, "directory", scratch.Root);
+            ChildProcess store = await StartAsync(servers, all, "store", null, null);
+            ChildProcess other = await StartAsync(servers, all, baseline, before is null ? scratch.Root : null, before);
             await servers.RequireStoreAsync("store");
             await (hasService ? servers.RequireStoreAsync("store-depot", which: 1) : Task.CompletedTask);
             report.Progress($"{Name}: warming up");
-            await Task.WhenAll(RateAsync(store, WarmSeconds, 1), RateAsync(directory, WarmSeconds, 1));
-            foreach (int clients in (int[])[1, 8, 64])
+            await Task.WhenAll(RateAsync(store, WarmSeconds, 1), RateAsync(other, WarmSeconds, 1));
+            foreach (int clients in OtherBuild.IsShort ? [1, 64] : (int[])[1, 8, 64])
             {
                 report.Progress($"{Name}: {DbFigures.Clients(clients)}");
                 PairedFigure figure = new(
                     $"two {(hasService ? "services" : "databases")}, {DbFigures.Clients(clients)}", "a second",
-                    "directory");
+                    baseline);
                 double seconds = ReplicaServers.IsQuick ? WarmSeconds : clients > 8 ? 2 * TurnSeconds : TurnSeconds;
-                await WarmUpAsync(all, [store, directory], clients);
-                for (int pair = 0; pair < (ReplicaServers.IsQuick ? 1 : 21); pair++)
+                await WarmUpAsync(all, [store, other], clients);
+                for (int pair = 0; pair < (ReplicaServers.IsQuick ? 1 : OtherBuild.IsShort ? 11 : 21); pair++)
                 {
                     cancellation.ThrowIfCancellationRequested();
                     await figure.AddAsync(
-                        () => RateAsync(store, seconds, clients), () => RateAsync(directory, seconds, clients));
+                        () => RateAsync(store, seconds, clients), () => RateAsync(other, seconds, clients));
                 }
 
-                report.Add(figure.AtLeast(hasService ? 0.8 : 0.95));
+                report.Add(figure.AtLeast(before is not null ? 0.97 : hasService ? 0.8 : 0.95));
             }
         }
         finally
@@ -78,7 +80,7 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
 
     /// <summary>Returns the caller. Managers with a directory have fixed names and addresses.</summary>
     private async Task<ChildProcess> StartAsync(
-        ReplicaServers servers, List<ChildProcess> all, string name, string? directory)
+        ReplicaServers servers, List<ChildProcess> all, string name, string? directory, string? bench)
     {
         (string url, string manager) = ($"http://127.0.0.1:{KeptPort.Take()}/", $"127.0.0.1:{KeptPort.Take()}");
         string[] Only(params string[] settings) => directory is null ? [] : settings;
@@ -89,7 +91,7 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
             [
                 $"Ccr:Application={name}-depot", servers.Setting(1), $"Urls={url}",
                 .. Only($"Ccr:LogFolder={directory}/depot", $"Ccr:Listen={manager}"),
-            ]));
+            ], bench));
         }
 
         string[] second = hasService
@@ -99,7 +101,8 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
             ]
             : [servers.Setting(1)];
         all.Add(await ReplicaServers.StartReplicaAsync(
-            [$"Ccr:Application={name}", servers.Setting(0), .. second, .. Only($"Ccr:LogFolder={directory}/shop")]));
+            [$"Ccr:Application={name}", servers.Setting(0), .. second, .. Only($"Ccr:LogFolder={directory}/shop")],
+            bench));
         return all[^1];
     }
 }

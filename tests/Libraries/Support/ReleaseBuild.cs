@@ -1,0 +1,50 @@
+using System.Diagnostics;
+
+namespace Ccr.TestSupport;
+
+/// <summary>Programs of an earlier commit, built from the git history and kept in artifacts/releases.</summary>
+public static class ReleaseBuild
+{
+    /// <summary>The latest release.</summary>
+    public const string Last = "53056bd";
+
+    // Several groups share one build. The output goes to a file, because the compiler server would keep a pipe open.
+    private const string Script = """
+        commit=$1 copy=$2 project=$3 current=$4
+        git cat-file -e "$commit^{commit}" || exit 99
+        mkdir -p "$copy" && exec 9>"$copy/lock" && flock 9 && exec >>"$copy/build.log" 2>&1
+        [ -f "$copy/unpacked" ] || { git archive "$commit" | tar -x -C "$copy" && touch "$copy/unpacked"; }
+        sources=$commit$([ -z "$current" ] || cat "$project"/*.cs* | cksum)
+        [ "$(cat "$copy/$project/built")" != "$sources" ] || exit 0
+        [ -z "$current" ] || { rm -rf "${copy:?}/$project" && cp -r --parents "$project" "$copy"; }
+        cd "$copy"
+        CCR_ARTIFACTS=$PWD/artifacts dotnet build "$project" -c Release -v q --nologo -m:1 -nodeReuse:false \
+          -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -p:NuGetAudit=false 9>&-
+        echo "$sources" >"$project/built"
+        """;
+
+    /// <summary>Returns the path of a program's assembly.</summary>
+    /// <param name="commit">The release.</param>
+    /// <param name="project">The project's directory: "src/Node".</param>
+    /// <param name="assembly">The file that it builds.</param>
+    /// <param name="isCurrent">True: the program's current source, with the libraries of the release.</param>
+    public static async Task<string> OfAsync(string commit, string project, string assembly, bool isCurrent = false)
+    {
+        string copy = Path.Combine(ThisBuild.Artifacts, "releases", $"{commit}-checkout");
+        using Process shell = Process.Start(
+            new ProcessStartInfo("sh", ["-ec", Script, "sh", commit, copy, project, isCurrent ? "yes" : ""])
+            {
+                WorkingDirectory = ThisBuild.RepositoryRoot,
+            })!;
+        await shell.WaitForExitAsync();
+        if (shell.ExitCode != 0)
+        {
+            throw shell.ExitCode == 99
+                ? new MissingPrerequisiteException($"commit {commit} in the git history", "git fetch --unshallow")
+                : new InvalidOperationException(await File.ReadAllTextAsync(Path.Combine(copy, "build.log")));
+        }
+
+        string name = Path.GetFileNameWithoutExtension(Directory.GetFiles(Path.Combine(copy, project), "*.csproj")[0]);
+        return Path.Combine(copy, "artifacts", "bin", name, "release", assembly);
+    }
+}
