@@ -43,6 +43,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     public async Task StartAsync(CancellationToken cancellation)
     {
         Task<bool>[] reached = [];
+        StoreSurvey survey = Keep(new StoreSurvey(setup.Recovery, setup.Program));
         StoreChoice choice = StoreChoice.Of(setup.Store);
         if (setup.Settings.NodeFolder is { } node)
         {
@@ -53,7 +54,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         {
             Manager = new ManagerHost(setup, lifetime);
             await Manager.StartAsync(cancellation).ConfigureAwait(false);
-            reached = [.. setup.Databases.Values.Select(one => CheckAsync(one, cancellation))];
+            reached = [.. setup.Databases.Values.Select(one => CheckAsync(survey, one, cancellation))];
             await Task.WhenAll(reached).ConfigureAwait(false);
         }
 
@@ -61,7 +62,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         Client = Keep(Replica is not null
             ? CcrClient.Of(Replica, Layout.ManagerSocket, options)
             : await CcrClient.ConnectAsync(Layout.ManagerSocket, options, cancellation).ConfigureAwait(false));
-        reached = !IsEmbedded ? [.. setup.Databases.Values.Select(one => CheckAsync(one, cancellation))] : reached;
+        reached = IsEmbedded ? reached
+            : [.. setup.Databases.Values.Select(one => CheckAsync(survey, one, cancellation))];
         await Task.WhenAll(setup.Databases.Values.Select(one => RegisterAsync(one, cancellation)))
             .ConfigureAwait(false);
         CcrTransactionsOptions scopes = setup.Code.Scopes;
@@ -70,6 +72,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, TimeProvider.System));
         await Task.WhenAll(setup.Databases.Keys.Zip(reached, (one, app) => CheckRecoveryAsync(one, app, cancellation)))
             .ConfigureAwait(false);
+        await survey.DisposeAsync().ConfigureAwait(false);
         if (lifetime is null)
         {
             Keep(new SignalDrain(Client));
@@ -132,13 +135,13 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
 
     /// <summary>The manager only warns of these; a program that can never commit should not start.</summary>
     /// <returns>True when the application can reach the database.</returns>
-    private async Task<bool> CheckAsync(XaDatabase database, CancellationToken cancellation)
+    private async Task<bool> CheckAsync(StoreSurvey survey, XaDatabase database, CancellationToken cancellation)
     {
         using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         enough.CancelAfter(DatabaseLimits.Patience);
         try
         {
-            DbConnection connection = await database.Source.OpenConnectionAsync(enough.Token).ConfigureAwait(false);
+            DbConnection connection = await ConnectAsync(survey, database, enough.Token).ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
                 IReadOnlyList<RegistrationFinding> findings = !IsEmbedded ? [] : await database.Dialect
@@ -157,6 +160,23 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             // It is down, or a migration is yet to make it. The manager has said so, and checks it when it is there.
             cancellation.ThrowIfCancellationRequested();
             return false;
+        }
+    }
+
+    /// <summary>
+    /// Npgsql loads a database's types when a data source is first opened, and a migration may still add some. So the
+    /// application's data source is only opened where recovery's settings fail.
+    /// </summary>
+    private static async Task<DbConnection> ConnectAsync(
+        StoreSurvey survey, XaDatabase database, CancellationToken cancellation)
+    {
+        try
+        {
+            return await survey.ConnectAsync(database.Name, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e))
+        {
+            return await database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
         }
     }
 
