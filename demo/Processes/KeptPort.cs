@@ -12,6 +12,7 @@ namespace Ccr.Demo;
 internal static class KeptPort
 {
     private const int Lowest = 10_000;
+    private const int End = 26_400; // the stored data of releases names ports above it
     private const int FewestToChooseFrom = 1_000;
     private const int FirstOfConnectionsByDefault = 32_768;
     private const string RangeOfConnections = "/proc/sys/net/ipv4/ip_local_port_range";
@@ -19,8 +20,8 @@ internal static class KeptPort
 
     /// <summary>One that nobody listens at, kept for this process.</summary>
     public static int Take() => Take(
-        Lowest, File.Exists(RangeOfConnections) ? EndBefore(File.ReadAllText(RangeOfConnections))
-            : FirstOfConnectionsByDefault);
+        Lowest,
+        File.Exists(RangeOfConnections) ? Math.Min(End, EndBefore(File.ReadAllText(RangeOfConnections))) : End);
 
     /// <summary>
     /// The end of the ports to choose from, where the system gives those of this range ("FIRST LAST") to connections.

@@ -83,6 +83,9 @@ internal enum SlotStatus
 internal sealed record SlotEntry(ManagerIdentity Identity, SlotStatus Status, string Tag)
 {
     public string Node => Identity.Node.Value;
+
+    /// <summary>False where this process must not use the addresses in the slot's state.</summary>
+    public bool IsTrusted { get; init; } = true;
 }
 
 /// <summary>A slot that this process has taken. Disposing of it releases it.</summary>

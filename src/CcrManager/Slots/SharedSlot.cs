@@ -44,7 +44,7 @@ internal abstract class SharedSlot : ISlot, IBatchStore, INodeState
 
     /// <summary>The application's other slots that have an owner. A hint that does not wait.</summary>
     public IEnumerable<ManagerIdentity> Owners => _store.Seen
-        .Where(one => one.Status is SlotStatus.Taken or SlotStatus.Overdue && one.Node != Node)
+        .Where(one => one is { IsTrusted: true, Status: SlotStatus.Taken or SlotStatus.Overdue } && one.Node != Node)
         .Select(one => one.Identity);
 
     protected bool IsReleased => Volatile.Read(ref _isReleased) != 0;

@@ -15,10 +15,16 @@ using ActivityListener listener = new()
 };
 ActivitySource.AddActivityListener(listener);
 
-await using CcrRuntime ccr = await CcrRuntime.StartAsync(
-    ccr => ccr.UseConfiguration(new ConfigurationBuilder().AddCommandLine(args).Build()));
+IConfigurationRoot settings = new ConfigurationBuilder().AddCommandLine(args).Build();
+await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr =>
+{
+    ccr.UseConfiguration(settings);
+#if CLUSTER
+    _ = settings["Etcd"] is { } etcd ? ccr.UseCluster(etcd, cluster => cluster.LeaseMs = 3_000) : ccr;
+#endif
+});
 Console.WriteLine(ccr.NodeFolder);
-if (new ConfigurationBuilder().AddCommandLine(args).Build() is var settings && settings["Replica"] is { } mode)
+if (settings["Replica"] is { } mode)
 {
     await new Replica(ccr, settings, mode, () => decider).RunAsync();
     return;

@@ -9,6 +9,9 @@ public abstract class NodeTest(ITestOutputHelper output) : EtcdTest(output)
 
     private readonly List<ServiceProcess> _processes = [];
 
+    /// <summary>The nodes that run another build of ccr-node.</summary>
+    internal Dictionary<string, string> Programs { get; } = [];
+
     public override Task DisposeAsync()
     {
         _processes.ForEach(process => process.Dispose());
@@ -17,8 +20,9 @@ public abstract class NodeTest(ITestOutputHelper output) : EtcdTest(output)
 
     internal ServiceProcess Run(string node, string? failpoint, params string[] arguments)
     {
+        string program = Programs.GetValueOrDefault(node) ?? ThisBuild.OutputOf("Ccr.Node", "ccr-node.dll");
         _processes.Add(ServiceProcess.Start(
-            ["dotnet", ThisBuild.OutputOf("Ccr.Node", "ccr-node.dll"), .. arguments], failpoint, OutputOf(node)));
+            ["dotnet", program, .. arguments], failpoint, OutputOf(node)));
         return _processes[^1];
     }
 

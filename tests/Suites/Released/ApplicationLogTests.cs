@@ -8,6 +8,7 @@ namespace Ccr.Released.Tests;
 /// decision is in the database orders, and for by-log it is in the log. Both are still prepared in stock. The sale of
 /// undecided is prepared in both databases, and its log has no decision.
 /// </summary>
+[Collection(nameof(CcrRuntime))]
 [Trait("Category", "Long")]
 [Needs("xz /usr/lib/postgresql/15/bin/postgres")]
 public sealed class ApplicationLogTests : IDisposable
@@ -44,7 +45,7 @@ public sealed class ApplicationLogTests : IDisposable
 
     public void Dispose() => _scratch.Delete(recursive: true);
 
-    private static async Task SellAsync(CcrRuntime ccr)
+    internal static async Task SellAsync(CcrRuntime ccr)
     {
         using TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled);
         foreach (string database in new[] { "orders", "stock" })

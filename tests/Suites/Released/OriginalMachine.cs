@@ -4,13 +4,12 @@ using Ccr.Demo;
 namespace Ccr.Released.Tests;
 
 /// <summary>
-/// An archive of release 2f236be at the paths and ports that its files name. Its programs run in private user, mount
+/// An archive of a release at the paths and ports that its files name. Its programs run in private user, mount
 /// and network namespaces, where a scratch directory is /var/tmp. So the data is opened unchanged, by any user and in
 /// parallel with other tests.
 /// </summary>
 internal sealed class OriginalMachine : IDisposable
 {
-    private const string Top = "ccr-released-2f236be";
     private const string Setup = """
         mount --bind "$1" "$2/programs" && mount --rbind "$2" /var/tmp && ip link set lo up && echo ready && exec cat
         """;
@@ -25,17 +24,18 @@ internal sealed class OriginalMachine : IDisposable
 
     private readonly DirectoryInfo _scratch = TestFolder.Create();
     private readonly List<ServiceProcess> _processes = [];
-    private readonly string _archive;
+    private readonly string _archive, _top;
 
-    private OriginalMachine(string archive) => _archive = archive;
+    private OriginalMachine(string archive, string release) => (_archive, _top) = (archive, $"ccr-released-{release}");
 
-    internal static async Task<OriginalMachine> UnpackAsync(string archive)
+    internal static async Task<OriginalMachine> UnpackAsync(string archive, string release = "2f236be")
     {
-        OriginalMachine machine = new(archive);
+        OriginalMachine machine = new(archive, release);
         try
         {
-            await Archive.UnpackAsync(archive, machine._scratch.CreateSubdirectory(Top).FullName);
-            await File.WriteAllTextAsync(machine.PathOf("node.json"), "{}");
+            await Archive.UnpackAsync(archive, machine._scratch.CreateSubdirectory(machine._top).FullName, release);
+            string settings = machine.PathOf("node.json");
+            await File.AppendAllTextAsync(settings, File.Exists(settings) ? "" : "{}");
             machine._scratch.CreateSubdirectory("programs");
             ServiceProcess holder = machine.Launch(
                 "env", "PATH=/usr/bin:/bin:/usr/sbin:/sbin", "unshare", "--map-root-user", "--mount", "--net",
@@ -51,14 +51,17 @@ internal sealed class OriginalMachine : IDisposable
     }
 
     /// <summary>The path of a file of the archive, outside the namespaces.</summary>
-    internal string PathOf(string name) => Path.Combine(_scratch.FullName, Top, _archive, name);
+    internal string PathOf(string name) => Path.Combine(_scratch.FullName, _top, _archive, name);
 
     /// <summary>Starts ccrctl or ccr-node in the namespaces, in the archive's directory.</summary>
-    internal ServiceProcess Start(string program, params string[] arguments) => Launch(
+    internal ServiceProcess Start(string program, params string[] arguments) =>
+        Run([Environment.ProcessPath!, $"/var/tmp/programs/{program}.dll", .. arguments]);
+
+    /// <summary>The same for any command.</summary>
+    internal ServiceProcess Run(string[] command) => Launch(
     [
         "nsenter", "--user", "--mount", "--net", "--preserve-credentials", "--target", $"{_processes[0].Id}",
-        "env", "-u", "TMPDIR", "-C", $"/var/tmp/{Top}/{_archive}", Environment.ProcessPath!,
-        $"/var/tmp/programs/{program}.dll", .. arguments,
+        "env", "-u", "TMPDIR", "-C", $"/var/tmp/{_top}/{_archive}", .. command,
     ]);
 
     /// <summary>Starts a node with the archive's other nodes as its peers.</summary>

@@ -69,7 +69,8 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
                 : row.Status != SlotRow.Taken ? SlotStatus.Unfinished
                 : Heartbeat.Seen.IsOverdue(row) ? SlotStatus.Overdue
                 : SlotStatus.Taken,
-            row.Owner));
+            row.Owner)
+        { IsTrusted = row.IsUsable });
 
     public IEnumerable<string> Abandoned => Heartbeat.Seen.Rows.Where(IsDue).Select(row => row.Node);
 

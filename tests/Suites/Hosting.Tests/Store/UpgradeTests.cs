@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
@@ -12,22 +11,6 @@ namespace Ccr.Hosting.Tests;
 [Trait("Category", "Long")]
 public sealed class UpgradeTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
-    private const string Release = "2f236be";
-
-    // The output goes to a file, because the compiler server would keep a pipe open.
-    private const string Build = """
-        mkdir -p "$2/worker" && exec >"$2/build.log" 2>&1
-        sources=$(cat tests/Programs/HostingWorker/*.cs | cksum)
-        [ "$(cat "$2/built")" != "$sources" ] || exit 0
-        git archive "$1" -- . ':!tests' ':!bench' ':!docs' ':!samples' | tar -x -C "$2"
-        cp tests/Programs/HostingWorker/*.cs "$2/worker"
-        sed 's|\.\./\.\./\.\./|../|' tests/Programs/HostingWorker/*.csproj >"$2/worker/worker.csproj"
-        cd "$2"
-        CCR_ARTIFACTS=$PWD/artifacts "$3" build worker -c Release -v q --nologo -m:1 -nodeReuse:false \
-          -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -p:NuGetAudit=false
-        echo "$sources" >built
-        """;
-
     [Fact]
     public async Task The_directory_logs_of_dead_processes_are_recovered_and_no_other()
     {
@@ -94,9 +77,9 @@ public sealed class UpgradeTests(Servers servers, ITestOutputHelper output) : Re
 
     [Fact]
     [Needs("git")]
-    public async Task Replicas_of_the_last_release_are_replaced_one_by_one_under_load()
+    public async Task Replicas_with_log_directories_are_replaced_one_by_one_under_load()
     {
-        string[] released = await BuildReleasedWorkerAsync();
+        string[] released = await Worker.CommandOfAsync("2f236be");
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         string[] settings = [.. DefaultsOf(orders, stock), "Replica=load"];
         Ledger ledger = new(orders, stock);
@@ -169,29 +152,5 @@ public sealed class UpgradeTests(Servers servers, ITestOutputHelper output) : Re
         await RecoveredAsync(orders, stock);
         await AssertEndedAsync(1, isThere: true, orders, stock);
         Assert.Empty(Directory.GetFileSystemEntries(Folder));
-    }
-
-    /// <summary>Today's worker with the libraries of the release. It is kept in artifacts/releases.</summary>
-    private static async Task<string[]> BuildReleasedWorkerAsync()
-    {
-        string directory = Path.Combine(ThisBuild.Artifacts, "releases", $"{Release}-worker");
-        if (await RunAsync("git cat-file -e \"$1^{commit}\"") != 0)
-        {
-            throw new MissingPrerequisiteException($"commit {Release} in the git history", "git fetch --unshallow");
-        }
-
-        Assert.True(await RunAsync(Build) == 0, await File.ReadAllTextAsync(Path.Combine(directory, "build.log")));
-        return ["dotnet", Path.Combine(directory, "artifacts/bin/worker/release/Ccr.HostingWorker.dll")];
-
-        async Task<int> RunAsync(string script)
-        {
-            using Process shell = Process.Start(
-                new ProcessStartInfo("sh", ["-ec", script, "sh", Release, directory, Environment.ProcessPath!])
-                {
-                    WorkingDirectory = ThisBuild.RepositoryRoot,
-                })!;
-            await shell.WaitForExitAsync();
-            return shell.ExitCode;
-        }
     }
 }

@@ -19,6 +19,10 @@ public sealed class Worker : IAsyncDisposable
 
     public static string[] Command => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.HostingWorker.dll")];
 
+    /// <summary>The same program with the libraries of a release.</summary>
+    public static async Task<string[]> CommandOfAsync(string release) =>
+        ["dotnet", await ReleaseBuild.OfAsync(release, "tests/Programs/HostingWorker", "Ccr.HostingWorker.dll", true)];
+
     public static Task<Worker> StartAsync(
         IEnumerable<string> settings, params (string Name, string Value)[] environment) =>
         RunAsync([.. Command, .. settings], environment);
