@@ -22,6 +22,7 @@ public static class CcrServiceCollectionExtensions
         if (services.FirstOrDefault(one => one.ServiceType == typeof(CcrBuilder))?.ImplementationInstance
             is not CcrBuilder builder)
         {
+            StartupWarmup.Begin();
             services.AddSingleton(builder = new CcrBuilder());
             AddParts(services);
         }

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using Ccr.Client;
 
 namespace Ccr.Artemis;
 

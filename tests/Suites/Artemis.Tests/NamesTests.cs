@@ -1,5 +1,6 @@
 using System.Runtime;
 using System.Text.Json;
+using Ccr.Client;
 
 namespace Ccr.Artemis.Tests;
 
@@ -29,7 +30,7 @@ public sealed class NamesTests
     {
         long before = JitInfo.GetCompiledMethodCount(currentThread: true);
 
-        JitWarmup.CompileAll(CancellationToken.None);
+        JitWarmup.CompileAll(typeof(BackupServer).Assembly, CancellationToken.None);
 
         // The code of doors and parts alone, which these tests do not run, has more methods than this.
         Assert.InRange(JitInfo.GetCompiledMethodCount(currentThread: true) - before, 200, long.MaxValue);

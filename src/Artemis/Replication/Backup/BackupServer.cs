@@ -214,7 +214,7 @@ public sealed class BackupServer : IAsyncDisposable
             _keepingDoor ??= KeepDoorAsync(options);
         }
 
-        JitWarmup.CompileAll(_stopping.Token);
+        JitWarmup.CompileAll(typeof(BackupServer).Assembly, _stopping.Token);
     }
 
     /// <summary>

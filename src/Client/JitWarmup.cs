@@ -2,24 +2,24 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace Ccr.Artemis;
+namespace Ccr.Client;
 
 /// <summary>
-/// Compiles code ahead of its first use, when a backup stands by or a door process starts. A failover would otherwise
-/// spend most of its time in the JIT compiler while clients wait. It does nothing in native code.
+/// Compiles code ahead of its first use. An application's start and an ARTEMIS failover would otherwise spend most of
+/// their time in the JIT compiler. It does nothing in native code.
 /// </summary>
 internal static class JitWarmup
 {
     private const BindingFlags All = BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic
         | BindingFlags.Instance | BindingFlags.Static;
 
-    /// <summary>Compiles this whole assembly.</summary>
+    /// <summary>Compiles a whole assembly.</summary>
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "What was trimmed away is not run either.")]
-    internal static void CompileAll(CancellationToken cancellation)
+    internal static void CompileAll(Assembly assembly, CancellationToken cancellation)
     {
         if (RuntimeFeature.IsDynamicCodeCompiled)
         {
-            Compile(typeof(JitWarmup).Assembly.GetTypes().Where(type => !type.IsNested), cancellation);
+            Compile(assembly.GetTypes().Where(type => !type.IsNested), cancellation);
         }
     }
 
