@@ -41,13 +41,13 @@ internal sealed class ReplicaNetwork : IServiceNetwork
     public bool IsDrained { get; set; }
 
     /// <inheritdoc/>
-    public bool HasStore { get; set; }
+    public bool HasStore => Host is not null;
+
+    /// <summary>Null where the program never runs without its manager.</summary>
+    public IManagerHost? Host { get; set; }
 
     /// <inheritdoc/>
     public Func<NodeLayout> Layout { get; set; } = null!;
-
-    /// <inheritdoc cref="IManagerHost.PrepareAsync"/>
-    public Func<bool, CancellationToken, ValueTask> Prepare { get; set; } = static (_, _) => default;
 
     /// <inheritdoc/>
     public IPAddress ListenAddress { get; set; } = IPAddress.Loopback;
@@ -88,7 +88,7 @@ internal sealed class ReplicaNetwork : IServiceNetwork
     /// <inheritdoc/>
     public async Task<string?> IntroduceAsync(bool isUrgent, CancellationToken cancellation)
     {
-        await Prepare(isUrgent, cancellation).ConfigureAwait(false);
+        await (Host?.PrepareAsync(isUrgent, cancellation).AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
 
         // A request can arrive a moment before the store has this replica's addresses.
         for (long since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < IntroductionWait;)

@@ -77,12 +77,7 @@ internal static class StoreCheck
                     one.Owner.Slot is null ? "Its log is not in this store."
                         : $"It belongs to {one.Owner.Slot.Row.Node}, whose replica is {one.Owner.Liveness}."));
             Branch[] own = [.. here.Where(one => slots.Any(slot => one.IsOf(slot.Slot)))];
-            findings.Read(ReadingNames.DatabaseUp, name, 1);
-            findings.Read(ReadingNames.Prepared, name, own.Length);
-            findings.Read(ReadingNames.PreparedAgeMs, name, own.Select(one => one.AgeMs).DefaultIfEmpty().Max());
-            findings.Read(ReadingNames.Orphaned, name, old[false].Count());
-            findings.AddBranches(ProblemKinds.PreparedBranches, name, [.. old[true]]);
-            findings.AddBranches(ProblemKinds.OrphanedBranches, name, [.. old[false]]);
+            DatabaseHealth.AddPrepared(findings, name, [.. own.Select(one => one.AgeMs)], old);
         }
     }
 

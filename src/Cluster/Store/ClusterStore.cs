@@ -12,6 +12,8 @@ namespace Ccr.Clustering;
 /// <summary>The slots of a cluster in etcd (ADR 0027), as one process uses them.</summary>
 internal sealed partial class ClusterStore : ISlotStore, IHealthSource
 {
+    private const int DoublingsMax = 11;
+
     /// <summary>A node that lacks a database of the lost one leaves the others this much time.</summary>
     private static readonly TimeSpan OthersFirst = TimeSpan.FromMilliseconds(500);
 
@@ -238,9 +240,10 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
     /// <summary>A deputy that lacks a database gives others a turn. Each turn is twice as long as the last.</summary>
     private void PassOnIfIncomplete(ClusterSlot slot)
     {
-        int turns = slot.Record.Takeovers.Reverse().Skip(1).TakeWhile(one => one.Reason != Started).Take(11).Count();
+        int turns = slot.Record.Takeovers.Reverse().Skip(1).TakeWhile(one => one.Reason != Started).Count();
         if (!slot.IsOwn && _held.TryGetValue(slot, out long since)
-            && Cluster.Time.GetElapsedTime(since) > FirstTurn * (1 << turns) && slot.Missing is [string missing, ..])
+            && Cluster.Time.GetElapsedTime(since) > FirstTurn * (1 << Math.Min(turns, DoublingsMax))
+            && slot.Missing is [string missing, ..])
         {
             slot.Lose($"{Member.Name} passes {slot.Node} on, because it lacks the database {missing}.");
         }

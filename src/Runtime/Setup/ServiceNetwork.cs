@@ -54,10 +54,8 @@ internal static class ServiceNetwork
     {
         if (setup.Network is { } network)
         {
-            network.HasStore = parts.Replica is not null;
+            network.Host = parts.Replica;
             network.Layout = () => parts.Layout;
-            network.Prepare = (isNeeded, cancellation) =>
-                parts.Replica?.PrepareAsync(isNeeded, cancellation) ?? default;
             network.HasStarted = () => lifetime?.ApplicationStarted.IsCancellationRequested ?? true;
             network.IsUnavailable = () => lifetime?.ApplicationStopping.IsCancellationRequested == true
                 || parts.Replica?.WhyUnavailable is not null;

@@ -24,6 +24,18 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
             ProblemKinds.DatabaseUnreachable, HealthLevel.Critical, name, cause, findings.Ccrctl("orphans")));
     }
 
+    /// <summary>Records a database that was read. The key of an old branch says whether its manager runs.</summary>
+    public static void AddPrepared(
+        HealthFindings findings, string name, long[] ownAgesMs, ILookup<bool, (string, long, string)> old)
+    {
+        findings.Read(ReadingNames.DatabaseUp, name, 1);
+        findings.Read(ReadingNames.Prepared, name, ownAgesMs.Length);
+        findings.Read(ReadingNames.PreparedAgeMs, name, ownAgesMs.Length == 0 ? 0 : ownAgesMs.Max());
+        findings.Read(ReadingNames.Orphaned, name, old[false].Count());
+        findings.AddBranches(ProblemKinds.PreparedBranches, name, [.. old[true]]);
+        findings.AddBranches(ProblemKinds.OrphanedBranches, name, [.. old[false]]);
+    }
+
     public static string NoAnswer(string name, string why) => $"The database {name} does not answer: {why}";
 
     /// <summary>A dead process has left nothing in a database that it never used.</summary>
@@ -60,17 +72,9 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
     {
         // The process's own manager reports the branches of others.
         List<AgedBranch> old = all.FindAll(one => one.AgeMs >= HealthLimits.PreparedMs && (one.IsOwn || !isAdopted));
-        findings.Read(ReadingNames.DatabaseUp, name, 1);
-        findings.Read(ReadingNames.Prepared, name, all.Count(one => one.IsOwn));
-        findings.Read(ReadingNames.PreparedAgeMs, name, all.Count == 0 ? 0 : all.Max(one => one.IsOwn ? one.AgeMs : 0));
-        findings.Read(ReadingNames.Orphaned, name, old.Count(one => !one.IsOwn));
-        foreach (IGrouping<string, AgedBranch> kind in
-            old.GroupBy(one => one.IsOwn ? ProblemKinds.PreparedBranches : ProblemKinds.OrphanedBranches))
-        {
-            findings.AddBranches(
-                kind.Key, name,
-                [.. kind.Select(one => (one.Branch.NativeName, one.AgeMs, Why(one.Branch, one.IsOwn)))]);
-        }
+        AddPrepared(
+            findings, name, [.. all.Where(one => one.IsOwn).Select(one => one.AgeMs)],
+            old.ToLookup(one => one.IsOwn, one => (one.Branch.NativeName, one.AgeMs, Why(one.Branch, one.IsOwn))));
     }
 
     private static string Why(PreparedBranch branch, bool isOwn) =>
