@@ -18,13 +18,14 @@ public sealed class StoredMachineTests
         foreach ((string node, int port, string file, string value) in
             new[] { ("osaka", 26491, "bob", "80"), ("tokyo", 26481, "alice", "70") })
         {
-            string Read() => File.ReadAllText(machine.PathOf($"{node}/files/{file}")).Trim();
-            Assert.NotEqual(value, Read());
+            // Not with File, whose lock would conflict with that of the file Server.
+            async Task<bool> IsCommittedAsync() => await Record.ExceptionAsync(
+                () => Archive.RunAsync("grep", "-qx", value, machine.PathOf($"{node}/files/{file}"))) is null;
+            Assert.False(await IsCommittedAsync());
             ServiceProcess process = machine.Start(
                 "ccr-node", "--config", "node.json", "--node", node, "--data", node, $"--listen=127.0.0.1:{port}",
                 "--cluster", $"{StoredSlotsTests.EtcdUrl}/released");
-            await Until.TrueAsync(
-                () => Task.FromResult(Read() == value), () => machine.OutputOf(process), Wait.Limit * 4);
+            await Until.TrueAsync(IsCommittedAsync, () => machine.OutputOf(process), Wait.Limit * 4);
         }
     }
 
