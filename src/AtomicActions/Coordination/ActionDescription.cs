@@ -30,7 +30,9 @@ internal static class ActionDescription
             },
             [.. branches.Locals.Select(b => b.Status()), .. branches.Remotes.Select(b => b.Status())],
             [.. coordinator.Damages],
-            Note(coordinator));
+            coordinator is { Phase: ActionPhase.Committing, Up: null } && !isDurable
+                ? "Waits for the log store. It can still be rolled back."
+                : Note(coordinator));
     }
 
     /// <summary>In a sentence what it waits for, or why it ends as it does.</summary>

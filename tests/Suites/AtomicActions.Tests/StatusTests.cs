@@ -111,6 +111,24 @@ public sealed class StatusTests
     }
 
     [Fact]
+    public void A_decision_is_not_called_committed_before_it_is_durable()
+    {
+        var cluster = new Cluster(null, "tokyo", "osaka");
+        var client = new FakeClient(cluster["tokyo"]);
+        client.Open("tokyo.files", "osaka.files");
+        cluster.Run();
+        cluster.HoldForce = node => node == cluster["tokyo"];
+        cluster["tokyo"].Lane.DurableTo = 0;
+        client.Close();
+        cluster.Run();
+
+        ActionStatus waiting = Assert.Single(cluster["tokyo"].Lane.Stuck(0, 10, out _));
+
+        Assert.Equal(Outcome.Active, waiting.Outcome);
+        Assert.StartsWith("Waits for the log store", waiting.Note, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void AConfirmThatNeverComesIsNamed()
     {
         var cluster = new Cluster(null, "tokyo", "osaka");
