@@ -135,7 +135,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     {
         try
         {
-            return _store.Table.Find(node.Value, _closing.Token)?.State.GetValueOrDefault(name) is { } value
+            return _store.Table.Find(node.Value, _closing.Token) is { } row && _store.WasWrittenHere(row)
+                && row.State.GetValueOrDefault(name) is { } value
                 ? Convert.FromBase64String(value)
                 : null;
         }

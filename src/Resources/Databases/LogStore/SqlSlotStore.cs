@@ -70,7 +70,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
                 : Heartbeat.Seen.IsOverdue(row) ? SlotStatus.Overdue
                 : SlotStatus.Taken,
             row.Owner)
-        { IsTrusted = row.IsUsable });
+        { IsTrusted = WasWrittenHere(row) });
 
     public IEnumerable<string> Abandoned => Heartbeat.Seen.Rows.Where(IsDue).Select(row => row.Node);
 
@@ -149,6 +149,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
         return slot;
     }
+
+    /// <summary>False for a row that was copied with the store. Its addresses lead to the original.</summary>
+    public bool WasWrittenHere(SlotRow row) => row.IsUsable && Fingerprint.AreSame(row.Origin, Table.Origin);
 
     public void AskForOwner(string node)
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ccr.CcrManager;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Npgsql;
@@ -82,6 +83,25 @@ public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : S
                 return store.Problems.Any(one => one.Kind == Enum.Parse<StoreProblemKind>(kind));
             },
             "it is reported");
+    }
+
+    [Fact]
+    public async Task The_addresses_in_a_copied_slot_are_not_used()
+    {
+        Db original = await DatabaseAsync("orders"), clone = await DatabaseAsync("orders");
+        Owner production = await ClaimAsync(StoreIn(original));
+        production.State.Write("address", "production"u8);
+        await StoreIn(clone).Heartbeat.First;
+        string rows = await original.AskAsync("SELECT json_agg(one)::text FROM ccr.slots one");
+        await clone.AskAsync($"INSERT INTO ccr.slots SELECT * FROM json_populate_recordset(NULL::ccr.slots, '{rows}')");
+
+        SharedSlot sibling = (SharedSlot)(await ClaimAsync(StoreIn(original))).Slot;
+        SharedSlot staging = (SharedSlot)(await ClaimAsync(StoreIn(clone))).Slot;
+
+        Assert.Equal([production.Log.Self], sibling.Owners);
+        Assert.NotNull(sibling.ReadStateOf(production.Log.Self.Node, "address"));
+        Assert.Empty(staging.Owners);
+        Assert.Null(staging.ReadStateOf(production.Log.Self.Node, "address"));
     }
 
     [Fact]
