@@ -45,8 +45,10 @@ public sealed class ReplicationTests(Servers servers, ITestOutputHelper output) 
                 async () => await primary.ScalarAsync($"SELECT count({endedBy}(pid)) {Waiting}") != "0", "it waits");
         }
 
+        // The manager takes advisory locks too, so the sale must also have reached its commit.
         await Until.TrueAsync(
-            async () => sale.IsCompleted || await IsCheckingAsync(primary), "it has ended, or is being checked");
+            async () => sale.IsCompleted || (await both[1].HasPreparedAsync() && await IsCheckingAsync(primary)),
+            "it has ended, or is being checked");
         await standby.FailOverAsync();
         Exception? failure = await Record.ExceptionAsync(() => sale);
 
