@@ -161,6 +161,30 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
         await Until.TrueAsync(() => Seen.Lines("Adopted: shop-r2").Length > 0, "the takeover is logged");
     }
 
+    [Fact]
+    [Needs("etcd etcdctl")]
+    public async Task In_etcd_too_any_replica_finds_a_late_branch_of_a_free_slot()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        using Demo.LocalEtcd etcd = new(1);
+        await etcd.StartAsync();
+        string[] settings = [.. DefaultsOf(orders, stock), InLog, $"Etcd={etcd.Urls}"];
+        Task<CcrRuntime> JoinAsync() => CcrRuntime.StartAsync(
+            ccr => ccr.UseConfiguration(Configuration(settings)).UseLoggerFactory(Seen).UseCluster(etcd.Urls));
+        await using CcrRuntime first = await JoinAsync();
+        await using Worker killed = await StartProcessAsync(settings, failpoint: BeforeDecision);
+        await first.DisposeAsync();
+        killed.Write(1, orders, stock);
+        await killed.ExitCodeAsync();
+        await PreparedAsync(orders, stock);
+        etcd.Ctl("put", "/ccr/default/lease/shop-r2", "free"); // as if its branches had come after that
+
+        await using CcrRuntime next = await JoinAsync();
+
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(1, isThere: false, orders, stock);
+    }
+
     /// <summary>Under load one replica is paused and wakes up, and another one is killed.</summary>
     [Theory]
     [InlineData(false, true)]
