@@ -40,7 +40,8 @@ public static class CcrServiceCollectionExtensions
             return new CcrRuntime(
                 new CcrSetup(
                     code, provider.GetService<IConfiguration>(), provider.GetService<ILoggerFactory>(),
-                    provider.GetService<IHostEnvironment>()?.ApplicationName) { Container = provider },
+                    provider.GetService<IHostEnvironment>()?.ApplicationName)
+                { Container = provider },
                 provider.GetService<IHostApplicationLifetime>());
         });
         services.AddHostedService<CcrLifetime>();
