@@ -1,3 +1,4 @@
+using System.Reflection;
 using Ccr.Contract.Support;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -20,6 +21,20 @@ public sealed class TypedSettingsTests : IDisposable
     [InlineData(""" "Host": 7400 """, 2, "write a host name")]
     public async Task A_file_is_read_as_meant_or_rejected(string json, int code, string expected) =>
         Assert.Contains(expected, await CheckAsync(json, code));
+
+    [Fact]
+    public void An_applications_null_keeps_the_default()
+    {
+        const BindingFlags Any = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+        IConfiguration typed =
+            new ConfigurationBuilder().AddInMemoryCollection([new("Ccr:RecoveryTimeoutMs", null)]).Build();
+        using ServiceProvider services =
+            new ServiceCollection().AddCcr(ccr => ccr.UseConfiguration(typed)).BuildServiceProvider();
+
+        Assert.Equal(20_000, "Setup.Settings.RecoveryTimeoutMs".Split('.').Aggregate(
+            (object)services.GetRequiredService<CcrRuntime>(),
+            (owner, name) => owner.GetType().GetProperty(name, Any)!.GetValue(owner)!));
+    }
 
     [Fact]
     public void An_applications_cluster_is_no_single_word()
