@@ -33,7 +33,7 @@ internal sealed class RunAttempt(RunAttempt? previous)
 
     public RunAttempt? Previous => previous;
 
-    /// <summary>The contexts (by ID) and entities (by reference) that were changed, with their values if known.</summary>
+    /// <summary>The changed contexts (by ID) and entities (by reference), with their values if known.</summary>
     public ConcurrentDictionary<object, object?[]?> Saved =>
         LazyInitializer.EnsureInitialized(ref _saved, static () => new(1, 4, SavedComparer.Instance));
 
