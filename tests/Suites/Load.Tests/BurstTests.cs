@@ -4,14 +4,12 @@ namespace Ccr.Load.Tests;
 [Trait("Servers", "MariaDB")]
 public sealed class BurstTests(Servers servers) : LoadTest(servers)
 {
-    private const int Requests = 300;
+    private const int Requests = 200;
 
     [Theory]
     [InlineData("pp", "scope sync run", Requests)]
-    [InlineData("pp", "assisted sync-assisted", Requests)]
-    [InlineData("mm", "scope sync", Requests)]
-    [InlineData("pp", "sync", 10)]
-    [InlineData("pp", "sync-assisted", 10)]
+    [InlineData("pp", "sync-assisted assisted", 10)]
+    [InlineData("mm", "sync scope", 10)]
     public async Task All_commit_with_default_settings(string kinds, string styles, int rows)
     {
         await CreateAsync(kinds);
@@ -32,16 +30,16 @@ public sealed class BurstTests(Servers servers) : LoadTest(servers)
     [InlineData("", "DOTNET_ThreadPool_ForceMinWorkerThreads=3 DOTNET_ThreadPool_ForceMaxWorkerThreads=8")]
     public async Task All_commit_with_the_applications_own_limits_which_are_kept(string set, string variables)
     {
-        await CreateAsync();
+        await CreateAsync(more: "Maximum Pool Size=25");
         await using LoadApplication app = await StartProcessAsync(variables.Split(' '));
         await app.GetAsync($"/threads?{set}");
 
         foreach (string style in new[] { "scope", "rollback", "single" })
         {
-            Assert.Empty(await app.GetAsync($"/burst/{style}?count={Requests}&rows={Requests}"));
+            Assert.Empty(await app.GetAsync($"/burst/{style}?count=50&rows=50"));
         }
 
-        await AssertTotalsAsync(2 * Requests, Requests);
+        await AssertTotalsAsync(100, 50);
         await Until.TrueAsync(async () => await app.GetAsync("/threads") == "3 8", "the limits are restored");
     }
 

@@ -65,7 +65,11 @@ public sealed class DeadlockTests(Servers servers) : LoadTest(servers)
         await Banks[1].AskAsync($"ALTER USER {Banks[1].Own} {limit} 20");
         await StartAsync();
         Func<Task> all = Barrier(10), both = Barrier(2);
-        await AllAsync(10, n => ScopeAsync(() => AddEverywhereAsync(n, first: 1, all)));
+        await AllAsync(10, n => ScopeAsync(async () =>
+        {
+            await AddAsync("stock", n); // one database, so that the detector has no reason to connect yet
+            await all();
+        }));
         await Banks[1].AskAsync($"ALTER USER {Banks[1].Own} {limit} 10");
 
         Exception error = await VictimAsync(n => ScopeAsync(() => AddEverywhereAsync(first: n, between: both)));

@@ -107,14 +107,19 @@ internal sealed class DriverPool
     /// <summary>Closes the idle connections now, and the others when they are returned.</summary>
     public void Clear()
     {
-        if (_database.Source.GetType().GetMethod("Clear", Members, Type.EmptyTypes) is { } clear)
+        DbDataSource source = _database.Source;
+        if (source.GetType().GetMethod("Clear", Members, Type.EmptyTypes) is { } clear)
         {
-            clear.Invoke(_database.Source, null); // Npgsql
-            return;
+            clear.Invoke(source, null); // Npgsql
         }
-
-        using DbConnection connection = _database.Source.CreateConnection();
-        connection.GetType().GetMethod("ClearPool", [connection.GetType()])?.Invoke(null, [connection]);
+        else if (source.GetType().GetProperty("Pool", Members)?.GetValue(source) is { } pool
+            && pool.GetType().GetMethod("ClearAsync", Members) is { } clearAsync
+            && clearAsync.GetParameters() is [{ ParameterType: { IsEnum: true } behavior }, _]
+            && Enum.TryParse(behavior, "Asynchronous", out object? asynchronous))
+        {
+            // MySqlConnector's public ClearPool does not find the pool of a data source.
+            clearAsync.Invoke(pool, [asynchronous, CancellationToken.None]);
+        }
     }
 
     /// <summary>The error for a full pool. It has the driver's type, which is what programs catch.</summary>
