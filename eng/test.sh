@@ -19,12 +19,14 @@ starting=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack Databas
 starting+="Cluster.Tests Embedded.Tests Health.Tests Hosting.Tests Http.Tests Services.Tests "
 # The long run repeats their default tests with MySQL and another PostgreSQL, as GROUP@conda: see CondaServers.cs.
 repeated=" Hosting.Tests SystemTransactions.Tests Databases.Tests Xa.Tests Load.Tests "
+# Their long tests run in the soak, or when --group names them.
+on_request=" Teeth.Tests "
 long='' only='' jobs=3 seed=${CCR_TEST_SEED:-0}
 
 usage() {
   cat <<'TEXT'
 ./ccr test [--long] [--group NAME]... [--seed N|random] [--jobs N]
-  --long        runs the tests that the default run leaves out: kill campaigns, exhaustive search, mutation tests,
+  --long        runs the tests that the default run leaves out: kill campaigns, exhaustive search,
                 wine, packages, systemd, earlier releases, MySQL and PostgreSQL 18. Some need root
   --group NAME  only this group, a directory of tests/Suites; may be repeated
   --seed N      other seeds than the fixed ones; "random" draws N and prints it
@@ -52,7 +54,7 @@ done
 [[ $jobs =~ ^[1-9][0-9]*$ ]] || fail "--jobs takes a number above 0."
 [ "$seed" = 0 ] || echo "Repeat this run with --seed $seed."
 if [ -n "$long" ]; then
-  results=$artifacts/test-long filter='Category=Long&Category!=Smoke'
+  results=$artifacts/test-long filter='Category=Long&Category!=Smoke&Category!=Soak'
 else
   results=$artifacts/test filter='Category!=Long|Category=Smoke' # as in tests/default.runsettings
   queues=() last='' background='' starting='' repeated=''
@@ -79,6 +81,7 @@ groups=() projects=() users=()
 for group in $longest $(ls tests/Suites); do
   case " ${groups[*]} " in *" $group "*) continue ;; esac
   case ${only:-" $group "} in *" $group "*) ;; *) continue ;; esac
+  [[ -z $long || -n $only || $on_request != *" $group "* ]] || continue
   project_of "$group" >/dev/null && has_tests "$group" || continue
   groups+=("$group") projects+=("$(project_of "$group")") users+=("$group" ${long:+"$group:long"})
 done

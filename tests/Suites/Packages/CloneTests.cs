@@ -10,6 +10,7 @@ public sealed class CloneTests : IDisposable
     public void Dispose() => _user.Dispose();
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_clone_in_another_folder_packs_the_same_bytes()
     {
         string[] here =
@@ -42,6 +43,7 @@ public sealed class CloneTests : IDisposable
             """));
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_submodule_builds_with_a_project_reference_until_a_released_member_changes()
     {
         await _user.In().RunAsync($"""
