@@ -20,8 +20,11 @@ internal sealed record ManagerParts(
     /// <summary>Null where the log is in the node's directory.</summary>
     public SharedSlot? Shared { get; init; }
 
-    /// <summary>The node's small values.</summary>
-    public INodeState StateOf(NodeLayout layout) => (INodeState?)Shared ?? new DirectoryState(layout.Root);
+    /// <summary>Asks the <see cref="SlotOwner"/>, where Clients in other processes begin transactions.</summary>
+    public Func<SlotReason?>? WhyRefused { get; init; }
+
+    /// <summary>The place of the node's log and its small values.</summary>
+    public ILogHome StateOf(NodeLayout layout) => (ILogHome?)Shared ?? new DirectoryState(layout.Root);
 
     private static FasterAtomicActionLog OpenRealLog(CcrManagerOptions options, NodeLayout layout, ILogger logger)
     {

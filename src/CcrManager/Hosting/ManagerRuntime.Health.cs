@@ -24,13 +24,13 @@ internal sealed partial class ManagerRuntime
             RefusalCode.LogFull,
             $"The log of {Self.Node} is near its limit: try again when other transactions have ended, or raise the "
             + "limit.")
-        : _shared?.Membership?.WhyUnavailable is { } why ? new Refusal(RefusalCode.RetryLater, why)
+        : _whyRefused?.Invoke() is { } why ? new Refusal(RefusalCode.RetryLater, why.ToString())
         : _drain.IsOn ? LeasePool.Drained(Self.Node)
         : null;
 
     private HealthFindings NewFindings()
     {
-        HealthFindings findings = new(Self.Node.Value, _shared is { HasSocket: false } ? null : _layout.Root);
+        HealthFindings findings = new(Self.Node.Value, _home.HasSocket ? _layout.Root : null);
         if (_sessionReceiver.AreClientsWaiting)
         {
             findings.Failed("", "The manager is still starting, so its databases were not checked.");
@@ -42,7 +42,7 @@ internal sealed partial class ManagerRuntime
     /// <summary>Before the first session.</summary>
     private void StartHealth()
     {
-        _disk = _shared is null && !_options.IsAdopted
+        _disk = _home.HasLocalLog && !_options.IsAdopted
             ? new DiskWatch(_layout.LogDirectory, _layout.Root, FreeSpace.Of, _logger)
             : null;
         Health.Add(new TransactionHealth(_lanes, _failure, _links.Book, _time));

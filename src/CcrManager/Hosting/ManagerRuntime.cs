@@ -23,7 +23,8 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly NodeLayout _layout;
-    private readonly SharedSlot? _shared;
+    private readonly ILogHome _home;
+    private readonly Func<SlotReason?>? _whyRefused;
     private readonly IAtomicActionLog _log;
     private readonly ManagerFailure _failure;
     private readonly TraceStore _trace;
@@ -59,14 +60,14 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _logger = logger;
         CheckpointNotice.Give();
         _layout = new NodeLayout(options.Data);
-        _shared = parts.Shared;
-        if (_shared is null)
+        (_home, _whyRefused) = (parts.StateOf(_layout), parts.WhyRefused);
+        if (_home.HasLocalLog)
         {
             _layout.Prepare();
         }
 
-        _held = HeldActions.Load(parts.StateOf(_layout));
-        PeerFile file = new(parts.StateOf(_layout));
+        _held = HeldActions.Load(_home);
+        PeerFile file = new(_home);
         IReadOnlyList<Announcement> saved = file.Load();
         Failpoints failpoints = Failpoints.FromEnvironment();
         _failure = new ManagerFailure(_held, end, logger);
@@ -86,9 +87,9 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             ? Math.Min(Environment.ProcessorCount, CcrManagerOptionsValidator.LanesMax)
             : options.Lanes;
         PeerStore book = new(new PeerTable(Self.Node, saved), file, logger);
-        _first = _shared is null // a shared store recognizes its old copies itself
-            ? StartupPeers.Of(Self, saved, options.PeerAddresses().Keys.Except(book.Retired))
-            : StartupPeers.Of(Self, [], []);
+        _first = _home.IsSupervised
+            ? StartupPeers.Of(Self, [], [])
+            : StartupPeers.Of(Self, saved, options.PeerAddresses().Keys.Except(book.Retired));
         _isDeferred = !_first.Heard.IsCompleted;
         _lanes = new LaneSet(lanes, i => new LaneHost(i, MakeCore(parts, options, i, lanes), around));
         _failure.Lanes = location.Lanes = _lanes;
@@ -97,13 +98,13 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _links = new LinkTable(Self, own, book, _lanes, time, logger);
         _credentials = options.Network?.Certificate is { } certificate
             ? NodeCredentials.Of(certificate)
-            : _shared?.Membership?.Credentials ?? NodeCredentials.OfNode(_layout.Tls);
+            : _home.Membership?.Credentials ?? NodeCredentials.OfNode(_layout.Tls);
         _dialer = new LinkDialer(_links, _first, _lanes, options, _credentials, time, logger)
         {
-            IsOfSharedStore = _shared is not null,
+            IsOfSharedStore = _home.IsSupervised,
         };
         location.NeverReached = NeverReached;
-        _replicas = new ReplicaLinks(_links, _dialer, location, registry, options, _shared);
+        _replicas = new ReplicaLinks(_links, _dialer, location, registry, options, parts.Shared);
         (location.Replicas, _links.Replicas, _links.ReplacedLogs) = (_replicas, _replicas, new(_links, _lanes));
         _traces = new TraceHandler(Self.Node, _trace, _dialer.Send, options.TraceTimeoutMs, time);
         LinkHandshake greeting = new(_links, own, _first, _dialer.IsAlive, lanes, time, logger);
@@ -138,7 +139,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
     /// slot of a shared store: they ask for an owner when they need one.
     /// </summary>
     public bool HasMetAllPeers => _links.Book.Known.All(known =>
-        _links.HasMet(known.Identity.Node) || (_shared is not null && ReplicaLinks.IsReplica(known.Identity)));
+        _links.HasMet(known.Identity.Node) || (_home.IsSupervised && ReplicaLinks.IsReplica(known.Identity)));
 
     /// <summary>Who answers what is asked about this node's databases; null: nobody does.</summary>
     public IDatabaseDesk? Databases
@@ -266,13 +267,13 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         IReadOnlyList<LogContent> live = _log.Recovered;
         ManagerLog.Recovered(_logger, live.Count, _held.All.Count);
         RecoveredRecords.Deal(_lanes, Self, live, _held.All);
-        _feed = new LogFeed(_log, _lanes, _failure) { LanesMayWrite = _shared is null };
+        _feed = new LogFeed(_log, _lanes, _failure) { LanesMayWrite = _home.HasLocalLog };
         _logSlot.Log = _feed;
-        _shared?.OnLost(_failure.SlotLost);
+        _home.OnLost(_failure.SlotLost);
         StartHealth();
 
         FrameListenerOptions options = new() { Time = _time, Log = line => ManagerLog.Listener(_logger, line) };
-        bool isAlone = _shared is { Membership: null } && _options.Network is null && _links.Book.Known.Count == 0;
+        bool isAlone = !_home.ExpectsPeers && _options.Network is null && _links.Book.Known.Count == 0;
         FrameListenerOptions peers = options with
         {
             ConnectionsMax = ManagerLimits.LinksMax,
@@ -295,10 +296,10 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             ConnectionsMax = SessionLimits.ConnectionsMax,
             GroupId = _access.GroupId,
             TakesOwnProcess = _options.TakesOwnProcess,
-            OwnProcessOnly = _shared is { HasSocket: false },
+            OwnProcessOnly = !_home.HasSocket,
         };
         _sessions = FrameListener.Start("unix:" + _layout.ManagerSocket, _sessionReceiver, sessions);
-        if (_shared is null or { Membership: not null, HasSocket: true })
+        if (_home is { ExpectsPeers: true, HasSocket: true })
         {
             _layout.WriteOsiAddress(_links.Osi.Address);
             NodeLayout.WriteAddress(_layout.ManagerAddressFile, Address);
@@ -363,7 +364,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         }
 
         _traces.Tick();
-        if (_shared?.Membership is not null)
+        if (_whyRefused is not null)
         {
             UpdateAdmission();
         }

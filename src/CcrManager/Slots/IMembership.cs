@@ -13,9 +13,6 @@ internal interface IMembership
     /// <summary>Null without node certificates.</summary>
     NodeCredentials? Credentials { get; }
 
-    /// <summary>Why no transaction should begin now, or null.</summary>
-    string? WhyUnavailable { get; }
-
     /// <summary>Blocks. Null for a node that is no member.</summary>
     /// <exception cref="IOException">The store does not answer.</exception>
     ClusterPeer? Find(NodeName node);

@@ -15,8 +15,32 @@ internal interface INodeState
     string PlaceOf(string name);
 }
 
+/// <summary>What a manager needs to know of the place of its log. The defaults are those of a directory.</summary>
+internal interface ILogHome : INodeState
+{
+    /// <summary>The log is in the node's directory: its disk can fill up, and no write waits for a server.</summary>
+    bool HasLocalLog => true;
+
+    /// <summary>It recognizes its own old copies, and gives a free slot an owner when a peer asks for one.</summary>
+    bool IsSupervised => false;
+
+    /// <inheritdoc cref="ISlot.HasSocket"/>
+    bool HasSocket => true;
+
+    /// <summary>Other nodes may connect to the manager, although it knows none of them.</summary>
+    bool ExpectsPeers => true;
+
+    /// <summary>Null unless the store also knows the addresses of all other nodes.</summary>
+    IMembership? Membership => null;
+
+    /// <summary>Sets what is called once, with the reason, when the log is no longer this process's.</summary>
+    void OnLost(Action<string> stop)
+    {
+    }
+}
+
 /// <summary>Each value is a file in the node's directory.</summary>
-internal sealed class DirectoryState(string directory) : INodeState
+internal sealed class DirectoryState(string directory) : ILogHome
 {
     public byte[]? Read(string name) => File.Exists(PlaceOf(name)) ? File.ReadAllBytes(PlaceOf(name)) : null;
 

@@ -5,7 +5,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.CcrManager;
 
 /// <summary>A slot that another process can take over while its manager still runs. A store adds its fence.</summary>
-internal abstract class SharedSlot : ISlot, IBatchStore, INodeState
+internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 {
     /// <summary>An owner that sleeps through more takeovers cannot learn what became of its last batch.</summary>
     public const int TakeoversKept = 16;
@@ -39,7 +39,12 @@ internal abstract class SharedSlot : ISlot, IBatchStore, INodeState
     /// <summary>Why a write is waiting, where the store knows.</summary>
     public virtual IOException? WriteFailure => null;
 
-    /// <summary>Null unless the store also knows the addresses of all other nodes.</summary>
+    public bool HasLocalLog => false;
+
+    public bool IsSupervised => true;
+
+    public bool ExpectsPeers => Membership is not null;
+
     public virtual IMembership? Membership => null;
 
     /// <summary>The application's other slots that have an owner. A hint that does not wait.</summary>
@@ -78,7 +83,6 @@ internal abstract class SharedSlot : ISlot, IBatchStore, INodeState
 
     public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Shared = this };
 
-    /// <summary>Sets what is called once, with the reason, when the slot is no longer this process's.</summary>
     public void OnLost(Action<string> stop)
     {
         lock (_losing)

@@ -97,6 +97,9 @@ internal sealed class SlotOwner(TimeProvider time)
     public SlotReason? WhyUnhealthy =>
         _status is { Failure: { } failure, NeedsRecheck: true } ? _store.Down(failure) : WhyUnavailable;
 
+    /// <summary>Why a node's manager refuses new transactions. Its Clients cannot wait for a heartbeat.</summary>
+    public SlotReason? WhyRefused => IsDownFor(TimeSpan.Zero) ? _store.Down(_status.Failure) : null;
+
     /// <summary>No heartbeat has run for long, as under a debugger. The next one may confirm the slot.</summary>
     public bool WasPaused => State == SlotState.StoreDown && _status.Failure is null;
 

@@ -48,6 +48,7 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
 
         ClusterMember member = new(start.Options.Node, layout) { Databases = databases };
         ClusterStore store = new ClusterStore(new ClusterConnection(options, start.Logger), member).Start();
+        start = start with { Parts = start.Parts with { WhyRefused = () => _runner.Ask(owner => owner.WhyRefused) } };
         SlotPlan plan = new(Deputy, StartOf, start.Time, start.Logger)
         {
             Policy = SlotPolicy.WaitForSlot,

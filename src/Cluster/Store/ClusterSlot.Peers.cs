@@ -24,9 +24,9 @@ internal sealed partial class ClusterSlot
 
     public ClusterPeer? Find(NodeName node)
     {
-        if (WhyUnavailable is { } why)
+        if (_store.Heartbeat.LastingFailure is { } failure)
         {
-            throw new IOException(why);
+            throw new IOException(failure.Message);
         }
 
         TxnResponse read = _cluster.Read(Ops.Get(_keys.Slot(node.Value)), Ops.Get(_keys.Lease(node.Value)));

@@ -53,8 +53,6 @@ internal sealed partial class ClusterSlot : SharedSlot, IMembership, IDatabaseSl
 
     public bool IsOfOtherNode => !IsOwn && _store.Member.DatabasesFile is not null;
 
-    public string? WhyUnavailable => _store.Heartbeat.LastingFailure?.Message;
-
     public override IOException? WriteFailure => _writer.Failure;
 
     public override BatchFate Write(ReadOnlyMemory<byte> batch, bool replaces)

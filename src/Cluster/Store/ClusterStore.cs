@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
@@ -23,7 +22,6 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
     private readonly ConcurrentDictionary<string, bool> _wanted = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, (string Origin, string Why)> _damaged = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly TakeoverWatch? _takeovers;
     private Task _watching = Task.CompletedTask;
     private volatile SlotEntry[] _siblings = [];
 
@@ -35,7 +33,7 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
         Watch = new LeaseWatch(cluster, member);
         if (member.IsReplica && member.Databases.Databases.Keys.FirstOrDefault() is { } any)
         {
-            _takeovers = new(this, new(member.Databases, any), cluster.Logger) { FoundBranch = AskForOwner };
+            Takeovers = new(this, new(member.Databases, any), cluster.Logger) { FoundBranch = AskForOwner };
         }
     }
 
@@ -52,6 +50,8 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
     public ClusterHeartbeat Heartbeat { get; }
 
     public LeaseWatch Watch { get; }
+
+    public TakeoverWatch? Takeovers { get; }
 
     public IEnumerable<ClusterSlot> Held => _held.Select(one => one.Key);
 
@@ -77,7 +77,7 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
         }
 
         Heartbeat.Start();
-        _takeovers?.Start();
+        Takeovers?.Start();
         _watching = Task.Run(() => Watch.RunAsync(_stopping.Token));
         return this;
     }
@@ -141,37 +141,17 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
     /// <summary>
     /// Fences the slot's owner, whether it is alive or not. Null when the slot has changed meanwhile.
     /// </summary>
-    public ClusterSlot? TryTake(SlotView view, SlotRecord record, string reason, bool isOwn)
-    {
-        record = record with { Holder = Member.Name, Tag = Member.Databases.SessionTag ?? "" };
-        if (SlotFence.TryTake(Cluster, view, record, reason, isDeputy: !isOwn && !Member.IsReplica) is not { } taken)
-        {
-            return null;
-        }
+    public ClusterSlot? TryTake(SlotView view, SlotRecord record, string reason, bool isOwn) => new SlotFence(
+        this, view, record with { Holder = Member.Name, Tag = Member.Databases.SessionTag ?? "" }, reason, isOwn)
+        .TryTake(isOwn, default);
 
-        ClusterSlot? slot = null;
-        try
-        {
-            slot = new ClusterSlot(this, taken, isOwn);
-            _held[slot] = Cluster.Time.GetTimestamp();
-            _takeovers?.EndSessions(view.Lease == ClusterKeys.Free ? [] : slot.Record.Takeovers.Select(one => one.Tag));
-            slot.Log.WriteSnapshot();
-            (isOwn ? _takeovers : null)?.Claimed();
-            return slot;
-        }
-        catch (InvalidDataException e)
-        {
-            string why = $"The log of {view.Node} in etcd is damaged: {e.Message}. Finish its prepared branches "
-                + $"manually, and run 'ccrctl cluster remove {view.Node}'.";
-            _damaged[record.Log] = (record.Origin, why);
-            throw new IOException(why);
-        }
-        catch (LogFailedException e)
-        {
-            slot?.Dispose();
-            throw new EtcdException(EtcdError.Unreachable, e.Message, e);
-        }
+    public ClusterSlot Hold(ClusterSlot slot)
+    {
+        _held[slot] = Cluster.Time.GetTimestamp();
+        return slot;
     }
+
+    public IOException Damaged(SlotRecord slot, string why) => new((_damaged[slot.Log] = (slot.Origin, why)).Item2);
 
     /// <inheritdoc cref="ClusterConnection.AskForOwner"/>
     public void AskForOwner(string node)
@@ -191,7 +171,7 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
         await _stopping.CancelAsync().ConfigureAwait(false);
         Task beating = Heartbeat.StopAsync();
         Cluster.Dispose();
-        await Task.WhenAll(beating, _watching, _takeovers?.DisposeAsync().AsTask() ?? Task.CompletedTask)
+        await Task.WhenAll(beating, _watching, Takeovers?.DisposeAsync().AsTask() ?? Task.CompletedTask)
             .ConfigureAwait(false);
     }
 

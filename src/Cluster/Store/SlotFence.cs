@@ -1,5 +1,6 @@
 using System.Globalization;
 using Ccr.CcrManager;
+using Ccr.Resources.Databases;
 using Etcdserverpb;
 using Mvccpb;
 
@@ -14,18 +15,24 @@ internal sealed record TakenSlot(
     Dictionary<string, byte[]> State,
     IEnumerable<byte[]> Batches);
 
-/// <summary>Changes the owner of a slot, and reads its log in the same transaction.</summary>
-internal static class SlotFence
+/// <summary>The steps of a takeover in etcd. One transaction changes the owner, and reads the log.</summary>
+/// <param name="store">The store.</param>
+/// <param name="view">The slot.</param>
+/// <param name="next">Its record with the new holder, still in the old epoch.</param>
+/// <param name="reason">For the list of takeovers.</param>
+/// <param name="isOwn">It is for new transactions.</param>
+internal sealed class SlotFence(ClusterStore store, SlotView view, SlotRecord next, string reason, bool isOwn)
+    : SlotTakeover<ClusterSlot>(store.Takeovers)
 {
-    /// <summary>Null when the slot has changed since it was read. After a lost reply the new lease expires.</summary>
-    /// <param name="cluster">The cluster.</param>
-    /// <param name="view">The slot.</param>
-    /// <param name="next">Its record with the new holder, still in the old epoch.</param>
-    /// <param name="reason">For the list of takeovers.</param>
-    /// <param name="isDeputy">One node takes the name of another one.</param>
-    public static TakenSlot? TryTake(
-        ClusterConnection cluster, SlotView view, SlotRecord next, string reason, bool isDeputy)
+    private TakenSlot _taken = null!;
+
+    protected override IEnumerable<string> EarlierOwners =>
+        view.Lease == ClusterKeys.Free ? [] : next.Takeovers.Select(one => one.Tag);
+
+    /// <summary>After a lost reply the new lease expires.</summary>
+    protected override bool TryFence()
     {
+        (ClusterConnection cluster, bool isDeputy) = (store.Cluster, !isOwn && !store.Member.IsReplica);
         (ClusterKeys keys, string node) = (cluster.Keys, view.Node);
         SlotHead head = new(
             Records.NewId(),
@@ -53,10 +60,20 @@ internal static class SlotFence
                 Ops.Put(keys.Lease(node), "", lease),
                 isDeputy ? Ops.Put(keys.Lost(node), next.Holder) : Ops.Delete(keys.Lost(node)),
             ]);
-        return response.Succeeded && cluster.Verify() == next.Origin
-            ? new TakenSlot(node, next, head, lease, view.State, BatchesOf(response.Rows(1), head.Position))
-            : null;
+        _taken = new(node, next, head, lease, view.State,
+            response.Succeeded ? BatchesOf(response.Rows(1), head.Position) : []);
+        return response.Succeeded;
     }
+
+    protected override bool TryReadLog() => store.Cluster.Verify() == next.Origin;
+
+    protected override ClusterSlot Open() => store.Hold(new ClusterSlot(store, _taken, isOwn));
+
+    protected override void MarkDamaged(string why) => throw store.Damaged(
+        next, $"The log of {view.Node} in etcd is damaged: {why}. Finish its prepared branches manually, and run "
+            + $"'ccrctl cluster remove {view.Node}'.");
+
+    protected override IOException NotWritten(string why) => new EtcdException(EtcdError.Unreachable, why);
 
     /// <exception cref="InvalidDataException">The last batch is missing. The log finds other gaps.</exception>
     public static IEnumerable<byte[]> BatchesOf(IList<KeyValue> parts, long position)

@@ -32,7 +32,7 @@ internal static class StartupWarmup
         [
             typeof(PostgreSqlStore), typeof(ManagerHost), typeof(SlotPlan), typeof(ApplicationRecovery),
             typeof(SlotRunner), typeof(StoreDatabases), typeof(SqlSlotStore), typeof(SqlHeartbeat), typeof(SlotTable),
-            typeof(StoreConnection), typeof(TakeoverWatch), typeof(SlotRow), typeof(SlotClaim), typeof(SlotTakeover),
+            typeof(StoreConnection), typeof(TakeoverWatch), typeof(SlotRow), typeof(SlotClaim), typeof(SqlTakeover),
             typeof(SqlSlot), typeof(BatchLog), typeof(BerWriter), typeof(BerReader), typeof(CcrManagerOptionsValidator),
             typeof(OsiSettings), typeof(HostedManager), typeof(ManagerRuntime), typeof(Lane), typeof(LaneHost),
             typeof(SessionReceiver), typeof(SessionHandshake), typeof(FrameListener), typeof(NodeDatabases),

@@ -37,7 +37,8 @@ public sealed class OutageTests(ITestOutputHelper output) : EtcdTest(output)
         Etcd.Kill(1);
 
         Task flush = CommitAsync(tokyo, 2);
-        await Until.TrueAsync(() => tokyo.WhyUnavailable?.Contains("has no leader") == true, "no leader", 60_000);
+        await Until.TrueAsync(
+            () => store.Heartbeat.LastingFailure?.Message.Contains("has no leader") == true, "no leader", 60_000);
         Assert.False(flush.IsCompleted);
         Etcd.Kill(2);
         await Etcd.StartAsync();

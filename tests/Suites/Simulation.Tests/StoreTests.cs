@@ -10,6 +10,7 @@ public sealed class StoreTests
         "takeovers", "takeovers that lost a race", "pauses", "kills", "partitions", "replies to a log write lost",
         "told committed by a fenced owner", "told rolled back by a fenced owner", "committed by recovery",
         "rolled back by recovery", "refusals in the state StoreDown", "refusals in the state Fenced",
+        "exits without a slot",
     ];
 
     [Fact]

@@ -22,10 +22,10 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     private int _isClosing;
 
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
-    public SqlSlot(SqlSlotStore store, SlotRow taken, IEnumerable<byte[]> batches, SocketDirectory directory)
+    public SqlSlot(SqlSlotStore store, SlotRow taken, IEnumerable<byte[]> batches, bool isOwn)
         : base(store, taken.Identity, batches)
     {
-        (_store, _taken, _directory) = (store, taken, directory);
+        (_store, _taken, _directory) = (store, taken, store.DirectoryOf(isOwn));
         (_position, _stored, _numbered, _beat) = (taken.Position, taken.Position, taken.Position, taken.Beat);
         _state = new ConcurrentDictionary<string, string>(taken.State, StringComparer.Ordinal);
     }

@@ -137,17 +137,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
             row = Table.Find(node, cancel);
         }
 
-        SqlSlot? slot = row is { IsUsable: true } && (IsAbandoned(row) || (isOwn && row.Status == SlotRow.Free))
-            ? await new SlotTakeover(this, _watch)
-                .TryAsync(row, mayRenew: isOwn && !_watch.HasBranches(row.Identity), () => DirectoryOf(isOwn), cancel)
-                .ConfigureAwait(false)
+        return row is { IsUsable: true } && (IsAbandoned(row) || (isOwn && row.Status == SlotRow.Free))
+            ? await new SqlTakeover(this, _watch, row, cancel) { IsOwn = isOwn }.TryAsync().ConfigureAwait(false)
             : null;
-        if (slot is not null && isOwn)
-        {
-            _watch.Claimed();
-        }
-
-        return slot;
     }
 
     /// <summary>False for a row that was copied with the store. Its addresses lead to the original.</summary>

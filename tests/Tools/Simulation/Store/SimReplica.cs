@@ -34,7 +34,7 @@ internal sealed class SimReplica : ILogger, IDisposable
             DirectoryOf = _ => world.Directory.Borrow(),
         };
         Owner = new SlotOwner(time);
-        Owner.Chosen(_store.Info, SlotPolicy.RunWithoutSlot);
+        Owner.Chosen(_store.Info, world.Policy);
         _store.Heartbeat.Changed = () => Owner.Observed(_store.Heartbeat.Status);
         (_worker, _adopter) = (new SimThread(world, this, Work), new SimThread(world, this, Adopt));
         Beat();
@@ -77,9 +77,7 @@ internal sealed class SimReplica : ILogger, IDisposable
         }
         else if (_world.Happens(0.004, this, "kills"))
         {
-            IsDead = true;
-            _ = _world.Chance.Chance(0.5) && _world.Tables.Sessions.Remove(Tag); // a lost machine's sessions stay
-            _world.Clock.In(_world.Chance.Between(0, 10_000_000), _world.StartReplica);
+            Die(endsSessions: _world.Chance.Chance(0.5)); // a lost machine's sessions stay
         }
         else
         {
@@ -87,6 +85,20 @@ internal sealed class SimReplica : ILogger, IDisposable
         }
 
         _world.Running!.Sleep(1);
+    }
+
+    /// <summary>Only the policy of directories ends a process for a lost slot or a failed claim.</summary>
+    internal void ExitIf(bool isFinal)
+    {
+        if (isFinal != (_world.Policy == SlotPolicy.ClaimOnce))
+        {
+            _world.Fail($"SEM17: {Name} wrongly {(isFinal ? "exits" : "continues")} under {_world.Policy}.");
+        }
+        else if (isFinal)
+        {
+            _world.Count(this, "exits without a slot");
+            Die(endsSessions: true);
+        }
     }
 
     /// <summary>Stops all its threads, each at its next wait.</summary>
@@ -114,6 +126,18 @@ internal sealed class SimReplica : ILogger, IDisposable
 
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
+    private void Die(bool endsSessions)
+    {
+        if (IsDead)
+        {
+            return;
+        }
+
+        IsDead = true;
+        _ = endsSessions && _world.Tables.Sessions.Remove(Tag);
+        _world.Clock.In(_world.Chance.Between(0, 10_000_000), _world.StartReplica);
+    }
+
     private void Beat()
     {
         if (IsDead)
@@ -127,6 +151,13 @@ internal sealed class SimReplica : ILogger, IDisposable
             if (_store.Heartbeat.Failure is { InnerException: { } unexpected })
             {
                 _world.Fail($"Exception: {unexpected}");
+            }
+
+            bool isDown = _store.Heartbeat.Failure is not null
+                && _world.Clock.NowUs - HeardAtUs > SqlHeartbeat.DownAfter.TotalMicroseconds;
+            if (HeardAtUs > 0 && isDown != Owner.WhyRefused is not null)
+            {
+                _world.Fail($"SEM17: As a node, {Name} wrongly {(isDown ? "admits" : "refuses")} transactions.");
             }
 
             _worker.Wake();
@@ -154,7 +185,7 @@ internal sealed class SimReplica : ILogger, IDisposable
             }
             else
             {
-                Owner.ClaimFailed("The store does not answer.", isTransient: true);
+                ExitIf(Owner.ClaimFailed("The store does not answer.", isTransient: true).FailsStart);
             }
 
             Owner.Released();

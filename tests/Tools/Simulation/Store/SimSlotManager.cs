@@ -21,7 +21,7 @@ internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSl
         slot.OnLost(why =>
         {
             _isLost = true;
-            replica.Owner.ManagerEnded(why, hasLostLog: true);
+            replica.ExitIf(replica.Owner.ManagerEnded(why, hasLostLog: true));
         });
         Recover();
         replica.Owner.Started(slot.Log.Self);

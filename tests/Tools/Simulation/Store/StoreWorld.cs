@@ -26,6 +26,12 @@ internal sealed class StoreWorld : IDisposable
     {
         (Chance, Fault, _transcript) = (new Prng(seed), fault, new Transcript(Clock, isWritten));
         IsDirect = Chance.Chance(0.75);
+        Policy = (seed % 5) switch
+        {
+            3 => SlotPolicy.WaitForSlot,
+            4 => SlotPolicy.ClaimOnce,
+            _ => SlotPolicy.RunWithoutSlot,
+        };
     }
 
     internal SimClock Clock { get; } = new();
@@ -36,6 +42,9 @@ internal sealed class StoreWorld : IDisposable
 
     /// <summary>False: behind a connection pooler, where sessions say nothing about a process.</summary>
     internal bool IsDirect { get; }
+
+    /// <summary>That of replicas, of cluster nodes, or of directories.</summary>
+    internal SlotPolicy Policy { get; }
 
     internal SimTables Tables { get; } = new();
 
