@@ -66,6 +66,8 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     internal RoleBranches RoleBranches { get; } = new();
 
+    internal AssistedQueue AssistedQueue { get; } = new();
+
     /// <summary>
     /// Managed mode: returns a connection that is a branch of <see cref="Transaction.Current"/>. Every call for the
     /// same database and transaction returns the same connection. Closing it has no effect.
@@ -205,13 +207,14 @@ public sealed class CcrTransactions : IAsyncDisposable
         ScopeAction scope = await ScopeAsync(transaction, cancellation).ConfigureAwait(false);
         foreach (XaDatabase database in known)
         {
-            database.BeforeUse?.Invoke();
+            await database.BeforeUse(cancellation).ConfigureAwait(false);
             if (database.Registration is { } registration)
             {
                 await registration.EnsureAsync(Client, cancellation).ConfigureAwait(false);
             }
         }
 
+        await AssistedQueue.EnterAsync(scope, known, cancellation).ConfigureAwait(false);
         lock (scope)
         {
             scope.Assist(known);

@@ -58,21 +58,12 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
     }
 
     /// <summary>Records that a branch is about to begin in a database.</summary>
-    public void BeforeUse(XaDatabase database, CancellationToken outage)
+    public async Task BeforeUseAsync(XaDatabase database, CancellationToken outage)
     {
         (SlotManager manager, NodeDatabases databases) = _own!;
-        if (outage.CanBeCanceled && databases.IsUnused(database.Name))
-        {
-            // The first use is written to the store, which can go down just now.
-            Blocking.Run(Task.Factory.StartNew(
-                () => databases.IsInUse(database.Name), CancellationToken.None, TaskCreationOptions.LongRunning,
-                TaskScheduler.Default).WaitAsync(outage));
-        }
-        else
-        {
-            databases.IsInUse(database.Name);
-        }
 
+        // The first use is written to the store, which can go down just now.
+        await databases.UseAsync(database.Name).WaitAsync(outage).ConfigureAwait(false);
         ThrowIfFailed(manager); // a database could still decide, without the manager
     }
 

@@ -95,7 +95,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     private void Attach(XaDatabase database)
     {
-        database.BeforeUse = () => BeforeUse(database);
+        database.BeforeUse = cancellation => BeforeUseAsync(database, cancellation);
         if (MayBeAbsent)
         {
             database.SessionTag = _setup.Recovery.SessionTag;
@@ -105,11 +105,11 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     }
 
     /// <summary>A database could decide without the manager, but nobody would recover the branches.</summary>
-    private void BeforeUse(XaDatabase database)
+    private async ValueTask BeforeUseAsync(XaDatabase database, CancellationToken cancellation)
     {
         if (Runner.Ask(static owner => owner.WasPaused))
         {
-            Blocking.Run(Runner.PrepareAsync(isNeeded: true, CancellationToken.None).AsTask());
+            await Runner.PrepareAsync(isNeeded: true, cancellation).ConfigureAwait(false);
         }
 
         if (WhyUnavailable is { } why)
@@ -120,9 +120,11 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
         try
         {
             Runner.Store!.Heartbeat?.IsUnused = false;
-            _recovery.BeforeUse(database, Outage);
+            await _recovery.BeforeUseAsync(database, Outage).WaitAsync(cancellation).ConfigureAwait(false);
         }
-        catch (Exception e) when (MayBeAbsent && e is IOException or OperationCanceledException)
+        catch (Exception e)
+            when (MayBeAbsent && e is IOException or OperationCanceledException
+                && !cancellation.IsCancellationRequested)
         {
             throw new CcrManagerLostException(WhyUnavailable ?? e.Message, e);
         }

@@ -40,6 +40,12 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <summary>Set by RunAsync when the application no longer uses the connections.</summary>
     public bool HasWorkEnded { get; set; }
 
+    /// <summary>Set before it enters the <see cref="AssistedQueue"/>.</summary>
+    public bool IsQueued { get => Volatile.Read(ref field); set => Interlocked.Exchange(ref field, value); }
+
+    /// <summary>The error for work that finds the transaction rolled back.</summary>
+    public TransactionAbortedException Aborted() => new(ErrorMessages.Over, _whyAborted);
+
     /// <summary>Enlists: nobody durable may be there.</summary>
     public void Enlist()
     {
@@ -166,5 +172,9 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         _owner.Ended(this);
         Transaction.Dispose();
         _ended.TrySetResult();
+        if (IsQueued)
+        {
+            _owner.AssistedQueue.Leave(this);
+        }
     }
 }

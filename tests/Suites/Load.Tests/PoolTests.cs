@@ -1,5 +1,7 @@
 using System.Data.Common;
 using System.Transactions;
+using Ccr.Resources.Xa;
+using MySqlConnector;
 using Npgsql;
 
 namespace Ccr.Load.Tests;
@@ -22,6 +24,77 @@ public sealed class PoolTests(Servers servers) : LoadTest(servers)
         await AllAsync(10 * size, n => ScopeAsync(() => AddEverywhereAsync(n, first: n, full)));
 
         await AssertTotalsAsync(10 * size);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public async Task Assisted_scopes_that_fill_their_own_pools_in_different_orders_all_commit(int size)
+    {
+        await StartAsync(more: $"Maximum Pool Size={size}");
+
+        await AllAsync(8 * size, n => ScopeAsync(async () =>
+        {
+            await Ccr.AssistAsync(["orders", "stock"]);
+            await AddOnOwnConnectionAsync(Banks[n % 2], n);
+            await Until.PassedAsync(4 * Pause);
+            await AddOnOwnConnectionAsync(Banks[1 - (n % 2)], n);
+        }));
+
+        await AssertTotalsAsync(8 * size);
+    }
+
+    [Fact]
+    public async Task Assisted_scopes_with_one_order_use_their_whole_pools_also_with_inner_scopes()
+    {
+        await StartAsync(more: "Maximum Pool Size=3");
+        Func<Task> full = Barrier(3);
+
+        await AllAsync(12, n => ScopeAsync(async () =>
+        {
+            await Ccr.AssistAsync(["orders", "stock"]);
+            await AddOnOwnConnectionAsync(Banks[0], n);
+            await full();
+            await ScopeAsync(
+                async () =>
+                {
+                    await Ccr.AssistAsync(["orders", "stock"]);
+                    await AddOnOwnConnectionAsync(Banks[1], n);
+                },
+                TransactionScopeOption.RequiresNew);
+        }));
+
+        await AssertTotalsAsync(12);
+    }
+
+    [Theory]
+    [InlineData("pp")]
+    [InlineData("pm")]
+    public async Task Data_sources_of_the_application_do_not_deadlock_and_keep_their_session_settings(string kinds)
+    {
+        await CreateAsync(kinds, "Maximum Pool Size=2");
+        await StartAsync();
+        XaDatabase[] own = [.. Banks.Select(WithOwnSource)];
+        await Ccr.RunAsync(_ => AddEverywhereAsync());
+        Func<Task> full = Barrier(4);
+
+        await AllAsync(12, async n =>
+        {
+            await using Client.AtomicAction action = await Ccr.BeginAsync();
+            foreach (int i in (int[])[n % 2, 1 - (n % 2)])
+            {
+                string one = Banks[i].IsMySql ? "@amount" : "current_setting('shop.amount')::int";
+                await using DbCommand add = (await action.OpenAsync(own[i])).CreateCommand();
+                add.CommandText = $"UPDATE accounts SET balance = balance + {one} WHERE id = {n}";
+                await add.ExecuteNonQueryAsync();
+                await full();
+            }
+
+            await action.CommitAsync();
+        });
+
+        await AssertTotalsAsync(13);
+        Array.ForEach(own, one => one.Source.Dispose());
     }
 
     [Fact]
@@ -97,7 +170,7 @@ public sealed class PoolTests(Servers servers) : LoadTest(servers)
         int attempts = 0;
         await using (Client.AtomicAction holder = await Ccr.BeginAsync())
         {
-            await Resources.Xa.XaActions.OpenAsync(holder, Ccr.Database("orders"));
+            await holder.OpenAsync(Ccr.Database("orders"));
             using CancellationTokenSource impatient = new(100);
             await Assert.ThrowsAnyAsync<OperationCanceledException>(
                 () => Ccr.RunAsync(async cancel => await Ccr.OpenAsync("orders", cancel), impatient.Token));
@@ -169,7 +242,7 @@ public sealed class PoolTests(Servers servers) : LoadTest(servers)
     {
         await StartAsync("p", "Maximum Pool Size=1;Timeout=60");
         await using Client.AtomicAction holder = await Ccr.BeginAsync();
-        await Resources.Xa.XaActions.OpenAsync(holder, Ccr.Database("orders"));
+        await holder.OpenAsync(Ccr.Database("orders"));
         using TransactionScope scope =
             new(TransactionScopeOption.Required, TimeSpan.FromSeconds(1), TransactionScopeAsyncFlowOption.Enabled);
 
@@ -183,11 +256,38 @@ public sealed class PoolTests(Servers servers) : LoadTest(servers)
     {
         await StartAsync("p", "Maximum Pool Size=1;Timeout=60");
 
+        await Ccr.RunAsync(_ => AddAsync("orders", 1));
+
         Task slow = Ccr.RunAsync(
-            _ => ExecuteAsync("orders", "SELECT pg_sleep(60)"), new() { Timeout = TimeSpan.FromSeconds(1) });
+            _ => ExecuteAsync("orders", "UPDATE accounts SET balance = 100 WHERE id = 1; SELECT pg_sleep(60)"),
+            new() { Timeout = TimeSpan.FromSeconds(2) });
 
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => slow.WaitAsync(TimeSpan.FromSeconds(20)));
         Assert.True(slow.IsCompleted);
         Assert.IsNotType<NpgsqlException>(error);
+        await Banks[0].AskAsync("SET lock_timeout = '15s'; UPDATE accounts SET balance = balance + 1 WHERE id = 1");
+        await AssertTotalsAsync(2);
     }
+
+    private static async Task AddOnOwnConnectionAsync(Bank bank, int row)
+    {
+        await using NpgsqlConnection own = new(bank.Text);
+        await own.ExecuteAsync($"UPDATE accounts SET balance = balance + 1 WHERE id = {row}");
+    }
+
+    /// <summary>A data source whose callback gives each session a value that the connection string lacks.</summary>
+    private static XaDatabase WithOwnSource(Bank bank) => bank.IsMySql
+        ? new(
+            bank.Name,
+            new MySqlDataSourceBuilder($"{bank.Text};AutoEnlist=false;AllowUserVariables=true")
+                .UseConnectionOpenedCallback(async (opened, _) => await opened.Connection.ExecuteAsync("SET @amount=1"))
+                .Build(),
+            new MySqlDialect())
+        : new(
+            bank.Name,
+            new NpgsqlDataSourceBuilder($"{bank.Text};Enlist=false;No Reset On Close=true")
+                .UsePhysicalConnectionInitializer(
+                    one => one.Execute("SET shop.amount = 1"), one => one.ExecuteAsync("SET shop.amount = 1"))
+                .Build(),
+            new PostgreSqlDialect());
 }

@@ -148,6 +148,34 @@ public sealed class RunTests(Servers servers) : LoadTest(servers)
     }
 
     [Fact]
+    public async Task The_first_use_of_a_database_blocks_no_thread_while_the_store_is_slow()
+    {
+        await CreateAsync();
+        await Servers.PostgreSql.ExecuteAsync($"ALTER DATABASE {Banks[1].Own} ALLOW_CONNECTIONS false");
+        await StartAsync(configure: ccr => ccr.UseLogInDatabase("orders"));
+        await Ccr.RunAsync(_ => AddAsync("orders", 1));
+        await using NpgsqlConnection other = new($"{Banks[0].Text}Pooling=false");
+        await other.OpenAsync();
+        await other.ExecuteAsync("BEGIN; LOCK ccr.slots");
+        await Servers.PostgreSql.ExecuteAsync($"ALTER DATABASE {Banks[1].Own} ALLOW_CONNECTIONS true");
+        ThreadPool.GetMinThreads(out int before, out _);
+        int most = before;
+
+        Task runs = AllAsync(20, n => Ccr.RunAsync(_ => AddAsync("stock", n)));
+        for (int i = 0; i < 8; i++)
+        {
+            await Until.PassedAsync(TimeSpan.FromMilliseconds(100));
+            ThreadPool.GetMinThreads(out int now, out _); // it rises with each thread that Ccr blocks
+            most = Math.Max(most, now);
+        }
+
+        await other.ExecuteAsync("ROLLBACK");
+        await runs;
+        Assert.InRange(most - before, 0, 2);
+        await AssertTotalsAsync(1, 20);
+    }
+
+    [Fact]
     public async Task A_cancellation_or_a_timeout_before_the_commit_rolls_back()
     {
         await StartAsync();

@@ -70,21 +70,15 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         return left;
     }
 
-    /// <inheritdoc cref="DatabaseRegistry.IsUnused"/>
-    public bool IsUnused(string name) => _registry!.IsUnused(name);
-
     /// <summary>The program is about to work in a database, which the manager may not have reached yet.</summary>
-    public void IsInUse(string name)
+    public async Task UseAsync(string name)
     {
-        if (_databases!.Guard?.EnsureAsync(name) is { IsCompleted: false } check)
-        {
-            // Only until the first check of a database that was down at the start.
-            _ = Blocking.Run(new ValueTask<Task>(Task.WhenAny(check)));
-        }
-
+        // This waits only for the first check of a database that was down at the start.
+        await (_databases!.Guard?.EnsureAsync(name) ?? Task.CompletedTask)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_registry!.IsUnused(name))
         {
-            _registry.AreUnused([name], areUnused: false);
+            await _registry.UseAsync(name).ConfigureAwait(false);
         }
     }
 

@@ -101,7 +101,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             await database.Pool.OpenAsync(action ?? context ?? new object(), cancellation).ConfigureAwait(false);
         try
         {
-            database.BeforeUse?.Invoke();
+            await database.BeforeUse(cancellation).ConfigureAwait(false);
             bool keeps = await database.KeepsStatementsInAsync(inner, cancellation).ConfigureAwait(false);
             await database.LookForPoolerAsync(inner, cancellation).ConfigureAwait(false);
             IsolationLevel level = await database.LevelAsync(inner, options, cancellation).ConfigureAwait(false);

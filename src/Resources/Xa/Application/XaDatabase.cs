@@ -144,7 +144,7 @@ public sealed class XaDatabase
     internal bool SharesDecisions { get; init; }
 
     /// <summary>Called before each branch begins there.</summary>
-    internal Action? BeforeUse { get; set; }
+    internal Func<CancellationToken, ValueTask> BeforeUse { get; set; } = static _ => default;
 
     /// <summary>Marks the sessions of this process, where its log is in a database (ADR 0021); else null.</summary>
     internal string? SessionTag { get; set; }

@@ -31,6 +31,7 @@ internal sealed class DriverPool
             : int.MaxValue;
         TimeoutSeconds = settings.Number("Timeout") ?? settings.Number("Connection Timeout") ?? 0;
         Server = $"{settings.ValueOf("Host")}:{settings.ValueOf("Port")}";
+        CreateUnpooled = UnpooledNpgsql.FactoryFor(database.Source);
     }
 
     /// <summary>Equal for pools that share a server's connections, if their connection strings agree.</summary>
@@ -41,11 +42,12 @@ internal sealed class DriverPool
     /// <summary>How long the driver waits for a connection; 0 for no limit.</summary>
     public int TimeoutSeconds { get; }
 
-    /// <summary>Builds the application's data source again, without a pool. Null if the application built it.</summary>
+    /// <summary>Builds the application's data source again, without a pool. Null if there is no way.</summary>
     public Func<DbDataSource>? CreateUnpooled { get; set; }
 
     /// <summary>True if an unpooled connection has the application's type mappings and session settings.</summary>
-    public bool CanBypass => CreateUnpooled is not null;
+    public bool CanBypass => CreateUnpooled is not null
+        || _database.Source.GetType().FullName == "MySqlConnector.MySqlDataSource"; // its clones keep the callbacks
 
     public ValueTask<DbConnection> OpenAsync(CancellationToken cancellation) =>
         _database.Source.OpenConnectionAsync(cancellation);

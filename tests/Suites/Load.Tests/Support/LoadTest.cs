@@ -59,12 +59,13 @@ public abstract class LoadTest(Servers servers) : IAsyncLifetime
         }
     }
 
-    protected async Task StartAsync(string kinds = "pp", string more = "")
+    protected async Task StartAsync(string kinds = "pp", string more = "", Action<CcrBuilder>? configure = null)
     {
         await (Banks is [] ? CreateAsync(kinds, more) : Task.CompletedTask);
         Ccr = await CcrRuntime.StartAsync(ccr =>
         {
             ccr.UseLoggerFactory(Seen).UseName(Banks[0].Own);
+            configure?.Invoke(ccr);
             foreach (Bank one in Banks)
             {
                 _ = one.IsMySql ? ccr.AddMySql(one.Name, one.Text) : ccr.AddPostgreSql(one.Name, one.Text);

@@ -1,0 +1,114 @@
+using Ccr.Resources.Xa;
+
+namespace Ccr.SystemTransactions;
+
+/// <summary>
+/// Keeps assisted scopes from deadlocking the application's own connection pools, which Ccr cannot see (ADR 0029). A
+/// deadlock needs every connection of two pools, each held by another scope. So while two pools are in such demand,
+/// fewer scopes than that run at once. Each pool is assumed to have the size of the one that Ccr was given.
+/// </summary>
+internal sealed class AssistedQueue
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<ScopeAction, HashSet<DriverPool>> _running = [];
+    private readonly Dictionary<DriverPool, int> _demand = [];
+    private readonly LinkedList<Waiter> _waiting = [];
+
+    /// <summary>Completes when the scope may open its connections. It counts until it has ended.</summary>
+    public async ValueTask EnterAsync(ScopeAction scope, XaDatabase[] databases, CancellationToken cancellation)
+    {
+        DriverPool[] pools = [.. databases.Select(database => database.Pool.Driver).Distinct()];
+        LinkedListNode<Waiter> node;
+        scope.IsQueued = true;
+        lock (_lock)
+        {
+            // A scope that may hold a connection already, or whose outer scope may, would wait for itself.
+            if (_running.ContainsKey(scope) || (_waiting.Count == 0 && Fits(pools)) || SuspendedScopes.Find().Any())
+            {
+                Admit(scope, pools);
+                return;
+            }
+
+            node = _waiting.AddLast(new Waiter(scope, pools));
+        }
+
+        DriverPool smallest = pools.MinBy(pool => pool.Size)!;
+        TimeSpan timeout = smallest.TimeoutSeconds == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(
+            Math.Min(smallest.TimeoutSeconds * 1_000L, int.MaxValue));
+        Task admitted = node.Value.Admitted.Task;
+        Task either = Task.WhenAny(admitted, scope.Ended);
+        await either.WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_lock)
+        {
+            if (admitted.IsCompleted)
+            {
+                return;
+            }
+
+            _waiting.Remove(node);
+            AdmitWaiting();
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        throw scope.Ended.IsCompleted ? scope.Aborted() : smallest.Exhausted(serverLimit: null);
+    }
+
+    /// <summary>Called when the scope has ended, and its connections are back in their pools.</summary>
+    public void Leave(ScopeAction scope)
+    {
+        lock (_lock)
+        {
+            if (_running.Remove(scope, out HashSet<DriverPool>? pools))
+            {
+                foreach (DriverPool pool in pools.Where(pool => --_demand[pool] == 0))
+                {
+                    _demand.Remove(pool);
+                }
+
+                AdmitWaiting();
+            }
+        }
+    }
+
+    private bool Fits(DriverPool[] pools)
+    {
+        if (!pools.Any(IsScarce))
+        {
+            return true;
+        }
+
+        long[] sizes = [.. _demand.Keys.Union(pools).Where(IsScarce).Select(pool => (long)pool.Size).Order().Take(2)];
+        return sizes.Length < 2 || _running.Count + 1 < sizes.Sum();
+
+        bool IsScarce(DriverPool pool) => _demand.GetValueOrDefault(pool) + (pools.Contains(pool) ? 1 : 0) > pool.Size;
+    }
+
+    private void AdmitWaiting()
+    {
+        while (_waiting.First?.Value is { } next && Fits(next.Pools))
+        {
+            _waiting.RemoveFirst();
+            Admit(next.Scope, next.Pools);
+            next.Admitted.SetResult();
+        }
+    }
+
+    private void Admit(ScopeAction scope, DriverPool[] pools)
+    {
+        if (scope.Ended.IsCompleted)
+        {
+            return; // it has left already
+        }
+
+        _running.TryAdd(scope, []);
+        foreach (DriverPool pool in pools.Where(_running[scope].Add))
+        {
+            _demand[pool] = _demand.GetValueOrDefault(pool) + 1;
+        }
+    }
+
+    private sealed record Waiter(ScopeAction Scope, DriverPool[] Pools)
+    {
+        public TaskCompletionSource Admitted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}
