@@ -13,9 +13,10 @@ usage() {
   cat <<'TEXT'
 ./ccr soak [--minutes N] [--layer NAME] [--portion K/N] [--tests WORDS]
   --minutes N   about how long all layers together take (60), on two processors. Sizes grow with it, up to the full
-                ones at 390, some six and a half hours; what does not shrink takes some 30 minutes
+                ones at 390, some six and a half hours; what does not shrink takes some 45 minutes
   --layer NAME  this layer alone, beside what other layers have left: model explorer simulator teeth log-damage
-                log-space processes databases histories hostile-bytes artemis groups doors kernel packages
+                log-space processes databases histories hostile-bytes artemis groups doors kernel packages,
+                or extra-GROUP for the tests of a group that CI leaves to the soak
   --portion K/N part K of N of the kills of --layer databases or processes, with seeds of its own: what the other
                 portions left stays, so that a long run can be made piece by piece
   --tests WORDS only those tests of --layer whose names have the words, such as KillAtCall or 'victim: "osaka manager"'
@@ -80,6 +81,12 @@ layers=(
   "databases DatabaseAttack CCR_DB_KILLS=$(piece 2000)"
 )
 
+# Tests with the category Soak get a layer for their group, unless a layer above runs all of its long tests.
+while read -r group; do
+  [[ " Attack DatabaseAttack Explorer.Tests Packages Simulation.Tests " == *" $group "* ]] ||
+    layers+=("extra-$group $group -")
+done < <(grep -rlF --include='*.cs' '"Category", "Soak"' tests/Suites | cut -d / -f 3 | sort -u)
+
 target=Ccr.sln
 for row in "${layers[@]}"; do
   read -r layer group _ <<<"$row"
@@ -127,6 +134,7 @@ for row in "${layers[@]}"; do
   [ "$layer" = artemis ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~Killed_twice_it'
   [ "$layer" = groups ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~is_lost_or'
   [ "$layer" = doors ] && filter='FullyQualifiedName~at_whichever_step'
+  [[ $layer != extra-* ]] || filter=Category=Soak
   [ "$layer" = log-space ] && filter='FullyQualifiedName~in_doubt_for_ever'
   export CCR_EVIDENCE=$results/evidence/$layer
   if [ -n "$tests" ]; then

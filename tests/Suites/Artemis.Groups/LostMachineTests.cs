@@ -14,6 +14,7 @@ public sealed class LostMachineTests
     private const int Seed = 7;
 
     [Fact]
+    [Trait("Category", "Soak")]
     public Task A_program_outlives_one_machine_after_the_other() =>
         Evidence.Evidence.OfAsync("artemis", "machines lost with their disks", LoseMachinesAsync);
 

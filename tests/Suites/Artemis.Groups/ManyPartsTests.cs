@@ -17,6 +17,7 @@ public sealed class ManyPartsTests : IAsyncLifetime, IDisposable
         new("tokyo", _work.Folder), new("nara", _work.Folder), new("kobe", _work.Folder), new("osaka", _work.Folder));
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Three_nodes_go_back_together_where_they_are_and_at_their_backup()
     {
         await _osaka.KeepBackupAsync();

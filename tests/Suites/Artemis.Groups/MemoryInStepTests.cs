@@ -62,6 +62,7 @@ public sealed class MemoryInStepTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_control_without_a_common_action_goes_wrong()
     {
         Random random = TestSeed.Random(Seed);

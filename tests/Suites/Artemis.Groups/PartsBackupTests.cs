@@ -18,6 +18,7 @@ public sealed class PartsBackupTests : IAsyncLifetime, IDisposable
     private string Said => $"{_work.Said()}\n{_nara.Said}\n{_osaka.Said}";
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_ring_goes_on_at_the_backup_when_its_home_is_lost_and_the_part_that_is_left_ends()
     {
         string ring = $"exec python3 {Rounds.Named("far_ring.py")}";
@@ -38,6 +39,7 @@ public sealed class PartsBackupTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Parts_come_and_go_at_one_address_and_those_that_the_backup_could_not_run_are_refused()
     {
         await _osaka.KeepBackupAsync();
@@ -69,6 +71,7 @@ public sealed class PartsBackupTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_part_that_is_damaged_at_the_backup_is_found_by_verify_and_named_by_a_restart()
     {
         await _osaka.KeepBackupAsync();

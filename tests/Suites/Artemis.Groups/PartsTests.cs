@@ -19,6 +19,7 @@ public sealed class PartsTests : IAsyncLifetime, IDisposable
     private string Said => $"{_work.Said()}\n{TextOf("far")}\n{_tokyo.Said}\n{_osaka.Said}";
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task No_token_of_a_ring_is_lost_or_doubled_whatever_is_killed()
     {
         Func<Task>[] blows = [KillHomeAsync, KillPartAsync, CutLinkAsync, RebootPartAsync, RebootHomeAsync];

@@ -13,6 +13,7 @@ public sealed class RoundsTests
     [InlineData("files")]
     [InlineData("make")]
     [InlineData("pool")]
+    [Trait("Category", "Soak")]
     public async Task No_round_is_lost_or_done_twice(string kind)
     {
         Random random = TestSeed.Random(kind.Length);

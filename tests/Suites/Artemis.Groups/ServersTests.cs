@@ -17,6 +17,7 @@ public sealed class ServersTests
     [InlineData("nginx")]
     [InlineData("redis")]
     [InlineData("postgres")]
+    [Trait("Category", "Soak")]
     public async Task No_request_is_lost_or_served_twice(string server)
     {
         using Work work = new();

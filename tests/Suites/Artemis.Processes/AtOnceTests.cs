@@ -13,6 +13,7 @@ public sealed class AtOnceTests
     [Theory]
     [InlineData("threads", 700)]
     [InlineData("births", 30)]
+    [Trait("Category", "Soak")]
     public Task A_checkpoint_at_once_after_each_restart(string name, int steps) => Trial.RunAsync(
         (_, times) => CProgramTests.CommandOf(name, steps * times),
         async (program, _) =>

@@ -76,6 +76,7 @@ public sealed class HoldsTests
     [InlineData("memory given-back", "older")]
     [InlineData("memory given-back", "oldest")]
     [InlineData("events count", "older")]
+    [Trait("Category", "Soak")]
     public Task On_an_older_kernel_too(string what, string kernel) => SurvivesAsync(what, kernel);
 
     [Fact]

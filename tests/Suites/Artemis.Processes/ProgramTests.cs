@@ -71,6 +71,7 @@ public sealed class ProgramTests
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Without_rollback_of_files_a_database_is_damaged()
     {
         bool goesOn = false;

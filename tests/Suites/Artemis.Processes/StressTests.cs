@@ -13,6 +13,7 @@ public sealed class StressTests
     [Theory]
     [InlineData("perl", 1)]
     [InlineData("bash", 2)]
+    [Trait("Category", "Soak")]
     public Task Killed_at_random_times_it_ends_as_if_nothing_had_happened(string name, int seed) =>
         Evidence.Evidence.OfAsync(
             "artemis", $"{name}, killed at random times", evidence => KillAsync(name, seed, evidence));

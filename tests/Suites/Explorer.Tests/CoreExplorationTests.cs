@@ -63,6 +63,7 @@ public sealed partial class CoreExplorationTests : IClassFixture<CellsOfAllRuns>
 
     [Fact]
     [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
     public void AnIntermediateAndThreeFaults()
     {
         Exploration done = Explore(new WorldOptions
@@ -90,6 +91,7 @@ public sealed partial class CoreExplorationTests : IClassFixture<CellsOfAllRuns>
 
     [Fact]
     [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
     public void OneSubordinateAndThreeFaultsInAllOrders()
     {
         Exploration done = Explore(new WorldOptions
@@ -108,6 +110,7 @@ public sealed partial class CoreExplorationTests : IClassFixture<CellsOfAllRuns>
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
     public void TwoSubordinatesInAllOrders()
     {
         const long Needed = 8L << 30;

@@ -17,6 +17,7 @@ public sealed class CcrApplicationTests
     [Theory]
     [InlineData(InDirectory)]
     [InlineData(InDatabase)]
+    [Trait("Category", "Soak")]
     public async Task Without_a_door_its_log_is_never_taken_back(string log)
     {
         await using PostgreSqlCluster cluster = await StartDatabasesAsync();

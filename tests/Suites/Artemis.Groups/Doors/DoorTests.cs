@@ -82,6 +82,7 @@ public sealed class DoorTests
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Without_a_door_the_ledger_finds_answers_that_are_undone()
     {
         await using Doored doored = new();

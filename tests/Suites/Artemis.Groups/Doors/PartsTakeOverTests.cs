@@ -6,6 +6,7 @@ namespace Ccr.Artemis.Groups.Doors;
 public sealed class PartsTakeOverTests
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_whole_group_goes_on_at_the_backup_whichever_machine_is_lost()
     {
         using Shopping shop = await Shopping.OpenAsync(hasPart: true);

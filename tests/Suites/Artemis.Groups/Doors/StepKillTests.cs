@@ -50,6 +50,7 @@ public sealed class StepKillTests
         evidence => KillAsync(evidence, All.Where(one => !one.NeedsPart), casesDefault: 3));
 
     [Fact]
+    [Trait("Category", "Soak")]
     public Task Nor_in_a_group_on_two_nodes() => Evidence.Evidence.OfAsync(
         "doors", "kills at the steps of a checkpoint of two nodes",
         evidence => KillAsync(evidence, All.Where(one => one.NeedsPart), casesDefault: 1));

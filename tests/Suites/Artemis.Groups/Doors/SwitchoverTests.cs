@@ -6,6 +6,7 @@ namespace Ccr.Artemis.Groups.Doors;
 public sealed class SwitchoverTests
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_group_on_two_nodes_is_switched_over_as_a_whole()
     {
         using Shopping shop = await Shopping.OpenAsync(hasPart: true);

@@ -12,10 +12,12 @@ public sealed class RuntimeFailoverTests(Site site) : IClassFixture<Site>
 
     [Fact]
     [Needs("javac")]
+    [Trait("Category", "Soak")]
     public Task Java() => FailOverAsync("java /opt/shop/Orders.java");
 
     [Fact]
     [Needs("node haproxy")]
+    [Trait("Category", "Soak")]
     public Task Node_behind_HAProxy() => FailOverAsync("node /opt/shop/orders.js");
 
     [Fact]
