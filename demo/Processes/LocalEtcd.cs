@@ -79,17 +79,19 @@ internal sealed class LocalEtcd : IDisposable
     }
 
     /// <summary>Runs etcdctl, and returns its output.</summary>
-    public string Ctl(params string[] arguments) => Run(
-        [.. _through, "etcdctl", "--endpoints", Urls, "--dial-timeout=30s", "--command-timeout=30s", .. arguments]);
+    public string Ctl(params string[] arguments) => CtlAt(Urls, arguments);
+
+    /// <summary>Saves a snapshot of the first member.</summary>
+    public void Save(string snapshot) => CtlAt(Urls.Split(',')[0], ["snapshot", "save", snapshot]);
 
     /// <summary>Kills all members, and gives them a snapshot. The same flags keep even the cluster's ID.</summary>
-    public void Restore(string snapshot)
+    public void Restore(string snapshot, params string[] flags)
     {
         for (int member = 0; member < Ports.Length; member++)
         {
             Kill(member);
             Directory.Delete(Path.Combine(Folder, $"m{member}"), recursive: true);
-            Ctl(["snapshot", "restore", snapshot, .. IdentityOf(member)]);
+            Ctl(["snapshot", "restore", snapshot, .. IdentityOf(member), .. flags]);
         }
     }
 
@@ -110,6 +112,9 @@ internal sealed class LocalEtcd : IDisposable
         process.WaitForExit();
         return process.ExitCode == 0 ? output : throw new DemoFailedException($"{string.Join(' ', command)}: {output}");
     }
+
+    private string CtlAt(string urls, string[] arguments) => Run(
+        [.. _through, "etcdctl", "--endpoints", urls, "--dial-timeout=30s", "--command-timeout=30s", .. arguments]);
 
     private void Start(int member)
     {

@@ -62,7 +62,7 @@ internal sealed class LogMove(ClusterStore store)
     public int Leave()
     {
         using IDisposable stopped = Claim();
-        string origin = _cluster.Verify();
+        string origin = EtcdPosition.Verify(_cluster, _node, _layout);
         SlotView view = _cluster.ReadSlot(_node);
         MemberFile? member = MemberFile.Read(_layout);
         if (member is not null && view.Record is { } stored && member.Log != stored.Log)

@@ -12,23 +12,23 @@ internal static class EtcdChannel
     /// <summary>etcd closes a connection that pings more often than every five seconds.</summary>
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(10);
 
+    private const int PageBytesMax = 16 << 20;
+
+    /// <summary>gRPC gets a client and no handler, so that it adds no balancer with its own backoff.</summary>
+    public static GrpcChannel Open(string url, HttpClient http) =>
+        GrpcChannel.ForAddress(url, new() { HttpClient = http, MaxReceiveMessageSize = 256 << 20 });
+
     /// <exception cref="EtcdException">A certificate cannot be read.</exception>
-    public static GrpcChannel Open(string url, ClusterOptions options) => GrpcChannel.ForAddress(url, new()
+    public static HttpClient NewHttpClient(ClusterOptions options) => new(new SocketsHttpHandler
     {
-        // In a wrapper, so that gRPC adds no balancer with its own backoff between connection attempts.
-        HttpClient = new HttpClient(new SocketsHttpHandler
-        {
-            SslOptions = TlsOf(options),
-            UseProxy = false,
-            AllowAutoRedirect = false,
-            ActivityHeadersPropagator = null,
-            KeepAlivePingDelay = PingInterval,
-            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
-        })
-        { Timeout = Timeout.InfiniteTimeSpan },
-        DisposeHttpClient = true,
-        MaxReceiveMessageSize = 256 << 20,
-    });
+        SslOptions = TlsOf(options),
+        UseProxy = false,
+        AllowAutoRedirect = false,
+        ActivityHeadersPropagator = null,
+        KeepAlivePingDelay = PingInterval,
+        KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+    })
+    { Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = PageBytesMax };
 
     private static SslClientAuthenticationOptions TlsOf(ClusterOptions options)
     {

@@ -7,8 +7,14 @@ namespace Ccr.Clustering;
 internal enum EtcdError
 {
     Unreachable,
+
+    /// <summary>The request was not executed, and the member is well.</summary>
+    LeaseExpired,
     Slow,
     NoLeader,
+
+    /// <summary>The URL leads to another etcd than most of them do.</summary>
+    Stray,
     OverQuota,
     TooLarge,
 
@@ -20,6 +26,11 @@ internal enum EtcdError
 internal sealed class EtcdException(EtcdError error, string message, Exception? inner = null)
     : IOException(message, inner)
 {
+    /// <summary>How to free space. A compaction needs a revision, and each member has its own file.</summary>
+    public const string QuotaAdvice = "Run 'etcdctl compact --physical $(etcdctl get x -w fields | grep Revision "
+        + "| head -1 | tr -dc 0-9)', 'etcdctl defrag --cluster' and 'etcdctl alarm disarm'. Start etcd with "
+        + "--auto-compaction-retention=5m";
+
     public EtcdError Error => error;
 
     /// <summary>etcd has no error codes of its own: its clients compare these texts too.</summary>
@@ -29,8 +40,10 @@ internal sealed class EtcdException(EtcdError error, string message, Exception? 
         string detail = Printable.Of(cause?.GetBaseException().Message ?? failure.Status.Detail).TrimEnd('.');
         bool Says(string text) => detail.Contains(text, StringComparison.OrdinalIgnoreCase);
         (EtcdError error, string text) =
-            Says("database space exceeded") ? (EtcdError.OverQuota, "is over its quota, and accepts no writes. Run "
-                + "'etcdctl compact', 'etcdctl defrag' and 'etcdctl alarm disarm', and turn on auto-compaction")
+            Says("database space exceeded")
+                ? (EtcdError.OverQuota, $"is over its quota, and accepts no writes. {QuotaAdvice}")
+            : Says("requested lease not found")
+                ? (EtcdError.LeaseExpired, "is slow: a new lease has expired before it was used. Check its disks")
             : Says("request is too large") || Says("larger than max")
                 ? (EtcdError.TooLarge, "rejects a request as too large. Raise its --max-request-bytes")
             : Says("too many operations")

@@ -11,8 +11,19 @@ internal interface IEtcd : IDisposable
     /// <summary>Linearizable, also when it only reads.</summary>
     TxnResponse Txn(TxnRequest request);
 
-    /// <summary>The state of the member that answers.</summary>
-    StatusResponse Status();
+    /// <summary>The state of the member that answers. Null where etcd tells that only to the role root.</summary>
+    StatusResponse? Status();
+
+    /// <summary>Those of the member that answers. Null where its URL does not serve them.</summary>
+    EtcdMetrics? Metrics() => null;
+
+    /// <summary>A sentence for each URL that was found to lead to another etcd.</summary>
+    IReadOnlyList<string> Strays => [];
+
+    /// <summary>Asks all URLs, also those that are not in use, and updates <see cref="Strays"/>.</summary>
+    void Survey()
+    {
+    }
 
     long Grant(int seconds);
 

@@ -93,6 +93,18 @@ internal sealed class ClusterPlaces : IPlaceDirectory
 
     private void Publish()
     {
+        try
+        {
+            PublishUnderLease();
+        }
+        catch (EtcdException e) when (e.Error == EtcdError.LeaseExpired)
+        {
+            PublishUnderLease();
+        }
+    }
+
+    private void PublishUnderLease()
+    {
         if (_lease == 0 || !_cluster.OnAnyMember(() => _cluster.Etcd.KeepAlive(_lease)))
         {
             _lease = _cluster.OnAnyMember(() => _cluster.Etcd.Grant(_cluster.LeaseSeconds));

@@ -1,14 +1,14 @@
-using System.Text.Json;
 using Etcdserverpb;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Clustering;
 
-/// <summary>One cluster in one etcd. It recognizes an etcd that is an old copy (SEM-6, ADR 0027).</summary>
-internal sealed class ClusterConnection(ClusterOptions options, IEtcd etcd, ILogger logger, TimeProvider time)
+/// <summary>One cluster in one etcd.</summary>
+internal sealed partial class ClusterConnection(ClusterOptions options, IEtcd etcd, ILogger logger, TimeProvider time)
     : IDisposable
 {
-    private volatile Verified? _verified;
+    private const int LeaseAttempts = 3;
+
     private int _failures;
 
     public ClusterConnection(ClusterOptions options, ILogger logger)
@@ -32,9 +32,6 @@ internal sealed class ClusterConnection(ClusterOptions options, IEtcd etcd, ILog
 
     /// <summary>The interval of heartbeats.</summary>
     public TimeSpan Interval => TimeSpan.FromSeconds(Math.Min(1, LeaseSeconds / 4.0));
-
-    /// <summary>The alarms that etcd had at the last <see cref="Verify"/>.</summary>
-    public IReadOnlyList<string> Alarms { get; private set; } = [];
 
     /// <summary>Reads at one revision.</summary>
     public TxnResponse Read(params RequestOp[] gets) => OnAnyMember(() => Txn([], gets));
@@ -72,51 +69,21 @@ internal sealed class ClusterConnection(ClusterOptions options, IEtcd etcd, ILog
         throw telling!;
     }
 
-    /// <summary>The current history. etcd is asked only after a failure or a pause, which a restore needs.</summary>
-    public string Origin() => _verified is { } last && last.Failures == Volatile.Read(ref _failures)
-        && time.GetElapsedTime(last.At) < Interval * 2 ? last.Id : Verify();
-
-    /// <summary>The current history, which is a new one if etcd turns out to be an old copy.</summary>
-    /// <param name="suspect">A history that is known to lack writes.</param>
-    /// <param name="evidence">How that is known.</param>
-    public string Verify(string? suspect = null, string? evidence = null) => OnAnyMember(() =>
+    /// <summary>Sends a request that needs a lease. One that is 0, or has expired, is granted again.</summary>
+    public TxnResponse WithLease(ref long lease, Func<long, TxnResponse> request)
     {
-        while (true)
+        for (int attempt = 1; ; attempt++)
         {
-            (Verified? before, long at, int failures) = (_verified, time.GetTimestamp(), Volatile.Read(ref _failures));
-            TxnResponse read = Txn([], [Ops.Get(Keys.Origin)]);
-            StatusResponse status = etcd.Status();
-            long revision = read.Header.Revision;
-            if (status.Header.Revision < revision || status.Header.ClusterId != read.Header.ClusterId)
+            try
             {
-                throw new EtcdException(EtcdError.Unreachable, "The members of etcd are not at the same revision.");
+                return request(lease = lease != 0 ? lease : etcd.Grant(LeaseSeconds));
             }
-
-            // Each Raft entry raises the revision by one at most. A restore keeps the revision, and resets the index.
-            OriginRecord? origin = Records.Parse(read.Text(0), Records.Default.OriginRecord);
-            string? whyOld = origin is null ? before is null ? null : "the cluster's keys are gone"
-                : origin.ClusterId != read.Header.ClusterId ? "it has another cluster ID"
-                : status.RaftTerm < origin.Term || (long)status.RaftIndex - revision < origin.Lead
-                    ? "it was restored from a snapshot"
-                : origin.Id == before?.Id && revision < before.Revision ? "its revision has gone back"
-                : origin.Id == suspect ? evidence
-                : null;
-            if (origin is not null && whyOld is null)
+            catch (EtcdException e) when (e.Error == EtcdError.LeaseExpired && attempt < LeaseAttempts)
             {
-                (_verified, Alarms) = (new Verified(origin.Id, revision, at, failures), status.Errors);
-                return origin.Id;
-            }
-
-            long lead = (long)status.RaftIndex - Txn([], [Ops.Get(Keys.Origin)]).Header.Revision;
-            string next = JsonSerializer.Serialize(
-                new OriginRecord(Records.NewId(), read.Header.ClusterId, status.RaftTerm, lead),
-                Records.Default.OriginRecord);
-            if (Txn([Ops.Is(Keys.Origin, read.Text(0))], [Ops.Put(Keys.Origin, next)]).Succeeded && whyOld is not null)
-            {
-                ClusterLog.EtcdIsOldCopy(logger, whyOld);
+                lease = 0;
             }
         }
-    });
+    }
 
     /// <summary>All of a slot except its log.</summary>
     public SlotView ReadSlot(string node)
@@ -126,7 +93,7 @@ internal sealed class ClusterConnection(ClusterOptions options, IEtcd etcd, ILog
             Ops.GetAll(Keys.State(node, "")));
         return new SlotView(
             node, read.Text(0), read.Text(1), read.Text(2),
-            read.Rows(3).ToDictionary(Ops.Name, row => row.Value.ToByteArray()));
+            read.Rows(3).ToDictionary(Ops.Name, row => row.Value.ToByteArray()), read.Header.Revision);
     }
 
     /// <summary>Gives a free slot an owner: its lease key disappears, as that of a lost node does.</summary>
@@ -134,13 +101,11 @@ internal sealed class ClusterConnection(ClusterOptions options, IEtcd etcd, ILog
         Txn([Ops.Is(Keys.Lease(node), ClusterKeys.Free)], [Ops.Delete(Keys.Lease(node))]);
 
     public void Dispose() => etcd.Dispose();
-
-    private sealed record Verified(string Id, long Revision, long At, int Failures);
 }
 
 /// <summary>The values of a slot at one revision. Each is null if its key does not exist.</summary>
 internal sealed record SlotView(
-    string Node, string? Text, string? Head, string? Lease, Dictionary<string, byte[]> State)
+    string Node, string? Text, string? Head, string? Lease, Dictionary<string, byte[]> State, long Revision = 0)
 {
     public SlotRecord? Record { get; } = SlotRecord.Parse(Text);
 

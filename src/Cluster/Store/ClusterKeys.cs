@@ -9,6 +9,9 @@ internal sealed class ClusterKeys(string cluster)
     /// <summary>An <see cref="OriginRecord"/>. It has the version of this layout.</summary>
     public string Origin => $"/ccr/{cluster}/origin";
 
+    /// <summary>It never exists, so its deletion is a Raft entry that changes nothing.</summary>
+    public string Unused => $"/ccr/{cluster}/unused";
+
     /// <summary>A <see cref="SlotRecord"/>.</summary>
     public string Slot(string node) => $"/ccr/{cluster}/slot/{node}";
 

@@ -30,7 +30,10 @@ internal sealed partial class ClusterSlot : SharedSlot, IMembership, IDatabaseSl
     {
         (_store, _cluster, _keys, IsOwn) = (store, store.Cluster, store.Cluster.Keys, isOwn);
         (_lease, _state) = (taken.Lease, new(taken.State));
-        _writer = new(_cluster, this, taken.Record, taken.Head, () => _isClosing || store.Heartbeat.IsClosing);
+        _writer = new(_cluster, this, taken.Record, taken.Head, () => _isClosing || store.Heartbeat.IsClosing)
+        {
+            Directory = isOwn && store.Member is { HasDirectory: true, IsReplica: false } ? store.Member.Layout : null,
+        };
         Missing = isOwn ? [] : store.Member.MissingDatabases(Read);
         (Layout, HasSocket, _directory) = store.Member.DirectoryOf(Node, isOwn);
     }
@@ -115,6 +118,7 @@ internal sealed partial class ClusterSlot : SharedSlot, IMembership, IDatabaseSl
         SlotRecord record = Record;
         TxnResponse read = _cluster.Read(Ops.Get(_keys.Head(Node)), Ops.Get(_keys.Lease(Node)));
         bool isOurs = SlotHead.Parse(read.Text(0))?.Mark == _writer.Mark;
+        _writer.Saw(origin, read.Header.Revision);
         if (!isOurs || origin != record.Origin)
         {
             RewriteLater(work => Task.Run(work)); // the writer tells a takeover from an old copy
@@ -122,8 +126,8 @@ internal sealed partial class ClusterSlot : SharedSlot, IMembership, IDatabaseSl
 
         if (isOurs && record.Released is null && (read.Text(1) != Address || read.Rows(1)[0].Lease != _lease))
         {
-            _lease = _lease != 0 ? _lease : _cluster.Etcd.Grant(_cluster.LeaseSeconds);
-            _cluster.Txn([Ops.Is(_keys.Slot(Node), record.ToString())], [Ops.Put(_keys.Lease(Node), Address, _lease)]);
+            _cluster.WithLease(ref _lease, lease => _cluster.Txn(
+                [Ops.Is(_keys.Slot(Node), record.ToString())], [Ops.Put(_keys.Lease(Node), Address, lease)]));
         }
     }
 

@@ -35,7 +35,8 @@ internal sealed partial class ClusterStore
     /// <summary>A deputy has to give the name back at once. Null while another process is the node itself.</summary>
     public ClusterSlot? TryClaimName()
     {
-        string origin = Cluster.Verify();
+        string origin =
+            Member.HasDirectory ? EtcdPosition.Verify(Cluster, Member.Name, Member.Layout) : Cluster.Verify();
         SlotView view = Cluster.ReadSlot(Member.Name);
         MemberFile? last = Member.HasDirectory ? MemberFile.Read(Member.Layout) : null;
         if (last is not null && last.Log != view.Record?.Log)

@@ -22,13 +22,14 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
     private readonly ConcurrentDictionary<string, bool> _wanted = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, (string Origin, string Why)> _damaged = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly ClusterHealth _health;
     private Task _watching = Task.CompletedTask;
     private volatile SlotEntry[] _siblings = [];
 
     /// <summary>It does nothing by itself before <see cref="Start"/>. It disposes of the connection.</summary>
     public ClusterStore(ClusterConnection cluster, ClusterMember member)
     {
-        (Cluster, Member) = (cluster, member);
+        (Cluster, Member, _health) = (cluster, member, new ClusterHealth(this));
         Heartbeat = new ClusterHeartbeat(cluster, Beat);
         Watch = new LeaseWatch(cluster, member);
         if (member.IsReplica && member.Databases.Databases.Keys.FirstOrDefault() is { } any)
@@ -83,7 +84,7 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
     }
 
     public Task CheckAsync(HealthFindings findings, CancellationToken cancellation) =>
-        new ClusterHealth(this).CheckAsync(findings, cancellation);
+        _health.CheckAsync(findings, cancellation);
 
     public Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel) =>
         Task.Run(() => Member.IsReplica ? ReadSiblings().ToDictionary(one => one.Node, one => one.Status) : [], cancel);

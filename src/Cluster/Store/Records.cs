@@ -11,7 +11,7 @@ namespace Ccr.Clustering;
 /// <param name="Id">Random.</param>
 /// <param name="ClusterId">That of etcd.</param>
 /// <param name="Term">Raft's term when the history began.</param>
-/// <param name="Lead">Raft's index was then ahead of the revision by at least so much.</param>
+/// <param name="Lead">Raft's index is ahead of the revision by at least so much.</param>
 /// <param name="Format">The version.</param>
 internal sealed record OriginRecord(string Id, ulong ClusterId, ulong Term, long Lead, int Format = Records.Format);
 

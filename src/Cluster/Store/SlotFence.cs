@@ -48,8 +48,8 @@ internal sealed class SlotFence(ClusterStore store, SlotView view, SlotRecord ne
             Released = null,
             Takeovers = [.. next.Takeovers.TakeLast(SharedSlot.TakeoversKept - 1), takeover],
         };
-        long lease = cluster.Etcd.Grant(cluster.LeaseSeconds);
-        TxnResponse response = cluster.Txn(
+        long lease = 0;
+        TxnResponse response = cluster.WithLease(ref lease, granted => cluster.Txn(
             [Ops.Is(keys.Head(node), view.Head), Ops.Is(keys.Slot(node), view.Text),
                 Ops.Is(keys.Lease(node), view.Lease)],
             [
@@ -57,9 +57,9 @@ internal sealed class SlotFence(ClusterStore store, SlotView view, SlotRecord ne
                 Ops.GetAll(keys.Log(node)),
                 Ops.Put(keys.Head(node), head.ToString()),
                 Ops.Put(keys.Slot(node), next.ToString()),
-                Ops.Put(keys.Lease(node), "", lease),
+                Ops.Put(keys.Lease(node), "", granted),
                 isDeputy ? Ops.Put(keys.Lost(node), next.Holder) : Ops.Delete(keys.Lost(node)),
-            ]);
+            ]));
         _taken = new(node, next, head, lease, view.State,
             response.Succeeded ? BatchesOf(response.Rows(1), head.Position) : []);
         return response.Succeeded;

@@ -1,4 +1,5 @@
 using Ccr.CcrManager;
+using Ccr.Client;
 using Etcdserverpb;
 
 namespace Ccr.Clustering;
@@ -17,12 +18,17 @@ internal sealed class SlotWriter(
 
     private readonly ClusterKeys _keys = cluster.Keys;
     private readonly string _node = slot.Node;
+    private readonly Lock _noting = new();
     private volatile SlotRecord _record = record;
     private volatile IOException? _failure;
     private SlotHead _head = head;
     private string _origin = record.Origin;
     private int _partBytes = PartBytesMax;
     private bool _isOver;
+    private EtcdPosition? _noted;
+
+    /// <summary>Where the last <see cref="EtcdPosition"/> is kept, or null.</summary>
+    public NodeLayout? Directory { get; init; }
 
     public SlotRecord Record => _record;
 
@@ -74,6 +80,31 @@ internal sealed class SlotWriter(
     /// <summary>The slot is complete again, so others may take it over.</summary>
     public BatchFate EndRewrite() => WriteRecord(_record with { Origin = _origin });
 
+    /// <summary>Others have written too. Any thread may call this.</summary>
+    /// <param name="origin">The history that was verified before that revision was read.</param>
+    /// <param name="revision">A revision that etcd has reached.</param>
+    public void Saw(string origin, long revision)
+    {
+        lock (_noting)
+        {
+            if (_noted?.Origin == origin && _noted.Revision < revision)
+            {
+                Note(_noted with { Revision = revision });
+            }
+        }
+    }
+
+    private void Note(EtcdPosition position)
+    {
+        lock (_noting)
+        {
+            if (Directory is not null)
+            {
+                (_noted = position).Write(Directory);
+            }
+        }
+    }
+
     /// <summary>Null: the request is too large, and was certainly not executed.</summary>
     private BatchFate? TryWrite(RequestOp[] ops, long position, bool maySplit)
     {
@@ -95,6 +126,7 @@ internal sealed class SlotWriter(
                 if (response.Succeeded || SlotHead.Parse(response.Text(0)) == next)
                 {
                     _head = next;
+                    Note(new EtcdPosition(_origin, response.Header.Revision, next));
                     return Answered(BatchFate.Written);
                 }
 

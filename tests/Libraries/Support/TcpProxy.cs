@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Ccr.Demo;
 
 namespace Ccr.TestSupport;
@@ -15,6 +16,9 @@ internal sealed class TcpProxy : IDisposable
 
     /// <summary>Added to each piece of a response.</summary>
     public TimeSpan Delay { get; set; }
+
+    /// <summary>Texts in requests, each with a replacement of the same length. Set them before the first use.</summary>
+    public Dictionary<string, string> Replacements { get; } = [];
 
     /// <summary>Returns the URLs that lead to the members through this proxy.</summary>
     public string Forward(LocalEtcd etcd) => string.Join(',', etcd.Ports.Select(
@@ -58,6 +62,15 @@ internal sealed class TcpProxy : IDisposable
             while (isResponse ? BlocksResponses : BlocksRequests)
             {
                 await Until.PassedAsync(TimeSpan.FromMilliseconds(20), _stopping.Token);
+            }
+
+            foreach ((string text, string replacement) in isResponse ? [] : Replacements)
+            {
+                byte[] wanted = Encoding.ASCII.GetBytes(text);
+                while (bytes.AsSpan(0, read).IndexOf(wanted) is >= 0 and int at)
+                {
+                    Encoding.ASCII.GetBytes(replacement).CopyTo(bytes, at);
+                }
             }
 
             await (isResponse && Delay > TimeSpan.Zero ? Until.PassedAsync(Delay) : Task.CompletedTask);

@@ -66,7 +66,7 @@ public sealed class EtcdStoreTests(ITestOutputHelper output) : EtcdTest(output)
             Etcd.Ctl("del", "/ccr/default/lease/tokyo");
             Etcd.Ctl("put", "other", "1");
             Etcd.Ctl("put", "other", "2");
-            Etcd.Ctl("compact", $"{spy.Status().Header.Revision}");
+            Etcd.Ctl("compact", $"{spy.Status()!.Header.Revision}");
         };
 
         ClusterStore osaka = Store("osaka", etcd: spy).Start();

@@ -53,6 +53,22 @@ public abstract class EtcdTest(ITestOutputHelper output) : IAsyncLifetime
         return _stores[^1];
     }
 
+    /// <summary>A store whose node has a directory, which outlives the process.</summary>
+    internal ClusterStore StoreOnDisk(string node)
+    {
+        Layout(node).Prepare();
+        _stores.Add(new ClusterStore(new ClusterConnection(Options(), Log), new ClusterMember(node, Layout(node))));
+        return _stores[^1];
+    }
+
+    /// <summary>Waits for a problem with that text in the store's health report, and returns its cause.</summary>
+    internal static Task<string> ReportedAsync(ClusterStore store, string text) => EventuallyAsync(() =>
+    {
+        HealthFindings findings = new(store.Member.Name, null);
+        store.CheckAsync(findings, Wait.Token()).GetAwaiter().GetResult();
+        return findings.ToReport().Problems.FirstOrDefault(one => one.Cause.Contains(text))?.Cause;
+    });
+
     internal static Task<ClusterSlot> ClaimAsync(ClusterStore store) => EventuallyAsync(store.TryClaimName);
 
     internal static Task<ClusterSlot> TakeOverAsync(ClusterStore store, string node) =>

@@ -1,3 +1,6 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+
 namespace Ccr.Clustering.Tests;
 
 /// <summary>A flush waits while etcd cannot write, says why, and loses nothing.</summary>
@@ -62,13 +65,64 @@ public sealed class OutageTests(ITestOutputHelper output) : EtcdTest(output)
         await Until.TrueAsync(() => store.Cluster.Alarms.Count > 0, "the alarm is raised");
 
         Task flush = CommitAsync(tokyo, 2);
-        await LoggedAsync("is over its quota");
+        string advice = await LoggedAsync("is over its quota");
         Assert.False(flush.IsCompleted);
-        Etcd.Ctl("compact", "--physical", $"{(await EventuallyAsync(store.Cluster.Etcd.Status)).Header.Revision}");
-        Etcd.Ctl("defrag");
-        Etcd.Ctl("alarm", "disarm");
+        await FollowAsync(advice);
 
         await flush;
         Assert.Equal(Enumerable.Range(1, 2), await SurvivorsAsync(tokyo));
+    }
+
+    [Theory]
+    [InlineData(2_500_000, "has never compacted")]
+    [InlineData(8_200_000, "Nothing commits when it is full")]
+    public async Task An_etcd_that_fills_up_is_reported_while_it_still_commits(int bytes, string warning)
+    {
+        await NewEtcd(1, "--quota-backend-bytes=10000000").StartAsync();
+        ClusterStore store = Store("tokyo").Start();
+        ClusterSlot tokyo = await ClaimAsync(store);
+
+        // etcd updates the size when it commits a batch, so the fillers are written slowly.
+        await EventuallyAsync(() =>
+        {
+            store.Cluster.Txn([], [Ops.Put("filler", new byte[200_000])]);
+            return store.Cluster.Etcd.Status() is { } status && status.DbSize >= bytes ? status : null;
+        });
+
+        Assert.Contains("% of its quota", await ReportedAsync(store, warning));
+        await CommitAsync(tokyo, 1);
+    }
+
+    [Fact]
+    public async Task A_lease_that_has_expired_before_its_use_is_granted_again()
+    {
+        await NewEtcd().StartAsync();
+        SpyEtcd spy = new(Options());
+        ClusterStore store = Store("tokyo", etcd: spy);
+        ClusterSlot tokyo = await EventuallyAsync(() =>
+        {
+            spy.ExpireNextLease();
+            return store.TryClaimName();
+        });
+        await EventuallyAsync(() => store.Cluster.ReadSlot("tokyo") is { HasOwner: false } expired ? expired : null);
+
+        await EventuallyAsync(() =>
+        {
+            tokyo.Check(tokyo.Record.Origin);
+            return store.Cluster.ReadSlot("tokyo").Lease;
+        });
+    }
+
+    /// <summary>Pastes the quoted commands of a message into a shell.</summary>
+    private async Task FollowAsync(string advice)
+    {
+        string commands = string.Join(" && ", Regex.Matches(advice, "'(etcdctl [^']*)'").Select(one => one.Groups[1]));
+        ProcessStartInfo shell = new("sh", ["-c", commands]) { RedirectStandardOutput = true };
+        shell.Environment["ETCDCTL_ENDPOINTS"] = Etcd.Urls;
+        shell.Environment["ETCDCTL_DIAL_TIMEOUT"] = shell.Environment["ETCDCTL_COMMAND_TIMEOUT"] = "30s";
+        using Process process = Process.Start(shell)!;
+        string said = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == 0, $"{commands}: {said}");
     }
 }

@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Etcdserverpb;
 
 namespace Ccr.Clustering.Tests;
 
@@ -72,6 +73,64 @@ public sealed class RestoreTests(ITestOutputHelper output) : EtcdTest(output)
         await CtlUntilAsync("etcd is an old copy", "--data", tokyo.Layout.Root, "cluster", "leave");
 
         Assert.Empty(Directory.GetFiles(tokyo.Layout.LogDirectory));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_node_recognizes_a_restore_after_the_counters_of_etcd_have_caught_up(bool alsoRevision)
+    {
+        await NewEtcd().StartAsync();
+        ClusterSlot tokyo = await ClaimAsync(StoreOnDisk("tokyo"));
+        Etcd.Ctl("snapshot", "save", Snapshot);
+        await CommitAsync(tokyo, 1);
+        Etcd.Restore(Snapshot);
+        await Etcd.StartAsync();
+        ClusterConnection other = Store("other").Cluster;
+        await RepeatAsync(other, Ops.Delete("absent"), 50);
+        await RepeatAsync(other, Ops.Put("other", ""), alsoRevision ? 50 : 0);
+
+        ClusterStore again = StoreOnDisk("tokyo");
+        string refusal = await EventuallyAsync(() =>
+        {
+            try
+            {
+                return again.TryClaimName() is null ? null : "It has started on the old log.";
+            }
+            catch (IOException e) when (e is not EtcdException)
+            {
+                return e.Message;
+            }
+        });
+
+        Assert.Contains("old copy", refusal);
+    }
+
+    [Fact]
+    public async Task The_logins_before_a_snapshot_count_against_those_after_its_restore()
+    {
+        await NewEtcd().StartAsync();
+        ClusterStore store = Store("tokyo");
+        string origin = (await ClaimAsync(store)).Record.Origin;
+        await RepeatAsync(store.Cluster, Ops.Delete("absent"), 200);
+        Assert.Equal(origin, await EventuallyAsync(() => store.Cluster.Verify()));
+        Etcd.Ctl("snapshot", "save", Snapshot);
+        Etcd.Restore(Snapshot);
+        await Etcd.StartAsync();
+
+        ClusterConnection osaka = Store("osaka").Cluster;
+        await RepeatAsync(osaka, Ops.Delete("absent"), 50);
+
+        Assert.NotEqual(origin, await EventuallyAsync(() => osaka.Verify()));
+    }
+
+    /// <summary>As a login does, the deletion of an absent key raises Raft's index and not the revision.</summary>
+    private static async Task RepeatAsync(ClusterConnection cluster, RequestOp request, int times)
+    {
+        for (int sent = 0; sent < times; sent++)
+        {
+            await EventuallyAsync(() => cluster.Txn([], [request]));
+        }
     }
 
     private async Task<ClusterSlot> CommitAroundSnapshotAsync(bool isRunning)

@@ -8,11 +8,15 @@ internal sealed class SpyEtcd(ClusterOptions options) : IEtcd
     private readonly EtcdClient _real = new(options);
     private Action<Func<TxnResponse>>? _atNextBatch;
     private int _skipped;
+    private long _expired;
 
     public Action? BeforeWatch { get; set; }
 
     /// <summary>A request with log records times out. The fault may send it, now or later.</summary>
     public void LoseBatch(Action<Func<TxnResponse>> fault, int after = 0) => (_skipped, _atNextBatch) = (after, fault);
+
+    /// <summary>The next lease is one that etcd does not have when it is used.</summary>
+    public void ExpireNextLease() => _expired = 4711;
 
     public TxnResponse Txn(TxnRequest request)
     {
@@ -26,9 +30,10 @@ internal sealed class SpyEtcd(ClusterOptions options) : IEtcd
         return _real.Txn(request);
     }
 
-    public StatusResponse Status() => _real.Status();
+    public StatusResponse? Status() => _real.Status();
 
-    public long Grant(int seconds) => _real.Grant(seconds);
+    public long Grant(int seconds) => Interlocked.Exchange(ref _expired, 0) is not 0 and var lease ? lease
+        : _real.Grant(seconds);
 
     public bool KeepAlive(long lease) => _real.KeepAlive(lease);
 
