@@ -63,10 +63,10 @@ public sealed class CcrBuilder
             return source.Build();
         })
         {
-            RecoverySource = configure is null ? null : new SourceMaker(UsualDriver.Npgsql.Kind, (text, tune) =>
+            RecoverySource = new SourceMaker(UsualDriver.Npgsql.Kind, (text, tune) =>
             {
                 NpgsqlDataSourceBuilder source = new(text);
-                configure(source);
+                configure?.Invoke(source);
                 tune(source.ConnectionStringBuilder);
                 // The manager's polls are no part of the application's logs and traces.
                 return source.UseLoggerFactory(null).WithoutTracing().Build();

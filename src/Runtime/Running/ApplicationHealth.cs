@@ -169,6 +169,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 
     private static async Task ConnectAsync(XaDatabase database, CancellationToken cancellation)
     {
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbConnection connection = await database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
         await using (connection.ConfigureAwait(false))
         {

@@ -14,6 +14,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Npgsql;
 using OpenTelemetry.Metrics;
 
@@ -45,6 +46,49 @@ public sealed class ApplicationTests : IDisposable
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(app, "/ccr/api/state", "Host", "other.invalid"));
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(app, "/admin/ccr/api/state"));
         Assert.Equal(HttpStatusCode.OK, await StatusAsync(app, "/admin/ccr", "Role", "operator"));
+        await app.StopAsync();
+    }
+
+    [Theory]
+    [InlineData("Client")]
+    [InlineData("Server")]
+    public async Task In_development_the_console_needs_loopback_at_both_ends(string end)
+    {
+        await using WebApplication app = Build("Development", ccr => ccr.UseLog(_scratch.FullName));
+        app.Use((context, next) =>
+        {
+            ConnectionInfo connection = context.Connection;
+            connection.RemoteIpAddress = AddressIn("Client") ?? connection.RemoteIpAddress;
+            connection.LocalIpAddress = AddressIn("Server") ?? connection.LocalIpAddress;
+            return next(context);
+
+            IPAddress? AddressIn(string header) =>
+                IPAddress.TryParse(context.Request.Headers[header].ToString(), out IPAddress? address) ? address : null;
+        });
+        app.MapCcrConsole();
+        await app.StartAsync();
+
+        Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(app, "/ccr/", end, "192.0.2.1"));
+        Assert.Equal(HttpStatusCode.OK, await StatusAsync(app, "/ccr/", end, "::ffff:127.0.0.1"));
+        await app.StopAsync();
+    }
+
+    [Fact]
+    public async Task Startup_warns_of_each_console_that_any_login_opens()
+    {
+        await using WebApplication app = Build("Production", ccr => ccr.UseLog(_scratch.FullName));
+        using ConsoleWarnings warnings = new();
+        app.Services.GetRequiredService<ILoggerFactory>().AddProvider(warnings);
+        app.MapCcrConsole("/bare").RequireAuthorization();
+        app.MapGroup("/account").RequireAuthorization().MapCcrConsole();
+        app.MapCcrConsole("/login").RequireAuthorization(policy => policy.RequireAuthenticatedUser());
+        app.MapGroup("/admin").RequireAuthorization().MapCcrConsole()
+            .RequireAuthorization(policy => policy.RequireRole("operator"));
+        app.MapCcrConsole("/closed");
+        await app.StartAsync();
+
+        Assert.Equal(["/account/ccr/", "/bare/", "/login/"], warnings.Paths.Order());
+        Assert.Equal(HttpStatusCode.OK, await StatusAsync(app, "/bare/"));
         await app.StopAsync();
     }
 
@@ -194,6 +238,32 @@ public sealed class ApplicationTests : IDisposable
         }
 
         scope.Complete();
+    }
+
+    private sealed class ConsoleWarnings : ILoggerProvider, ILogger
+    {
+        public List<string> Paths { get; } = [];
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter)
+        {
+            if (eventId.Id == 1470)
+            {
+                Paths.Add(formatter(state, exception).Split(' ')[4]);
+            }
+        }
+
+        public void Dispose()
+        {
+        }
     }
 
     private sealed class PlainRefusal : IAuthorizationMiddlewareResultHandler

@@ -9,11 +9,11 @@ internal interface IStoreConnection : IDisposable
     bool IsDirect { get; }
 
     /// <inheritdoc cref="StoreConnection.Run"/>
-    List<T> Run<T>(string statements, Func<DbDataReader, T> read, CancellationToken cancel);
+    List<T> Run<T>(string statements, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null);
 
     /// <inheritdoc cref="StoreConnection.TryWrite"/>
     bool TryWrite(StoreSql sql, BatchWrite write, CancellationToken cancel) =>
-        Run(sql.Write(write), row => 0, cancel).Count > 0;
+        Run(sql.Write(write), row => 0, cancel, write.State).Count > 0;
 
     /// <inheritdoc cref="StoreConnection.ReadOrigin"/>
     string ReadOrigin(CancellationToken cancel);

@@ -73,9 +73,10 @@ internal sealed class SlotTable(
         $"log_id = '{taken.Log}', epoch = {taken.Epoch}, mark = {taken.Mark}, first_position = {taken.FirstPosition}, "
         + $"status = '{SlotRow.Taken}', origin = '{taken.Origin}', owner = '{taken.Owner}', "
         + $"direct = {(taken.IsDirect ? 1 : 0)}, resources = '{SlotRow.TextOf(taken.Resources)}', "
-        + $"takeovers = '{string.Join(' ', taken.Takeovers)}', state = '{SlotRow.TextOf(taken.State)}'",
+        + $"takeovers = '{string.Join(' ', taken.Takeovers)}', state = {StoreSql.StateParameter}",
         $"node = '{seen.Node}' AND (mark = {taken.Mark} "
-        + $"OR mark = {seen.Mark} AND beat = {seen.Beat} AND position = {seen.Position})", cancel);
+        + $"OR mark = {seen.Mark} AND beat = {seen.Beat} AND position = {seen.Position})", cancel,
+        SlotRow.TextOf(taken.State));
 
     /// <summary>The batches of a slot from a number on, in order.</summary>
     public List<(long Position, byte[] Batch)> ReadLog(string node, long first, CancellationToken cancel) =>
@@ -115,6 +116,6 @@ internal sealed class SlotTable(
 
     private static string Is(string node, long mark) => $"(node = '{node}' AND mark = {mark})";
 
-    private bool Update(string set, string where, CancellationToken cancel) =>
-        _writer.Run(_sql.Update($"{set}, beat = beat + 1", where), row => row.Number(0), cancel) is [> 0];
+    private bool Update(string set, string where, CancellationToken cancel, string? state = null) =>
+        _writer.Run(_sql.Update($"{set}, beat = beat + 1", where), row => row.Number(0), cancel, state) is [> 0];
 }

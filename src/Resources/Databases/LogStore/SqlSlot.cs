@@ -98,7 +98,10 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         BatchWrite write = new(
             Node, Mark, _stored, number, Convert.ToHexString(batch.Span),
             !replaces ? null : $"first_position = {number}, origin = '{_store.Table.Origin}', "
-                + $"resources = '{resources}', state = '{SlotRow.TextOf(_state.ToArray())}'");
+                + $"resources = '{resources}', state = {StoreSql.StateParameter}")
+        {
+            State = replaces ? SlotRow.TextOf(_state.ToArray()) : null,
+        };
         do
         {
             try

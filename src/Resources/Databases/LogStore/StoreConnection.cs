@@ -21,10 +21,12 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
     public bool IsDirect => _session is { IsDirect: true };
 
     /// <summary>Runs statements that can be repeated, and returns the rows of all of them.</summary>
+    /// <remarks>A state is passed as <see cref="StoreSql.StateParameter"/>.</remarks>
     /// <exception cref="IOException">They may have been committed or not.</exception>
     /// <exception cref="OperationCanceledException">The same.</exception>
-    public List<T> Run<T>(string statements, Func<DbDataReader, T> read, CancellationToken cancel) =>
-        Use(session => session.Before + statements + session.After, read, cancel);
+    public List<T> Run<T>(
+        string statements, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null) =>
+        Use(session => session.Before + statements + session.After, read, cancel, state);
 
     /// <summary>Writes a batch. False when its slot has another mark or another position.</summary>
     /// <inheritdoc cref="Run"/>
@@ -32,7 +34,7 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
         session => session.Before
             + (write.Snapshot is null && TryPrepare(sql, cancel) ? sql.WritePrepared(write) : sql.Write(write))
             + session.After,
-        row => 0, cancel).Count > 0;
+        row => 0, cancel, write.State).Count > 0;
 
     /// <summary>The store's <see cref="Fingerprint"/>, now.</summary>
     /// <inheritdoc cref="Run"/>
@@ -59,8 +61,10 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
         return _isPrepared;
     }
 
-    private List<T> Use<T>(Func<StoreSession, string> text, Func<DbDataReader, T> read, CancellationToken cancel)
+    private List<T> Use<T>(
+        Func<StoreSession, string> text, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null)
     {
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         _one.Wait(cancel);
         try
         {
@@ -71,7 +75,7 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
                 {
                     cancel.ThrowIfCancellationRequested();
                     _connection ??= Blocking.Run(OpenAsync(cancel));
-                    return Execute(_connection, text(_session!), read, cancel);
+                    return Execute(_connection, text(_session!), read, cancel, state);
                 }
                 catch (Exception e)
                 {
@@ -94,11 +98,19 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
     }
 
     private static List<T> Execute<T>(
-        DbConnection connection, string text, Func<DbDataReader, T> read, CancellationToken cancel)
+        DbConnection connection, string text, Func<DbDataReader, T> read, CancellationToken cancel,
+        string? state = null)
     {
         List<T> rows = [];
         using DbCommand command = connection.CreateCommand();
         (command.CommandText, command.CommandTimeout) = (text, 0);
+        if (state is not null)
+        {
+            DbParameter parameter = command.CreateParameter();
+            (parameter.ParameterName, parameter.Value) = (StoreSql.StateParameter, state);
+            command.Parameters.Add(parameter);
+        }
+
         Blocking.Run(CommitWait.RunAsync(connection, TimeoutSeconds, ReadAll, cancel));
         return rows;
 

@@ -12,6 +12,9 @@ internal abstract class StoreSql
     /// <summary>The name in the connection settings of the store's own sessions.</summary>
     public const string SessionName = "store";
 
+    /// <summary>Stands for a slot's state. That holds keys, and traces record the text of a statement.</summary>
+    public const string StateParameter = "@state";
+
     /// <summary>The table of slots.</summary>
     public abstract string Slots { get; }
 
@@ -127,6 +130,9 @@ internal sealed record StoreSession(bool IsDirect, string OriginQuery, string Be
 /// <param name="Snapshot">More assignments to the slot's columns; null where the batch is no snapshot.</param>
 internal sealed record BatchWrite(string Node, long Mark, long From, long To, string Hex, string? Snapshot)
 {
+    /// <summary>The value of <see cref="StoreSql.StateParameter"/> in <see cref="Snapshot"/>.</summary>
+    public string? State { get; init; }
+
     public string Set => $"position = {To}, beat = beat + 1" + (Snapshot is null ? "" : $", {Snapshot}");
 
     public string Fence => $"node = '{Node}' AND mark = {Mark} AND position IN ({From}, {To})";

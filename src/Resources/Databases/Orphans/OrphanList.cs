@@ -13,6 +13,9 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
     /// <summary>What is not looked up by then is listed without it: who asks waits no longer than 10 s.</summary>
     private static readonly TimeSpan Enough = TimeSpan.FromSeconds(6);
 
+    /// <summary>The branches are listed without their locks after this time.</summary>
+    private static readonly TimeSpan LocksTimeout = TimeSpan.FromSeconds(4);
+
     private static readonly Verdict NotLookedUp = new(
         Fate.Undecided, "not looked up, for want of time: resolve-orphan does what the log says");
 
@@ -60,13 +63,19 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
         PreparedBranch[] here = [.. all.Where(one => one.IsHere)];
         Dictionary<string, OrphanDetails> costs = [];
         List<string> notes = [];
+        using CancellationTokenSource late = new(LocksTimeout, parts.Time);
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
             foreach (OrphanDetails one in here.Length == 0
-                ? [] : await server.Database.OrphansAsync(cancel).ConfigureAwait(false))
+                ? [] : await server.Database.OrphansAsync(either.Token).WaitAsync(either.Token).ConfigureAwait(false))
             {
                 costs[one.NativeName] = one;
             }
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            notes.Add($"{server.Definition.Name}: locks and waiting sessions could not be listed in time.");
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {

@@ -92,6 +92,7 @@ internal sealed class ConnectionPool : IAsyncDisposable
     {
         using CancellationTokenSource late = new(DatabaseLimits.ConnectTimeout, _time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbConnection connection = _make();
         bool isOpened = false;
         try

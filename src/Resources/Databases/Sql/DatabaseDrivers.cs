@@ -49,6 +49,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
     {
         using CancellationTokenSource late = new(DatabaseLimits.ConnectTimeout, time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbConnection connection = Connector(definition, node, database)();
         try
         {

@@ -108,6 +108,7 @@ internal sealed class SqlDatabase : IDatabase
 
         try
         {
+            using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
             DbConnection connection = _neighbour();
             await using (connection.ConfigureAwait(false))
             {

@@ -56,6 +56,7 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
         await previous.ConfigureAwait(false);
         try
         {
+            using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
             _views ??= await database.Dialect.OpenLockViewsAsync(database.Pool.Driver).ConfigureAwait(false);
             await (_views is null ? Task.CompletedTask : operation(_views)).ConfigureAwait(false);
         }

@@ -98,6 +98,7 @@ internal sealed class Decider(XaDatabase database)
     {
         try
         {
+            using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
             DbConnection connection = await database.Source.OpenConnectionAsync().ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {

@@ -15,6 +15,7 @@ internal static class Sql
     internal static async Task<int> ExecuteAsync(
         DbConnection connection, string text, CancellationToken cancel, bool blocks = false)
     {
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbCommand command = connection.CreateCommand();
         await using (command.ConfigureAwait(false))
         {
@@ -29,6 +30,7 @@ internal static class Sql
     internal static async Task CommitAsync(
         DbConnection connection, string text, CancellationToken cancel, bool blocks = false)
     {
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbCommand command = connection.CreateCommand();
         await using (command.ConfigureAwait(false))
         {
@@ -109,6 +111,7 @@ internal static class Sql
     internal static async Task<object?> ScalarAsync(
         DbConnection connection, string text, CancellationToken cancel, bool blocks = false)
     {
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbCommand command = connection.CreateCommand();
         await using (command.ConfigureAwait(false))
         {
@@ -123,6 +126,7 @@ internal static class Sql
         DbConnection connection, string text, Func<DbDataReader, T> read, CancellationToken cancel)
     {
         List<T> rows = [];
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbCommand command = connection.CreateCommand();
         await using (command.ConfigureAwait(false))
         {

@@ -77,8 +77,10 @@ public sealed partial class PostgreSqlDialect
             await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancel).ConfigureAwait(false);
         await using (transaction.ConfigureAwait(false))
         {
-            // The planner takes pg_locks for short, and would compare each lock with each other.
+            // The planner takes pg_locks for short, and would compare each lock with each other. Without nested
+            // loops it prices the plan so high that it would compile it, which takes seconds.
             await Sql.ExecuteAsync(connection, "SET LOCAL enable_nestloop = off", cancel).ConfigureAwait(false);
+            await Sql.ExecuteAsync(connection, "SET LOCAL jit = off", cancel).ConfigureAwait(false);
             List<OrphanDetails> details = await Sql.RowsAsync(
                 connection, OrphanQuery,
                 static r => new OrphanDetails(r.Text(0), (int)r.Number(1), (int)r.Number(2), r.Number(3))

@@ -12,9 +12,10 @@ internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica) :
 
     public bool IsDirect => world.IsDirect;
 
-    public List<T> Run<T>(string statements, Func<DbDataReader, T> read, CancellationToken cancel)
+    public List<T> Run<T>(string statements, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null)
     {
-        statements = world.Fault.Apply(statements);
+        statements = world.Fault.Apply(
+            statements.Replace(StoreSql.StateParameter, $"'{state}'", StringComparison.Ordinal));
         List<object[]> rows = world.Running is { } thread ? Send(thread, statements) : SendAtOnce(statements);
         using DataTable table = new() { Locale = CultureInfo.InvariantCulture };
         foreach (object _ in rows is [object[] first, ..] ? first : [])
