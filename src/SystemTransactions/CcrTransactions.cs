@@ -207,7 +207,8 @@ public sealed class CcrTransactions : IAsyncDisposable
         ScopeAction scope = await ScopeAsync(transaction, cancellation).ConfigureAwait(false);
         foreach (XaDatabase database in known)
         {
-            await database.BeforeUse(cancellation).ConfigureAwait(false);
+            await (database.Host?.BeforeUseAsync(database.Name, cancellation) ?? Task.CompletedTask)
+                .ConfigureAwait(false);
             if (database.Registration is { } registration)
             {
                 await registration.EnsureAsync(Client, cancellation).ConfigureAwait(false);

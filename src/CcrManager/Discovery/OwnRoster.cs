@@ -11,7 +11,7 @@ namespace Ccr.CcrManager.Replicas;
 /// slots to its peers. It offers a service only when the other replicas can forward requests to it.
 /// </summary>
 internal sealed class OwnRoster(
-    ReplicaNetwork network, SharedSlot? store, bool isAdopted, LinkTable links, ServerRegistry registry)
+    ReplicaNetwork network, ILogHome store, bool isAdopted, LinkTable links, ServerRegistry registry)
 {
     private const int ReadEveryMs = 500;
 
@@ -19,16 +19,13 @@ internal sealed class OwnRoster(
     private long _readAtMs;
     private int _isSyncing;
 
-    /// <summary>Null where the log is in a directory.</summary>
-    public SlotAddresses? Addresses { get; } = store is null ? null : new SlotAddresses(store);
+    public SlotAddresses Addresses { get; } = new(store);
 
     /// <summary>As it is now.</summary>
-    public Roster Current => new([.. Services], [.. Addresses?.Owned ?? []]);
+    public Roster Current => new([.. Services], [.. Addresses.Owned]);
 
     private IEnumerable<string> Services =>
-        isAdopted || !network.TakesBranches || (store is not null && _published != Address)
-            ? []
-            : registry.ConnectedOfKind("service");
+        isAdopted || !network.TakesBranches || IsWriteDue ? [] : registry.ConnectedOfKind("service");
 
     private SlotAddress Address
     {
@@ -54,28 +51,30 @@ internal sealed class OwnRoster(
     /// <summary>Writes its own addresses and reads those of new owners, if needed. It does not wait.</summary>
     public void Sync()
     {
-        if (store is not null && (_published != Address || IsReadDue) && Interlocked.Exchange(ref _isSyncing, 1) == 0)
+        if ((IsWriteDue || IsReadDue) && Interlocked.Exchange(ref _isSyncing, 1) == 0)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(_ => Exchange(store), null);
+            ThreadPool.UnsafeQueueUserWorkItem(_ => Exchange(), null);
         }
     }
 
-    private bool IsReadDue =>
-        Environment.TickCount64 - Volatile.Read(ref _readAtMs) >= ReadEveryMs && Addresses!.Unknown.Any();
+    private bool IsWriteDue => store.IsSupervised && _published != Address;
 
-    private void Exchange(SharedSlot slot)
+    private bool IsReadDue =>
+        Environment.TickCount64 - Volatile.Read(ref _readAtMs) >= ReadEveryMs && Addresses.Unknown.Any();
+
+    private void Exchange()
     {
         try
         {
             if (Address is var address && address != _published)
             {
-                slot.Write(SlotAddress.Name, address.ToBytes());
+                store.Write(SlotAddress.Name, address.ToBytes());
                 _published = address;
             }
 
-            foreach (NodeName node in IsReadDue ? Addresses!.Unknown.ToArray() : [])
+            foreach (NodeName node in IsReadDue ? Addresses.Unknown.ToArray() : [])
             {
-                Addresses!.Read(node);
+                Addresses.Read(node);
                 Volatile.Write(ref _readAtMs, Environment.TickCount64);
             }
         }

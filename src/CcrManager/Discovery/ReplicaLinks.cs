@@ -22,7 +22,7 @@ internal sealed class ReplicaLinks : IDisposable
     private readonly LinkDialer _dialer;
     private readonly LocationHandler _location;
     private readonly CcrManagerOptions _options;
-    private readonly SharedSlot? _store;
+    private readonly ILogHome _store;
     private readonly Dictionary<string, ServiceDiscovery> _discoveries;
     private readonly ConcurrentDictionary<string, long> _presentAtMs = new(StringComparer.Ordinal);
     private readonly HashSet<string> _followed = new(StringComparer.Ordinal);
@@ -35,16 +35,16 @@ internal sealed class ReplicaLinks : IDisposable
 
     public ReplicaLinks(
         LinkTable links, LinkDialer dialer, LocationHandler location, ServerRegistry registry,
-        CcrManagerOptions options, SharedSlot? store)
+        CcrManagerOptions options, ILogHome store)
     {
         (_links, _dialer, _location, _options, _store) = (links, dialer, location, options, store);
         ReplicaNetwork? network = options.Network;
-        Cluster = store?.Membership is { } member ? new ClusterLinks(member, location.Lanes!) : null;
+        Cluster = store.Membership is { } member ? new ClusterLinks(member, location.Lanes!) : null;
         Own = network is null ? null : new OwnRoster(network, store, options.IsAdopted, links, registry);
         _discoveries = (network?.Services ?? []).ToDictionary(
             service => service, service => new ServiceDiscovery(service, network!, dialer, Update, _stopping.Token),
             StringComparer.Ordinal);
-        HasLocationServer = network is null || (network.Certificate is null && store is not { HasSocket: false });
+        HasLocationServer = network is null || (network.Certificate is null && store.HasSocket);
         _followed.UnionWith(options.PeerAddresses().Keys.Select(SlotNames.ApplicationOf).OfType<string>()
             .Select(SlotNames.SharedNameOf));
     }
@@ -104,7 +104,7 @@ internal sealed class ReplicaLinks : IDisposable
     {
         if (announce.Wanted is { } node)
         {
-            _store?.AskForOwner(node);
+            _store.AskForOwner(node);
         }
 
         if (announce.Roster is { } roster)
@@ -142,7 +142,7 @@ internal sealed class ReplicaLinks : IDisposable
     public void Tick()
     {
         Own?.Sync();
-        _store?.Membership?.Address = _links.Address;
+        _store.Membership?.Address = _links.Address;
         NodeName[] wanted = _dialer.Wanted();
         Announcement[] toLink;
         lock (_lock)

@@ -33,7 +33,7 @@ internal sealed record SlotAddress(string Log, uint Epoch, string Link, string F
 
 /// <summary>The addresses of other slots. Each is read from the store once for each owner.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle has nothing to release.")]
-internal sealed class SlotAddresses(SharedSlot store)
+internal sealed class SlotAddresses(ILogHome store)
 {
     /// <summary>Anybody can send a request that names an unknown node, and the log shares the connection.</summary>
     private static readonly TimeSpan PauseAfterMiss = TimeSpan.FromMilliseconds(50);

@@ -49,7 +49,7 @@ internal sealed class HostedManager : ILogOwner, IAsyncDisposable
                 start.Time)
             {
                 Log = hosted,
-                Shared = start.Parts.Shared,
+                Home = start.Parts.StateOf(new NodeLayout(start.Options.Data)),
             };
             foreach (IManagerCompanionFactory factory in start.Companions)
             {

@@ -48,8 +48,7 @@ public sealed record ManagerSurroundings(
     /// <summary>Null where a program has made this record itself.</summary>
     internal ILogOwner? Log { get; init; }
 
-    /// <summary>Null where the log is in the node's directory.</summary>
-    internal SharedSlot? Shared { get; init; }
+    internal ILogHome Home { get => field ?? new DirectoryState(Layout.Root); init; }
 }
 
 /// <summary>Makes the companions of managers: register with AddManagerCompanion.</summary>

@@ -18,13 +18,13 @@ internal sealed record ManagerParts(
     public static ManagerParts Real { get; } = new(OpenRealLog, CoreLane.Make);
 
     /// <summary>Null where the log is in the node's directory.</summary>
-    public SharedSlot? Shared { get; init; }
+    public ILogHome? Home { private get; init; }
 
     /// <summary>Asks the <see cref="SlotOwner"/>, where Clients in other processes begin transactions.</summary>
     public Func<SlotReason?>? WhyRefused { get; init; }
 
     /// <summary>The place of the node's log and its small values.</summary>
-    public ILogHome StateOf(NodeLayout layout) => (ILogHome?)Shared ?? new DirectoryState(layout.Root);
+    public ILogHome StateOf(NodeLayout layout) => Home ?? new DirectoryState(layout.Root);
 
     private static FasterAtomicActionLog OpenRealLog(CcrManagerOptions options, NodeLayout layout, ILogger logger)
     {

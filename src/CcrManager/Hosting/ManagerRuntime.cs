@@ -104,7 +104,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             IsOfSharedStore = _home.IsSupervised,
         };
         location.NeverReached = NeverReached;
-        _replicas = new ReplicaLinks(_links, _dialer, location, registry, options, parts.Shared);
+        _replicas = new ReplicaLinks(_links, _dialer, location, registry, options, _home);
         (location.Replicas, _links.Replicas, _links.ReplacedLogs) = (_replicas, _replicas, new(_links, _lanes));
         _traces = new TraceHandler(Self.Node, _trace, _dialer.Send, options.TraceTimeoutMs, time);
         LinkHandshake greeting = new(_links, own, _first, _dialer.IsAlive, lanes, time, logger);

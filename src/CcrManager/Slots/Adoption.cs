@@ -7,14 +7,10 @@ namespace Ccr.CcrManager;
 /// Looks for slots whose process has died before all was finished, runs their managers here until nothing is live,
 /// and gives them up again (SEM-17). Which neighbour adopts a slot is decided by the store alone.
 /// </summary>
-internal sealed class Adoption : IAsyncDisposable
+internal sealed class Adoption(
+    ISlotStore slots, EmbeddedCcrManagerOptions options, Func<ISlot, Task<SlotManager>> start, Func<bool> mayAdopt,
+    TimeProvider time, ILogger logger) : IAsyncDisposable
 {
-    private readonly ISlotStore _slots;
-    private readonly EmbeddedCcrManagerOptions _options;
-    private readonly Func<ISlot, Task<SlotManager>> _start;
-    private readonly Func<bool> _mayAdopt;
-    private readonly TimeProvider _time;
-    private readonly ILogger _logger;
     private readonly Dictionary<string, SlotManager> _adopted = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _triedAt = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, (int Count, string Reason)> _failures = new(StringComparer.Ordinal);
@@ -22,19 +18,6 @@ internal sealed class Adoption : IAsyncDisposable
     private readonly Lock _lock = new();
     private Task _running = Task.CompletedTask;
 
-    public Adoption(
-        ISlotStore slots, EmbeddedCcrManagerOptions options, Func<ISlot, Task<SlotManager>> start,
-        Func<bool> mayAdopt, TimeProvider time, ILogger logger)
-    {
-        _slots = slots;
-        _options = options;
-        _start = start;
-        _mayAdopt = mayAdopt;
-        _time = time;
-        _logger = logger;
-    }
-
-    /// <summary>The managers of adopted slots.</summary>
     public IReadOnlyList<SlotManager> Adopted
     {
         get
@@ -48,10 +31,9 @@ internal sealed class Adoption : IAsyncDisposable
 
     /// <summary>The abandoned slots whose adoption has failed twice in a row or more, with the last reason.</summary>
     public IEnumerable<(string Node, string Reason)> Failing => _failures
-        .Where(one => one.Value.Count > 1 && _slots.Abandoned.Contains(one.Key))
+        .Where(one => one.Value.Count > 1 && slots.Abandoned.Contains(one.Key))
         .Select(one => (one.Key, one.Value.Reason));
 
-    /// <summary>Begins to look.</summary>
     public void Start() => _running = Task.Run(RunAsync);
 
     /// <summary>Looks no more, and gives up what was adopted: cleanly, but unsettled where something is live.</summary>
@@ -79,9 +61,9 @@ internal sealed class Adoption : IAsyncDisposable
     /// <summary>One look at all slots.</summary>
     internal async Task LookAsync()
     {
-        foreach (string node in _slots.Abandoned)
+        foreach (string node in slots.Abandoned)
         {
-            if (!_stopping.IsCancellationRequested && _mayAdopt() && !Has(node) && IsDue(node))
+            if (!_stopping.IsCancellationRequested && mayAdopt() && !Has(node) && IsDue(node))
             {
                 await TryAdoptAsync(node).ConfigureAwait(false);
             }
@@ -99,8 +81,8 @@ internal sealed class Adoption : IAsyncDisposable
         {
             while (true)
             {
-                double waitMs = _options.LookIntervalMs * (0.5 + Random.Shared.NextDouble());
-                await Task.Delay(TimeSpan.FromMilliseconds(waitMs), _time, _stopping.Token).ConfigureAwait(false);
+                double waitMs = options.LookIntervalMs * (0.5 + Random.Shared.NextDouble());
+                await Task.Delay(TimeSpan.FromMilliseconds(waitMs), time, _stopping.Token).ConfigureAwait(false);
                 await LookAsync().ConfigureAwait(false);
             }
         }
@@ -115,20 +97,20 @@ internal sealed class Adoption : IAsyncDisposable
         ISlot? slot = null;
         try
         {
-            slot = await _slots.TryTakeAsync(node, isOwn: false, _stopping.Token).ConfigureAwait(false);
+            slot = await slots.TryTakeAsync(node, isOwn: false, _stopping.Token).ConfigureAwait(false);
             if (slot is null)
             {
                 _failures.TryRemove(node, out _);
                 return;
             }
 
-            SlotManager adopted = await _start(slot).ConfigureAwait(false);
+            SlotManager adopted = await start(slot).ConfigureAwait(false);
             lock (_lock)
             {
                 _adopted[node] = adopted;
             }
 
-            ManagerLog.Adopted(_logger, adopted.Runtime.Self.ToString(), adopted.Runtime.Socket);
+            ManagerLog.Adopted(logger, adopted.Runtime.Self.ToString(), adopted.Runtime.Socket);
         }
         catch (OperationCanceledException) when (slot is null && _stopping.IsCancellationRequested)
         {
@@ -144,9 +126,9 @@ internal sealed class Adoption : IAsyncDisposable
 
     private void Failed(string node, string reason)
     {
-        _triedAt[node] = _time.GetTimestamp();
+        _triedAt[node] = time.GetTimestamp();
         _failures[node] = (_failures.GetValueOrDefault(node).Count + 1, reason);
-        ManagerLog.NotAdopted(_logger, node, _options.RetryMs, reason);
+        ManagerLog.NotAdopted(logger, node, options.RetryMs, reason);
     }
 
     private async Task LookAfterAsync(SlotManager adopted)
@@ -170,11 +152,11 @@ internal sealed class Adoption : IAsyncDisposable
         {
             await adopted.GiveUpAsync(hurry).ConfigureAwait(false);
             _failures.TryRemove(adopted.Slot.Node, out _);
-            ManagerLog.GivenUp(_logger, adopted.Slot.Node);
+            ManagerLog.GivenUp(logger, adopted.Slot.Node);
         }
         catch (Exception failure)
         {
-            ManagerLog.NotAdopted(_logger, adopted.Slot.Node, _options.RetryMs, failure.Message);
+            ManagerLog.NotAdopted(logger, adopted.Slot.Node, options.RetryMs, failure.Message);
         }
     }
 
@@ -195,5 +177,5 @@ internal sealed class Adoption : IAsyncDisposable
     }
 
     private bool IsDue(string node) => !_triedAt.TryGetValue(node, out long at)
-        || _time.GetElapsedTime(at).TotalMilliseconds >= _options.RetryMs;
+        || time.GetElapsedTime(at).TotalMilliseconds >= options.RetryMs;
 }

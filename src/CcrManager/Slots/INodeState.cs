@@ -1,3 +1,5 @@
+using Ccr.Protocol.Names;
+
 namespace Ccr.CcrManager;
 
 /// <summary>Small named values that belong to a node, and go with its log to the next owner.</summary>
@@ -32,6 +34,30 @@ internal interface ILogHome : INodeState
 
     /// <summary>Null unless the store also knows the addresses of all other nodes.</summary>
     IMembership? Membership => null;
+
+    /// <summary>The application's other slots that have an owner. A hint that does not wait.</summary>
+    IEnumerable<ManagerIdentity> Owners => [];
+
+    /// <summary>A value of the state of any slot in the store, or null.</summary>
+    /// <exception cref="IOException">It cannot be read.</exception>
+    byte[]? ReadStateOf(NodeName node, string name) => null;
+
+    /// <summary>Returns when the store has confirmed that nobody had taken the slot over before this call.</summary>
+    /// <exception cref="IOException">It has not.</exception>
+    Task ConfirmOwnerAsync(CancellationToken cancel) => Task.CompletedTask;
+
+    /// <inheritdoc cref="ISlotStore.AskForOwner"/>
+    void AskForOwner(NodeName node)
+    {
+    }
+
+    /// <summary>
+    /// A branch shows that the log has had another owner. The manager is stopped at once. If the store knows of no
+    /// other owner, it is an old copy (SEM-6).
+    /// </summary>
+    void SawOtherOwner(string branch)
+    {
+    }
 
     /// <summary>Sets what is called once, with the reason, when the log is no longer this process's.</summary>
     void OnLost(Action<string> stop)

@@ -100,6 +100,9 @@ internal interface ISlot : IDisposable
     /// <summary>False when no directory can be written: only this process can reach the manager.</summary>
     bool HasSocket => true;
 
+    /// <summary>Null where the log is only opened by its manager.</summary>
+    BatchLog? Log => null;
+
     /// <summary>It has a log that is only checked when its manager starts.</summary>
     bool HasUncheckedLog { get; }
 

@@ -47,7 +47,6 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public virtual IMembership? Membership => null;
 
-    /// <summary>The application's other slots that have an owner. A hint that does not wait.</summary>
     public IEnumerable<ManagerIdentity> Owners => _store.Seen
         .Where(one => one is { IsTrusted: true, Status: SlotStatus.Taken or SlotStatus.Overdue } && one.Node != Node)
         .Select(one => one.Identity);
@@ -62,26 +61,17 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public abstract string PlaceOf(string name);
 
-    /// <summary>A value of the state of any slot in the store, or null.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
     public abstract byte[]? ReadStateOf(NodeName node, string name);
 
-    /// <summary>Returns when the store has confirmed that nobody had taken the slot over before this call.</summary>
-    /// <exception cref="IOException">It has not.</exception>
     public abstract Task ConfirmOwnerAsync(CancellationToken cancel);
 
-    /// <summary>
-    /// A branch shows that the log has had another owner. The manager is stopped at once. If the store knows of no
-    /// other owner, it is an old copy (SEM-6).
-    /// </summary>
     public abstract void SawOtherOwner(string branch);
 
     public abstract void BeginClose();
 
-    /// <inheritdoc cref="ISlotStore.AskForOwner"/>
     public void AskForOwner(NodeName node) => _store.AskForOwner(node.Value);
 
-    public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Shared = this };
+    public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Home = this };
 
     public void OnLost(Action<string> stop)
     {

@@ -178,12 +178,12 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
             bool hasUncheckedLog = slot.HasUncheckedLog;
             try
             {
-                if (slot is SharedSlot shared)
+                if (slot.Log is { } log)
                 {
-                    Tell(owner => owner.Claimed(shared.Log.Self, shared.Log.Commits));
-                    shared.OnLost(_ => _fenced.Set()); // until its manager listens for that
+                    Tell(owner => owner.Claimed(log.Self, log.Commits));
                 }
 
+                slot.PartsOf(ManagerParts.Real).StateOf(slot.Layout).OnLost(_ => _fenced.Set()); // until it has started
                 ManagerStart start = plan.StartOf(slot, false);
                 return await plan.StartAsync(
                     slot, start with { End = (reason, code) => Ended(start, reason, code) }, _stopping.Token)

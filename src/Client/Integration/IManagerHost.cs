@@ -4,7 +4,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Client;
 
 /// <summary>
-/// A process whose embedded manager keeps its log in a database (ADR 0021). It has no manager while it has no slot, and
+/// A process with an embedded manager. With a shared store (ADR 0021) it has no manager while it has no slot, and
 /// the next manager at the same socket may have another log.
 /// </summary>
 internal interface IManagerHost
@@ -20,6 +20,15 @@ internal interface IManagerHost
 
     /// <summary>Why no transaction can begin now, or null.</summary>
     string? WhyUnavailable { get; }
+
+    /// <summary>The program's manager, while it has a slot that another process can take over.</summary>
+    ManagerIdentity? SlotOwner { get; }
+
+    /// <summary>Why another replica may have ended the sessions of this manager's transactions, or null.</summary>
+    string? WhyFenced(ManagerIdentity manager);
+
+    /// <summary>Throws unless a branch may begin in a database. Nobody would recover it without a manager.</summary>
+    Task BeforeUseAsync(string database, CancellationToken cancellation);
 
     /// <summary>Waits for a manager that is about to start. It does not wait for a store that went down.</summary>
     /// <param name="isNeeded">A transaction begins, so the store must not wait for the program's tables.</param>

@@ -1,7 +1,6 @@
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Resources.Databases;
-using Ccr.Resources.Xa;
 
 namespace Ccr;
 
@@ -58,12 +57,12 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
     }
 
     /// <summary>Records that a branch is about to begin in a database.</summary>
-    public async Task BeforeUseAsync(XaDatabase database, CancellationToken outage)
+    public async Task BeforeUseAsync(string database, CancellationToken outage)
     {
         (SlotManager manager, NodeDatabases databases) = _own!;
 
         // The first use is written to the store, which can go down just now.
-        await databases.UseAsync(database.Name).WaitAsync(outage).ConfigureAwait(false);
+        await databases.UseAsync(database).WaitAsync(outage).ConfigureAwait(false);
         ThrowIfFailed(manager); // a database could still decide, without the manager
     }
 

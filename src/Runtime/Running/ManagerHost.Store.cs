@@ -27,7 +27,8 @@ internal sealed partial class ManagerHost
     {
         _choice = IsChosen ? _choice : await ChooseAsync(isNeeded: false, cancellation).ConfigureAwait(false);
         _sockets = _choice.Kind == StoreKind.Directory ? null : SocketDirectory.Create();
-        _setup.Databases.Values.ToList().ForEach(Attach);
+        _setup.Databases.Values.ToList().ForEach(
+            one => (one.Host, one.SessionTag) = (this, MayBeAbsent ? _setup.Recovery.SessionTag : null));
         if (_sockets is not null)
         {
             (Layout, string? root) = (_sockets.Layout, LogPlace.UsualRootOf(_setup));

@@ -2,7 +2,6 @@ using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
-using Ccr.Resources.Xa;
 using Microsoft.Extensions.Hosting;
 
 namespace Ccr;
@@ -50,6 +49,8 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     public ManagerIdentity? Identity => Runner.Ask(static owner => owner.Manager);
 
+    public ManagerIdentity? SlotOwner => Database is null ? null : Identity;
+
     public string? WhyUnavailable => Runner.Ask(static owner => owner.WhyUnavailable)?.ToString();
 
     /// <summary>Null while the store works, or is not needed yet. A manager reports its own failure.</summary>
@@ -60,6 +61,8 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     public Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action) =>
         Runner.Ask(owner => owner.OutcomeOf(manager, action));
+
+    public string? WhyFenced(ManagerIdentity manager) => Runner.Ask(owner => owner.WhyFenced(manager))?.ToString();
 
     public void Ended() => Runner.Tell(static owner => owner.Used());
 
@@ -93,19 +96,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
         _sockets?.Dispose();
     }
 
-    private void Attach(XaDatabase database)
-    {
-        database.BeforeUse = cancellation => BeforeUseAsync(database, cancellation);
-        if (MayBeAbsent)
-        {
-            database.SessionTag = _setup.Recovery.SessionTag;
-            database.WhyFenced = manager => Runner.Ask(owner => owner.WhyFenced(manager))?.ToString();
-            database.SlotOwner = () => Database is null ? null : Identity;
-        }
-    }
-
-    /// <summary>A database could decide without the manager, but nobody would recover the branches.</summary>
-    private async ValueTask BeforeUseAsync(XaDatabase database, CancellationToken cancellation)
+    public async Task BeforeUseAsync(string database, CancellationToken cancellation)
     {
         if (Runner.Ask(static owner => owner.WasPaused))
         {

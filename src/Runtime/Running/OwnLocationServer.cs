@@ -14,8 +14,7 @@ internal sealed class OwnLocationServer(CcrSetup setup) : IManagerCompanion
     public async Task StartAsync(ManagerSurroundings surroundings, CancellationToken cancellation)
     {
         CcrManagerOptions manager = ServiceNetwork.ManagerOptionsOf(setup);
-        if (surroundings.IsAdopted || setup.Network?.Certificate is not null
-            || surroundings.Shared is { HasSocket: false }
+        if (surroundings.IsAdopted || setup.Network?.Certificate is not null || !surroundings.Home.HasSocket
             || (manager.Peers.Count == 0 && setup is { Cluster: null, Settings: { ServeAs: null, Services.Count: 0 } }))
         {
             return;

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using Ccr.CcrManager;
-using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -9,19 +8,19 @@ namespace Ccr.Resources.Databases;
 /// Stops a manager whose databases show that another copy of its log runs, or has run (ADR 0019). Two copies give the
 /// same names to different transactions, and end each other's branches.
 /// </summary>
-internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, ILogOwner log) : IAsyncDisposable
+internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, ManagerSurroundings manager)
+    : LogGuard(manager)
 {
+    private readonly ILogOwner _log = manager.Log!;
     private readonly string _start = $"{Guid.NewGuid():N}";
     private readonly Lock _lock = new();
     private readonly Dictionary<string, (string Server, ServerGuard Guard)> _byName = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _over = new();
     private int _found;
 
-    /// <summary>True when it has stopped the manager.</summary>
-    public bool HasFoundCopy => Volatile.Read(ref _found) != 0;
+    public override bool HasFoundCopy => Volatile.Read(ref _found) != 0;
 
-    /// <summary>Checks all databases that can be reached. No transaction of this start may have begun.</summary>
-    public async Task StartAsync(IReadOnlyList<DatabaseDefinition> all, CancellationToken cancel)
+    public override async Task StartAsync(IReadOnlyList<DatabaseDefinition> all, CancellationToken cancel)
     {
         List<Task> attempts = [];
         foreach (DatabaseDefinition definition in all)
@@ -44,8 +43,7 @@ internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, ILog
             .ConfigureAwait(false);
     }
 
-    /// <summary>Watches the server of a database, in the place of the one that had its name; null: none.</summary>
-    public async Task ReplaceAsync(string name, DatabaseDefinition? definition)
+    public override async Task ReplaceAsync(string name, DatabaseDefinition? definition)
     {
         ServerGuard? unused;
         lock (_lock)
@@ -62,34 +60,32 @@ internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, ILog
         await (unused?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
-    /// <summary>A database is about to be used: if it was down until now, its server is checked first.</summary>
-    public Task EnsureAsync(string name) => Of(name)?.EnsureAsync(isUp: false) ?? Task.CompletedTask;
+    public override Task EnsureAsync(string name) => Of(name)?.EnsureAsync(isUp: false) ?? Task.CompletedTask;
 
-    /// <summary>Looks at the result of a scan, before the manager acts on it.</summary>
-    public async Task InspectAsync(string name, IReadOnlyList<PreparedBranch> shown, CancellationToken cancel)
+    public override async Task InspectAsync(string name, IReadOnlyList<PreparedBranch> shown, CancellationToken cancel)
     {
         await (Of(name)?.EnsureAsync(isUp: true) ?? Task.CompletedTask).WaitAsync(cancel).ConfigureAwait(false);
         // Any role can give a prepared transaction any name. Only the manager's own role can stop it that way.
         string? role = Of(name)?.Role;
-        if (shown.FirstOrDefault(one => (one.Owner.Length == 0 || one.Owner == role) && IsOfCopy(one)) is { } branch)
+        if (shown.FirstOrDefault(one => (one.Owner.Length == 0 || one.Owner == role) && IsOfOtherOwner(one))
+            is { } branch)
         {
             Stop(name, $"another copy of the log has prepared the branch {branch.NativeName}");
         }
     }
 
-    /// <summary>Stops the manager, once.</summary>
-    public void Stop(string database, string why)
+    public override void Stop(string database, string why)
     {
         if (Interlocked.Exchange(ref _found, 1) == 0)
         {
-            log.StopAsCopy(
+            _log.StopAsCopy(
                 $"{why}. A log directory must not be copied, for example into a container image",
                 $"the database {database}");
             _over.Cancel(); // locks on other servers could stop the copy that is allowed to go on
         }
     }
 
-    public async ValueTask DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         ServerGuard[] all;
         lock (_lock)
@@ -100,6 +96,7 @@ internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, ILog
 
         await Task.WhenAll(all.Select(one => one.DisposeAsync().AsTask())).ConfigureAwait(false);
         _over.Dispose();
+        await base.DisposeAsync().ConfigureAwait(false);
     }
 
     private ServerGuard? Of(string name)
@@ -185,18 +182,5 @@ internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, ILog
 
             return HasFoundCopy;
         }
-    }
-
-    private bool IsOfCopy(PreparedBranch found)
-    {
-        ManagerIdentity self = parts.Self;
-        (uint epoch, AtomicActionId? action) = found switch
-        {
-            { Managed: { } name } when name.Manager.Log == self.Log => (name.Manager.Epoch, name.Action),
-            { Assisted: { } name } when name.LogHash == AssistedName.HashOf(self.Log) =>
-                (name.Epoch, name.ActionAt(self.Node)),
-            _ => (0u, null),
-        };
-        return action is not null && (epoch > self.Epoch || (epoch == self.Epoch && log.NeverGave(action)));
     }
 }

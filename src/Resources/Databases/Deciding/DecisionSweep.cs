@@ -75,7 +75,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
         }
 
         // After the clocks were read: a later owner's decisions are younger, and may concern other databases.
-        await (databases.Replica?.Shared!.ConfirmOwnerAsync(stop) ?? Task.CompletedTask).ConfigureAwait(false);
+        await databases.Guard.ConfirmOwnerAsync(stop).ConfigureAwait(false);
         IReadOnlyList<string> seen = databases.Seen.All;
         HashSet<Guid> prepared = [];
         foreach (DatabaseServer server in databases.All.Where(one => one.Worker.Refused is null))

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Text;
-using Ccr.CcrManager;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -15,19 +14,13 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     private readonly Dictionary<string, string> _identities = new(StringComparer.Ordinal);
 
     /// <summary>What deciding databases have answered.</summary>
-    public SeenDecisions Seen { get; } =
-        new(parts.Registry.HasFolder ? Path.Combine(parts.Registry.Folder, "decisions") : null, parts.Logger);
+    public SeenDecisions Seen { get; } = new(parts.Registry.DecisionsFile, parts.Logger);
 
-    /// <summary>Looks for copies of the log in them; null: nobody does.</summary>
-    public CopyGuard? Guard { get; init; }
-
-    /// <summary>The manager, where another process can take its log over while it runs (ADR 0021); else null.</summary>
-    public ManagerSurroundings? Replica { get; init; }
+    public LogGuard Guard { get; init; } = new(null);
 
     /// <summary>The log is that of a lost node, and the connection strings are this node's (ADR 0027).</summary>
-    public bool IsOfOtherNode => Replica?.Shared is IDatabaseSlot { IsOfOtherNode: true };
+    public bool IsOfOtherNode { get; init; }
 
-    /// <summary>All of them.</summary>
     public IReadOnlyList<DatabaseServer> All =>
         [.. _byName.Values.OrderBy(one => one.Definition.Name, StringComparer.Ordinal)];
 
@@ -37,7 +30,6 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     /// <summary>True when nothing that the manager promised is known or feared at any of them.</summary>
     public bool AreSettled => _byName.Values.All(one => one.Worker.IsSettled);
 
-    /// <summary>The Server of a database, or null.</summary>
     public DatabaseServer? Find(string name) => _byName.GetValueOrDefault(name);
 
     /// <summary>
@@ -52,10 +44,9 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
 
     /// <summary>A database that is not served yet.</summary>
     /// <exception cref="DriverException">There is no such driver.</exception>
-    public IDatabase Open(DatabaseDefinition definition) =>
-        definition.Connection.Length > 0 || Replica is null
-            ? drivers.Open(definition, parts.Self.Node)
-            : throw new Xa.DriverException("There is no connection string with its address here. Add the database.");
+    public IDatabase Open(DatabaseDefinition definition) => definition.Connection.Length > 0
+        ? drivers.Open(definition, parts.Self.Node)
+        : throw new Xa.DriverException("There is no connection string with its address here. Add the database.");
 
     /// <inheritdoc cref="DatabaseDrivers.UseAsync"/>
     public Task<T> UseAsync<T>(
@@ -84,17 +75,8 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
         DatabaseServer server = new(definition, database, parts, socket, incarnation);
         server.Worker.Deciders = new Deciders(this);
         server.Worker.Admit = found => Admit(definition.Name, found);
-        if (Guard is { } guard)
-        {
-            await guard.ReplaceAsync(definition.Name, database is GoneDatabase ? null : definition)
-                .ConfigureAwait(false);
-            server.Worker.Inspect = (shown, cancel) => guard.InspectAsync(definition.Name, shown, cancel);
-        }
-        else if (Replica is { } replica)
-        {
-            server.Worker.Inspect = (shown, _) => StoreBranches.InspectAsync(replica, shown);
-        }
-
+        server.Worker.Inspect = (shown, cancel) => Guard.InspectAsync(definition.Name, shown, cancel);
+        await Guard.ReplaceAsync(definition.Name, database is GoneDatabase ? null : definition).ConfigureAwait(false);
         _byName[definition.Name] = server;
         server.Start();
         DatabasesLog.Served(parts.Logger, definition.Name, definition.Kind);
@@ -110,7 +92,7 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
             await server.DisposeAsync().ConfigureAwait(false);
         }
 
-        await (Guard?.ReplaceAsync(name, null) ?? Task.CompletedTask).ConfigureAwait(false);
+        await Guard.ReplaceAsync(name, null).ConfigureAwait(false);
         lock (_admitting)
         {
             _identities.Remove(name);
@@ -134,7 +116,7 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_byName.Values.Select(one => one.DisposeAsync().AsTask())).ConfigureAwait(false);
-        await (Guard?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
+        await Guard.DisposeAsync().ConfigureAwait(false);
         await drivers.DisposeAsync().ConfigureAwait(false);
     }
 

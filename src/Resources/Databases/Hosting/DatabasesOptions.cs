@@ -36,6 +36,12 @@ public sealed class DatabasesOptions
     /// <summary>The databases whose data source needs more than the connection string.</summary>
     internal Dictionary<string, SourceMaker> Sources { get; } = new(StringComparer.Ordinal);
 
+    /// <exception cref="IOException">One is of an unknown kind.</exception>
+    internal DatabaseDefinition[] Definitions => [.. Databases.Select(one => new DatabaseDefinition(
+        one.Key, Kinds.Find(one.Value.Kind)?.Name
+            ?? throw new IOException($"{Section}:Databases:{one.Key}: {Kinds.NoSuchKind(one.Value.Kind)}"),
+        one.Value.Connection, one.Value.Driver, one.Value.Path))];
+
     /// <summary>Serves databases of another kind, beside those of PostgreSQL, MySQL and MariaDB.</summary>
     /// <exception cref="ArgumentException">One of its names means another kind.</exception>
     public void AddKind(DatabaseKind kind)

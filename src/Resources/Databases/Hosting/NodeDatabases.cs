@@ -74,8 +74,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     public async Task UseAsync(string name)
     {
         // This waits only for the first check of a database that was down at the start.
-        await (_databases!.Guard?.EnsureAsync(name) ?? Task.CompletedTask)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _databases!.Guard.EnsureAsync(name).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_registry!.IsUnused(name))
         {
             await _registry.UseAsync(name).ConfigureAwait(false);
@@ -86,24 +85,22 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     public async Task StartAsync(ManagerSurroundings surroundings, CancellationToken cancellation)
     {
         _around = surroundings;
-        DatabaseRegistry registry = _registry = (surroundings.Shared as IDatabaseSlot)?.OpenRegistry(options)
-            ?? DatabaseRegistry.Open(surroundings.Layout.DatabasesFile);
-        WorkerParts parts = new(
-            surroundings.Identity, registry, options, surroundings.Time, surroundings.Logger);
+        IDatabaseSlot slot = IDatabaseSlot.Of(surroundings);
+        DatabaseRegistry registry = _registry = slot.OpenRegistry(options);
+        WorkerParts parts = new(surroundings.Identity, registry, options, surroundings.Time, surroundings.Logger);
         string socket = surroundings.Layout.ManagerSocket;
         DatabaseDrivers drivers = new(options, surroundings.Time);
         _databases = new DatabaseSet(parts, drivers, socket)
         {
-            Guard = surroundings is { Log: { } log, Shared: null } ? new CopyGuard(parts, drivers, log) : null,
-            Replica = surroundings.Shared is null ? null : surroundings,
+            Guard = slot.GuardOf(parts, drivers, surroundings),
+            IsOfOtherNode = slot.IsOfOtherNode,
         };
         _registrar = new Registrar(_databases, parts);
         _questions = new ManagerQueries(socket, surroundings.Time);
         _orphans = new OrphanHandler(_databases, parts, _questions);
         _health = new DatabaseHealth(_databases, parts, surroundings.IsAdopted);
 
-        IReadOnlyList<DatabaseDefinition> configured =
-            _databases.IsOfOtherNode ? [] : [.. options.Databases.Select(Definition)];
+        IReadOnlyList<DatabaseDefinition> configured = slot.IsOfOtherNode ? [] : options.Definitions;
         if (options.AreOfProgram)
         {
             ProgramDatabases.Take(configured, registry, options);
@@ -118,8 +115,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             registry.Put(definition);
         }
 
-        await (_databases.Guard?.StartAsync(registry.All, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
-        if (_databases.Guard is { HasFoundCopy: true })
+        await _databases.Guard.StartAsync(registry.All, cancellation).ConfigureAwait(false);
+        if (_databases.Guard.HasFoundCopy)
         {
             return; // the manager has stopped, and its start fails
         }
@@ -192,12 +189,6 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _registrar?.Dispose();
         _stopping.Dispose();
     }
-
-    private DatabaseDefinition Definition(KeyValuePair<string, DatabaseOptions> one) => new(
-        one.Key, options.Kinds.Find(one.Value.Kind)?.Name
-            ?? throw new IOException($"{DatabasesOptions.Section}:Databases:{one.Key}: "
-                + options.Kinds.NoSuchKind(one.Value.Kind)),
-        one.Value.Connection, one.Value.Driver, one.Value.Path);
 
     private async Task ServeAllAsync(DatabaseRegistry registry, CancellationToken cancellation)
     {
@@ -287,7 +278,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
                         register.Name, kind, register.Connection, register.Driver, register.Path), stop)
                     .ConfigureAwait(false));
             case ScanDatabases { Database: { } name, CopyEvidence: { } evidence }:
-                _databases!.Guard?.Stop(Printable.Of(name), Printable.Of(evidence));
+                _databases!.Guard.Stop(Printable.Of(name), Printable.Of(evidence));
                 return new Accomplished(reference, "");
             case ScanDatabases { Database: { } name }:
                 return new Accomplished(reference, await ProbeAsync(name, stop).ConfigureAwait(false));

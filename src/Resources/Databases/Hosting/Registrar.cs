@@ -296,9 +296,8 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
 
     private async Task CheckedForCopiesAsync(DatabaseServer server, CancellationToken cancel)
     {
-        await (databases.Guard?.EnsureAsync(server.Definition.Name) ?? Task.CompletedTask).WaitAsync(cancel)
-            .ConfigureAwait(false);
-        if (databases.Guard is { HasFoundCopy: true })
+        await databases.Guard.EnsureAsync(server.Definition.Name).WaitAsync(cancel).ConfigureAwait(false);
+        if (databases.Guard.HasFoundCopy)
         {
             throw Refused(RefusalCode.StaleIdentity,
                 $"The manager of {parts.Self.Node} has stopped, because its log is a copy: see its error message.");

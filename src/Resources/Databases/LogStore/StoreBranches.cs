@@ -1,5 +1,3 @@
-using Ccr.CcrManager;
-using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -15,21 +13,4 @@ internal static class StoreBranches
         { Assisted: { } name } when name.LogHash == AssistedName.HashOf(log) => name.Epoch,
         _ => null,
     };
-
-    /// <summary>Stops a manager before it acts on a scan that shows another owner of its log (SEM-6).</summary>
-    public static Task InspectAsync(ManagerSurroundings manager, IReadOnlyList<PreparedBranch> shown)
-    {
-        ManagerIdentity self = manager.Identity;
-        foreach (PreparedBranch one in shown.Where(one => one.MayBeEnded))
-        {
-            if (EpochOf(one, self.Log) is { } epoch && (epoch > self.Epoch || (epoch == self.Epoch
-                && manager.Log!.NeverGave(one.Managed?.Action ?? one.Assisted!.Value.ActionAt(self.Node)))))
-            {
-                manager.Shared!.SawOtherOwner(Printable.Of(one.NativeName));
-                break;
-            }
-        }
-
-        return Task.CompletedTask;
-    }
 }

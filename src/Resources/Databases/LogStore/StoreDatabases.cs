@@ -23,8 +23,7 @@ internal sealed class StoreDatabases : IAsyncDisposable
     {
         _options = options;
         _drivers = new DatabaseDrivers(options, TimeProvider.System);
-        _configured = [.. options.Databases.Select(one => new DatabaseDefinition(
-            one.Key, options.Kinds.Find(one.Value.Kind)!.Name, one.Value.Connection, "", ""))];
+        _configured = options.Definitions;
         _store = _configured.Single(one => one.Name == store);
         StoreAddress = AddressOf(_store);
     }

@@ -31,7 +31,7 @@ internal sealed partial class DatabaseRegistry
             DatabaseDefinition[] usable = [.. changed.Databases.Where(one => one.Connection.Length > 0)];
             foreach (DatabaseDefinition added in options.AreOfProgram ? usable.Except(content.Databases) : [])
             {
-                Admit(added, ConfiguredOf(options), options);
+                Admit(added, options.Definitions, options);
             }
 
             Content shared = changed with
@@ -59,29 +59,12 @@ internal sealed partial class DatabaseRegistry
             .Select(one => $"{one.Name} ({one.Connection})")];
     }
 
-    private static Content? Stored(Func<string, byte[]?> state)
-    {
-        try
-        {
-            return state(StateName) is { } text
-                ? JsonSerializer.Deserialize(text, DatabaseRegistryForm.Default.Content)
-                : null;
-        }
-        catch (JsonException e)
-        {
-            throw new IOException($"A list of databases in etcd cannot be read. {e.Message}", e);
-        }
-    }
-
-    private static DatabaseDefinition[] ConfiguredOf(DatabasesOptions options) => [.. options.Databases.Select(one =>
-        new DatabaseDefinition(
-            one.Key, options.Kinds.Find(one.Value.Kind)?.Name ?? "", one.Value.Connection, one.Value.Driver,
-            one.Value.Path))];
+    private static Content? Stored(Func<string, byte[]?> state) => Stored(state, "A list of databases in etcd");
 
     private static DatabaseDefinition[] OwnOf(Content stored, string? file, DatabasesOptions options)
     {
         options.Added.Recall([.. stored.Databases.Select(one => one.Name).Except(options.Databases.Keys)]);
-        return [.. ConfiguredOf(options), .. options.Added.All, .. file is null ? [] : Open(file).All];
+        return [.. options.Definitions, .. options.Added.All, .. file is null ? [] : Open(file).All];
     }
 
     /// <summary>The driver is never taken from etcd: that would load code.</summary>

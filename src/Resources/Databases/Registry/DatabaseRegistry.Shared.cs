@@ -10,26 +10,12 @@ internal sealed partial class DatabaseRegistry
 
     private Action<Content>? _saveShared;
 
-    /// <summary>False where <see cref="Folder"/> does not exist.</summary>
-    public bool HasFolder => _saveShared is null;
-
     /// <summary>Reads it. The store gives a slot only to a program that has all of its databases.</summary>
     /// <exception cref="IOException">It cannot be read.</exception>
     public static DatabaseRegistry Open(INodeState state, DatabasesOptions options)
     {
-        DatabaseDefinition[] configured = ConfiguredOf(options);
-        Content content;
-        try
-        {
-            content = state.Read(StateName) is { } text
-                ? JsonSerializer.Deserialize(text, DatabaseRegistryForm.Default.Content) ?? throw new JsonException()
-                : new Content(0, [], []);
-        }
-        catch (Exception e) when (e is JsonException or FormatException)
-        {
-            throw new IOException($"The value {state.PlaceOf(StateName)} cannot be read. {e.Message}", e);
-        }
-
+        DatabaseDefinition[] configured = options.Definitions;
+        Content content = Stored(state.Read, $"The value {state.PlaceOf(StateName)}") ?? new Content(0, [], []);
         DatabaseDefinition[] known = [.. content.Databases.Select(
             stored => configured.Concat(options.Added.All).FirstOrDefault(one => one.Name == stored.Name)
                 ?? throw new IOException($"This program has no connection string for the database {stored.Name}."))];
@@ -54,6 +40,20 @@ internal sealed partial class DatabaseRegistry
             }
 
             content = changed;
+        }
+    }
+
+    private static Content? Stored(Func<string, byte[]?> state, string subject)
+    {
+        try
+        {
+            return state(StateName) is { } text
+                ? JsonSerializer.Deserialize(text, DatabaseRegistryForm.Default.Content) ?? throw new JsonException()
+                : null;
+        }
+        catch (Exception e) when (e is JsonException or FormatException)
+        {
+            throw new IOException($"{subject} cannot be read. {e.Message}", e);
         }
     }
 

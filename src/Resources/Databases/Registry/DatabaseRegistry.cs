@@ -15,64 +15,25 @@ internal sealed partial class DatabaseRegistry
 
     private readonly string _path;
     private readonly Lock _lock = new();
-    private Content _content;
+    private volatile Content _content;
 
-    private DatabaseRegistry(string path, Content content)
-    {
-        _path = path;
-        _content = content;
-    }
+    private DatabaseRegistry(string path, Content content) => (_path, _content) = (path, content);
 
-    /// <summary>The node's folder.</summary>
-    public string Folder => Path.GetDirectoryName(Path.GetFullPath(_path))!;
+    /// <summary>Where the answers of deciding databases are kept. Null: only in memory.</summary>
+    public string? DecisionsFile { get; private init; }
 
     /// <summary>The databases, by name.</summary>
-    public IReadOnlyList<DatabaseDefinition> All
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return [.. _content.Databases.OrderBy(one => one.Name, StringComparer.Ordinal)];
-            }
-        }
-    }
+    public IReadOnlyList<DatabaseDefinition> All =>
+        [.. _content.Databases.OrderBy(one => one.Name, StringComparer.Ordinal)];
 
     /// <summary>What was done by hand and is not noted by the manager yet.</summary>
-    public IReadOnlyList<ManualResolution> ByHand
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return [.. _content.ByHand];
-            }
-        }
-    }
+    public IReadOnlyList<ManualResolution> ByHand => _content.ByHand;
 
     /// <summary>Raised at each start, and durable: of two Servers of one name the later one counts (SEM-7).</summary>
-    public long Incarnation
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _content.Incarnation;
-            }
-        }
-    }
+    public long Incarnation => _content.Incarnation;
 
     /// <summary>Those that came from the configuration, by name.</summary>
-    public IReadOnlyList<string> Configured
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _content.Configured ?? [];
-            }
-        }
-    }
+    public IReadOnlyList<string> Configured => _content.Configured ?? [];
 
     /// <summary>Reads the file, where there is one.</summary>
     /// <exception cref="IOException">It cannot be read, or is none of ours.</exception>
@@ -99,7 +60,7 @@ internal sealed partial class DatabaseRegistry
                 + "it prepared branches cannot be finished: restore the file.", e);
         }
 
-        return new DatabaseRegistry(path, content);
+        return new DatabaseRegistry(path, content) { DecisionsFile = Path.Combine(FolderOf(path), "decisions") };
     }
 
     /// <summary>The next incarnation, durable.</summary>
@@ -128,13 +89,7 @@ internal sealed partial class DatabaseRegistry
     }
 
     /// <summary>What told a database from every other one when it was last reached; null: it never was.</summary>
-    public string? IdentityOf(string name)
-    {
-        lock (_lock)
-        {
-            return _content.Identities?.GetValueOrDefault(name);
-        }
-    }
+    public string? IdentityOf(string name) => _content.Identities?.GetValueOrDefault(name);
 
     /// <summary>It was reached, and is this one.</summary>
     /// <exception cref="IOException">It could not be saved.</exception>
@@ -179,7 +134,7 @@ internal sealed partial class DatabaseRegistry
     }
 
     /// <summary>True when nothing of this log can be prepared at a database, or wait for its decision.</summary>
-    public bool IsUnused(string name) => Volatile.Read(ref _content).Unused?.Contains(name) == true;
+    public bool IsUnused(string name) => _content.Unused?.Contains(name) == true;
 
     /// <summary>Durable before anybody works in them.</summary>
     /// <exception cref="IOException">It could not be saved.</exception>
@@ -205,13 +160,8 @@ internal sealed partial class DatabaseRegistry
     }
 
     /// <summary>What was decided by hand about a branch, or null.</summary>
-    public ManualResolution? Find(string database, Branch branch)
-    {
-        lock (_lock)
-        {
-            return _content.ByHand.FirstOrDefault(one => one.IsOf(database, branch));
-        }
-    }
+    public ManualResolution? Find(string database, Branch branch) =>
+        _content.ByHand.FirstOrDefault(one => one.IsOf(database, branch));
 
     /// <summary>The manager has noted it, or it was what the manager orders anyway.</summary>
     /// <exception cref="IOException">It could not be saved.</exception>
@@ -269,17 +219,15 @@ internal sealed partial class DatabaseRegistry
         _content = content;
     }
 
-    private void Replace(byte[] text)
-    {
-        Os.DurableFile.Replace(_path, text, Private);
-    }
+    private void Replace(byte[] text) => Os.DurableFile.Replace(_path, text, Private);
+
+    private static string FolderOf(string path) => Path.GetDirectoryName(Path.GetFullPath(path))!;
 
     private static string NotOurs(string path)
     {
-        string folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
         string how = OperatingSystem.IsWindows()
             ? "in its Properties, under Security"
-            : $"sudo chown --reference={ShellWord.Quoted(folder)} {ShellWord.Quoted(path)}";
+            : $"sudo chown --reference={ShellWord.Quoted(FolderOf(path))} {ShellWord.Quoted(path)}";
         return $"The list of this node's databases, {path}, is not readable and writable by the user "
             + $"{Environment.UserName}: give it to the directory's owner ({how}), and run the node as that user.";
     }

@@ -1,3 +1,5 @@
+using Ccr.CcrManager;
+
 namespace Ccr.Resources.Databases;
 
 /// <summary>A slot that stores the list of its log's databases, in its store's format.</summary>
@@ -6,6 +8,20 @@ internal interface IDatabaseSlot
     /// <summary>The log is that of a lost node, and the connection strings are this node's (ADR 0027).</summary>
     bool IsOfOtherNode => false;
 
+    /// <summary>Directories are implemented in a project that knows no databases, so they are adapted here.</summary>
+    static IDatabaseSlot Of(ManagerSurroundings manager) => manager.Home as IDatabaseSlot ?? new InDirectory(manager);
+
     /// <exception cref="IOException">The list cannot be read.</exception>
     DatabaseRegistry OpenRegistry(DatabasesOptions options);
+
+    LogGuard GuardOf(WorkerParts parts, DatabaseDrivers drivers, ManagerSurroundings manager) => new(manager);
+
+    private sealed class InDirectory(ManagerSurroundings node) : IDatabaseSlot
+    {
+        public DatabaseRegistry OpenRegistry(DatabasesOptions options) =>
+            DatabaseRegistry.Open(node.Layout.DatabasesFile);
+
+        public LogGuard GuardOf(WorkerParts parts, DatabaseDrivers drivers, ManagerSurroundings manager) =>
+            manager.Log is null ? new LogGuard(null) : new CopyGuard(parts, drivers, manager);
+    }
 }

@@ -84,7 +84,7 @@ public sealed partial class XaBranch
 
     /// <summary>Null unless another replica may have ended the session (ADR 0021).</summary>
     private XaSessionEndedException? Fenced(Exception? error) =>
-        _database.WhyFenced?.Invoke(_promised.Manager) is { } why
+        _database.Host?.WhyFenced(_promised.Manager) is { } why
             ? new XaSessionEndedException($"The session at {Database} has ended. {why}", error!) { MayRetry = true }
             : null;
 

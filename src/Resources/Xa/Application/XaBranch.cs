@@ -101,7 +101,8 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             await database.Pool.OpenAsync(action ?? context ?? new object(), cancellation).ConfigureAwait(false);
         try
         {
-            await database.BeforeUse(cancellation).ConfigureAwait(false);
+            await (database.Host?.BeforeUseAsync(database.Name, cancellation) ?? Task.CompletedTask)
+                .ConfigureAwait(false);
             bool keeps = await database.KeepsStatementsInAsync(inner, cancellation).ConfigureAwait(false);
             await database.LookForPoolerAsync(inner, cancellation).ConfigureAwait(false);
             IsolationLevel level = await database.LevelAsync(inner, options, cancellation).ConfigureAwait(false);

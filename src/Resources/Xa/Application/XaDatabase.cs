@@ -143,17 +143,11 @@ public sealed class XaDatabase
     /// <summary>True: it decides for others that say the same, and lets them decide for it.</summary>
     internal bool SharesDecisions { get; init; }
 
-    /// <summary>Called before each branch begins there.</summary>
-    internal Func<CancellationToken, ValueTask> BeforeUse { get; set; } = static _ => default;
+    /// <summary>Null unless the program runs its own manager.</summary>
+    internal IManagerHost? Host { get; set; }
 
     /// <summary>Marks the sessions of this process, where its log is in a database (ADR 0021); else null.</summary>
     internal string? SessionTag { get; set; }
-
-    /// <summary>Why another replica may have ended the sessions of this manager's transactions, or null.</summary>
-    internal Func<Protocol.Names.ManagerIdentity, string?>? WhyFenced { get; set; }
-
-    /// <summary>The program's manager, while it has a slot in a shared store.</summary>
-    internal Func<Protocol.Names.ManagerIdentity?>? SlotOwner { get; set; }
 
     internal bool LetsDecide(XaDatabase other) => DecidedBy == other || (SharesDecisions && other.SharesDecisions);
 

@@ -31,7 +31,7 @@ internal sealed class Decider(XaDatabase database)
         get
         {
             // Each slot has its own record of the number: see FormerIdentities.
-            ulong id = database.SlotOwner?.Invoke() is { } owner && owner != _recordedFor ? 0 : KnownId;
+            ulong id = database.Host?.SlotOwner is { } owner && owner != _recordedFor ? 0 : KnownId;
             if (id == 0)
             {
                 Open();
@@ -110,7 +110,7 @@ internal sealed class Decider(XaDatabase database)
                 }
 
                 ulong id = await Store.IdentityAsync(connection, database.Name, default).ConfigureAwait(false);
-                ManagerIdentity? owner = database.SlotOwner?.Invoke();
+                ManagerIdentity? owner = database.Host?.SlotOwner;
                 await Store.RecordIdentityAsync(connection, database.Name, owner?.Log, id).ConfigureAwait(false);
                 Volatile.Write(ref _id, id);
                 _recordedFor = owner;

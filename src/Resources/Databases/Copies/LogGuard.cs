@@ -1,0 +1,49 @@
+using Ccr.CcrManager;
+using Ccr.Protocol;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>Stops a manager whose databases show that its log has had another owner (SEM-6).</summary>
+/// <param name="manager">Null where no manager runs.</param>
+internal class LogGuard(ManagerSurroundings? manager) : IAsyncDisposable
+{
+    /// <summary>True when it has stopped the manager for good.</summary>
+    public virtual bool HasFoundCopy => false;
+
+    /// <summary>Checks all databases that can be reached. No transaction of this start may have begun.</summary>
+    public virtual Task StartAsync(IReadOnlyList<DatabaseDefinition> all, CancellationToken cancel) =>
+        Task.CompletedTask;
+
+    /// <summary>Watches the server of a database, in the place of the one that had its name; null: none.</summary>
+    public virtual Task ReplaceAsync(string name, DatabaseDefinition? definition) => Task.CompletedTask;
+
+    /// <summary>A database is about to be used: if it was down until now, its server is checked first.</summary>
+    public virtual Task EnsureAsync(string name) => Task.CompletedTask;
+
+    /// <summary>Looks at the result of a scan, before the manager acts on it.</summary>
+    public virtual Task InspectAsync(string name, IReadOnlyList<PreparedBranch> shown, CancellationToken cancel)
+    {
+        if (shown.FirstOrDefault(one => one.MayBeEnded && IsOfOtherOwner(one)) is { } branch)
+        {
+            manager!.Home.SawOtherOwner(Printable.Of(branch.NativeName));
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <inheritdoc cref="ILogHome.ConfirmOwnerAsync"/>
+    public Task ConfirmOwnerAsync(CancellationToken cancel) =>
+        manager?.Home.ConfirmOwnerAsync(cancel) ?? Task.CompletedTask;
+
+    /// <summary>A database has evidence of a copy of the log's directory.</summary>
+    public virtual void Stop(string database, string why)
+    {
+    }
+
+    public virtual ValueTask DisposeAsync() => default;
+
+    protected bool IsOfOtherOwner(PreparedBranch one) => manager is { Identity: var self, Log: { } log }
+        && StoreBranches.EpochOf(one, self.Log) is { } epoch && (epoch > self.Epoch
+            || (epoch == self.Epoch && log.NeverGave(one.Managed?.Action ?? one.Assisted!.Value.ActionAt(self.Node))));
+}
