@@ -4,6 +4,7 @@ using Ccr.AtomicActionLog.Recovery;
 using Ccr.AtomicActionLog.Storage;
 using Ccr.AtomicActions;
 using Ccr.AtomicActions.Contract;
+using Ccr.Protocol;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -125,8 +126,8 @@ public sealed class FasterAtomicActionLog : IAtomicActionLog
         {
             claim.Dispose();
             throw new LogFailedException(
-                $"The log in '{files.Root}' could not be started ({failure.Message.TrimEnd('.')}): check the disk, "
-                + "then start again.",
+                $"The log in '{files.Root}' could not be started ({Printable.Clause(failure.Message)}): check the "
+                + "disk, then start again.",
                 failure);
         }
         catch (LogFailedException)

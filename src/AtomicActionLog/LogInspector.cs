@@ -2,6 +2,7 @@ using System.ComponentModel;
 using Ccr.AtomicActionLog.Recovery;
 using Ccr.AtomicActionLog.Storage;
 using Ccr.AtomicActions.Contract;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.AtomicActionLog;
@@ -173,8 +174,8 @@ public static class LogInspector
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new LogFailedException(
-                $"The log in '{files.Root}' cannot be read ({failure.Message.TrimEnd('.')}): name another directory, "
-                + "or run this as a user who may read it.",
+                $"The log in '{files.Root}' cannot be read ({Printable.Clause(failure.Message)}): name another "
+                + "directory, or run this as a user who may read it.",
                 failure);
         }
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ccr.Protocol;
 using Ccr.Transport;
 
 namespace Ccr.Client;
@@ -99,8 +100,8 @@ public sealed class NodeLayout
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"The data directory '{Root}' cannot be written ({failure.Message.TrimEnd('.')}): name another one "
-                + "with --data, or give this user write permission.",
+                $"The data directory '{Root}' cannot be written ({Printable.Clause(failure.Message)}): name another "
+                + "one with --data, or give this user write permission.",
                 failure);
         }
     }

@@ -59,16 +59,14 @@ public sealed class ClusterOptions
         if (section.GetSection(nameof(Etcd)).GetChildren().Any(entry => entry.GetChildren().Any()
             || !(entry.Key.All(char.IsAsciiDigit) || entry.Value?.Contains(':', StringComparison.Ordinal) == true)))
         {
-            throw new ArgumentException($"Cluster:Etcd takes a list of URLs: write {TypedAddress.ClusterForm}.");
+            throw new ArgumentException($"{section.Path}:Etcd takes a list of URLs: write {TypedAddress.ClusterForm}.");
         }
 
         SettingShape shape = SettingShape.Of(typeof(ClusterOptions)).With(SettingShape.Any, nameof(Etcd));
         SettingsReader reader = new(
-            section.AsEnumerable(makePathsRelative: true)
-                .Select(one => KeyValuePair.Create($"{Section}:{one.Key}", one.Value)),
-            SettingShape.Section().With(shape, Section));
-        reader.Report(wrong =>
-            throw new ArgumentException(wrong.Replace(", so it is ignored", "", StringComparison.Ordinal)));
+            section.AsEnumerable().Where(one => one.Key != section.Path),
+            (shape with { RejectsOtherKeys = true }).At(section.Path));
+        reader.Report(wrong => throw new ArgumentException(wrong));
 
         // A single value comes from an argument or a variable, and so replaces the list of a file.
         string? urls = string.IsNullOrWhiteSpace(section.Value) ? Value(nameof(Etcd)) : section.Value;
@@ -87,42 +85,43 @@ public sealed class ClusterOptions
         read.LeaseMs = Value(nameof(LeaseMs)) is { } ms ? int.Parse(ms, CultureInfo.InvariantCulture) : read.LeaseMs;
         return read;
 
-        string? Value(string key) => reader.Values.GetValueOrDefault($"{Section}:{key}") is [_, ..] text ? text : null;
+        string? Value(string key) => reader.Values.GetValueOrDefault($"{section.Path}:{key}") is [_, ..] it ? it : null;
     }
 
     /// <summary>Makes URLs and paths complete. A URL's path is the cluster's name.</summary>
+    /// <param name="at">The path of the section, for messages.</param>
     /// <exception cref="ArgumentException">A setting is wrong; the message says which.</exception>
-    internal ClusterOptions Check()
+    internal ClusterOptions Check(string at = Section)
     {
         (CaFile, CertificateFile, KeyFile) = (FileOf(CaFile), FileOf(CertificateFile), FileOf(KeyFile));
         Uri[] urls = [.. Etcd.SelectMany(one => one.Split([',', ' ', '\t', '\r', '\n']))
-            .Where(one => one.Length > 0).Select(UrlOf)];
+            .Where(one => one.Length > 0).Select(one => UrlOf(one, at))];
         string[] names = [.. urls.Select(url => url.AbsolutePath.Trim('/')).Append(Name.Trim())
             .Where(name => name is not ("" or "default")).Distinct()];
         Etcd = [.. urls.Select(url => $"{url.Scheme}://{url.Host}:{url.Port}").Distinct()];
         Name = names.FirstOrDefault() ?? "default";
-        _ = PortRange();
+        _ = PortRange(at);
         string? wrong =
-            urls.Length == 0 ? "The cluster has no etcd: set Cluster:Etcd to URLs such as https://etcd1:2379."
+            urls.Length == 0 ? $"The cluster has no etcd: set {at}:Etcd to URLs such as https://etcd1:2379."
             : names.Length > 1 ? $"The cluster has two names, '{names[0]}' and '{names[1]}': remove one."
             : !NodeName.TryParse(Name, out _)
                 ? $"'{Name}' is not a cluster name: use 1 to 24 characters of a-z, 0-9 and '-'."
-            : LeaseMs is < LeaseMsMin or > LeaseMsMax ? $"Cluster:LeaseMs is {LeaseMs}: use 2s to 10min."
-            : (User is null) != (Password is null) ? "Set both Cluster:User and Cluster:Password, or neither."
-            : KeyFile is not null && CertificateFile is null ? "Cluster:KeyFile needs Cluster:CertificateFile."
+            : LeaseMs is < LeaseMsMin or > LeaseMsMax ? $"{at}:LeaseMs is {LeaseMs}: use 2s to 10min."
+            : (User is null) != (Password is null) ? $"Set both {at}:User and {at}:Password, or neither."
+            : KeyFile is not null && CertificateFile is null ? $"{at}:KeyFile needs {at}:CertificateFile."
             : (CaFile ?? CertificateFile) is not null && urls.Any(url => url.Scheme == "http")
                 ? "The cluster has certificates, and an etcd URL begins with http: write https."
             : null;
         return wrong is null ? this : throw new ArgumentException(Printable.Of(wrong));
     }
 
-    internal IEnumerable<int> PortRange()
+    internal IEnumerable<int> PortRange(string at = Section)
     {
         string[] ends = (TakeoverPorts ?? "0").Split('-');
         return ends.Length <= 2 && ushort.TryParse(ends[0], out ushort first)
             && ushort.TryParse(ends[^1], out ushort last) && first <= last
                 ? Enumerable.Range(first, last - first + 1)
-                : throw new ArgumentException("Cluster:TakeoverPorts must be a range such as 7410-7419.");
+                : throw new ArgumentException($"{at}:TakeoverPorts must be a range such as 7410-7419.");
     }
 
     private static string? FileOf(string? path) => string.IsNullOrWhiteSpace(path) ? null
@@ -135,11 +134,11 @@ public sealed class ClusterOptions
             var file => file.FullName,
         };
 
-    private Uri UrlOf(string text)
+    private Uri UrlOf(string text, string at)
     {
         if (text.Contains('@', StringComparison.Ordinal))
         {
-            throw new ArgumentException("An etcd URL cannot have a user: set Cluster:User and Cluster:Password.");
+            throw new ArgumentException($"An etcd URL cannot have a user: set {at}:User and {at}:Password.");
         }
 
         string whole = text.Contains("://", StringComparison.Ordinal) ? text

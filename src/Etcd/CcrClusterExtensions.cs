@@ -6,6 +6,8 @@ namespace Ccr;
 /// <summary>Makes an application a member of a cluster on etcd.</summary>
 public static class CcrClusterExtensions
 {
+    private const string Section = "Ccr:Cluster";
+
     /// <summary>
     /// Keeps the embedded manager's log in etcd. Any replica of the application finishes the transactions of a lost
     /// one. The settings come from the configuration section "Ccr:Cluster", and then from the arguments.
@@ -40,14 +42,14 @@ public static class CcrClusterExtensions
     {
         try
         {
-            ClusterOptions options = ClusterOptions.Read(setup.Configuration.GetSection("Ccr:Cluster")) ?? new();
+            ClusterOptions options = ClusterOptions.Read(setup.Configuration.GetSection(Section)) ?? new();
             options.Etcd = etcd is null ? options.Etcd : [etcd];
             configure?.Invoke(options);
-            return options.Check();
+            return options.Check(Section);
         }
         catch (ArgumentException e)
         {
-            throw CcrSetup.Wrong(e.Message.Replace("Cluster:", "Ccr:Cluster:", StringComparison.Ordinal));
+            throw CcrSetup.Wrong(e.Message);
         }
     }
 }

@@ -47,6 +47,13 @@ public static class Printable
                 line => string.Join('\t', line.Split('\t').Select(Of))));
     }
 
+    /// <summary>A message without its full stop, which only some have, for use inside a sentence.</summary>
+    public static string Clause(string message)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        return message.TrimEnd('.');
+    }
+
     private static int FirstUnprintable(string text)
     {
         for (int i = 0; i < text.Length; i++)

@@ -57,8 +57,9 @@ public static class CcrServiceCollectionExtensions
     /// <summary>Not by way of the runtime: that needs the loggers, and an exporter needs an HttpClient.</summary>
     private static Func<Uri?, string?>? CalledServices(IServiceProvider provider)
     {
-        ServiceAddresses called = new(
-            CcrSettings.Of(provider.GetRequiredService<CcrBuilder>(), provider.GetService<IConfiguration>()).Services);
+        CcrBuilder code = provider.GetRequiredService<CcrBuilder>();
+        ServiceAddresses called =
+            new(CcrSettings.Of(code, CcrSettings.Read(code, provider.GetService<IConfiguration>(), null)).Services);
         return called.IsEmpty ? null : called.Find;
     }
 

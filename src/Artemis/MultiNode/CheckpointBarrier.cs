@@ -53,11 +53,11 @@ internal sealed class CheckpointBarrier(
         }
         catch (CheckpointFailedException failed)
         {
-            throw new CheckpointFailedException(Refuse(Located(failed.Message)), failed);
+            throw new CheckpointFailedException(Refuse(Located(failed)), failed);
         }
         catch (Exception failed)
         {
-            Refuse(Located(failed.Message));
+            Refuse(Located(failed));
             throw;
         }
         finally
@@ -145,7 +145,7 @@ internal sealed class CheckpointBarrier(
 
             if (_givenUp?.Attempt >= _attempt)
             {
-                throw new RetryCheckpointException(Failure.Passing, _givenUp.Reason);
+                throw new RetryCheckpointException(Failure.Passing, _givenUp.Reason) { IsRelayed = true };
             }
 
             string? late = others.FirstOrDefault(
@@ -155,10 +155,11 @@ internal sealed class CheckpointBarrier(
     }
 
     /// <summary>A reason names its node once.</summary>
-    private string Located(string why) =>
-        others.Count == 0 || (_givenUp is { } known && why.Contains(known.Reason, StringComparison.Ordinal))
-            ? why
-            : $"On {node}: {why}";
+    private string Located(Exception failed) =>
+        failed.GetBaseException() is RetryCheckpointException { IsRelayed: true } ? failed.Message
+            : Located(failed.Message);
+
+    private string Located(string why) => others.Count == 0 ? why : $"On {node}: {why}";
 
     private void Wake()
     {

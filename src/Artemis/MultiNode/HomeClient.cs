@@ -101,7 +101,7 @@ internal sealed class HomeClient(NodeLayout node, string server, PartState state
     /// <param name="logger">Is told why there is none.</param>
     internal void Keep(FramedConnection? first, ILogger logger) => _calling = Task.Run(async () =>
     {
-        string told = "";
+        FailureLog failures = new(logger.HomeUnreachable);
         for (FramedConnection? connection = first; ; connection = null)
         {
             try
@@ -112,13 +112,9 @@ internal sealed class HomeClient(NodeLayout node, string server, PartState state
                     await connection.Ended.WaitAsync(_stopping.Token).ConfigureAwait(false);
                 }
             }
-            catch (IOException failed) when (failed.Message != told)
+            catch (IOException failed)
             {
-                logger.HomeUnreachable(told = failed.Message);
-            }
-            catch (IOException)
-            {
-                // The log has it.
+                failures.Say(failed.Message);
             }
 
             await Task.Delay(PartLimits.ReconnectDelay, time, _stopping.Token).ConfigureAwait(false);

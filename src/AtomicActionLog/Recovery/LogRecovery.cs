@@ -1,6 +1,7 @@
 using Ccr.AtomicActionLog.Storage;
 using Ccr.AtomicActions;
 using Ccr.AtomicActions.Contract;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -44,7 +45,7 @@ internal sealed class LogRecovery
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new LogFailedException(
-                $"The log in '{files.Root}' cannot be read ({failure.Message.TrimEnd('.')}): nothing was changed. "
+                $"The log in '{files.Root}' cannot be read ({Printable.Clause(failure.Message)}): nothing was changed. "
                 + "Check the disk, then start again.",
                 failure);
         }

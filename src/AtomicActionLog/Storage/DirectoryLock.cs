@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Ccr.AtomicActions.Contract;
+using Ccr.Protocol;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.AtomicActionLog.Storage;
@@ -24,7 +25,7 @@ internal sealed class DirectoryLock : IDisposable
         catch (IOException cause)
         {
             throw new LogFailedException(
-                $"The log directory '{files.Root}' cannot be written ({cause.Message.TrimEnd('.')}): name another "
+                $"The log directory '{files.Root}' cannot be written ({Printable.Clause(cause.Message)}): name another "
                 + "directory, or give this user write permission.",
                 cause);
         }
@@ -49,8 +50,8 @@ internal sealed class DirectoryLock : IDisposable
         {
             file.Dispose();
             throw new LogFailedException(
-                $"'{files.Lock}' cannot be locked ({cause.Message.TrimEnd('.')}), so two managers could use one log: "
-                + "put the log's directory on a file system that supports locks, or check that disk.",
+                $"'{files.Lock}' cannot be locked ({Printable.Clause(cause.Message)}), so two managers could use one "
+                + "log: put the log's directory on a file system that supports locks, or check that disk.",
                 cause);
         }
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Ccr.AtomicActions.Contract;
+using Ccr.Protocol;
 using Ccr.Protocol.Names;
 
 namespace Ccr.AtomicActionLog.Storage;
@@ -21,8 +22,8 @@ internal static class LogDirectory
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new LogFailedException(
-                $"The log directory '{files.Root}' cannot be created ({failure.Message.TrimEnd('.')}): name another "
-                + "directory, or give this user permission to create it.",
+                $"The log directory '{files.Root}' cannot be created ({Printable.Clause(failure.Message)}): name "
+                + "another directory, or give this user permission to create it.",
                 failure);
         }
 

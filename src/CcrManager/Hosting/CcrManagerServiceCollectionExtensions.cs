@@ -22,18 +22,11 @@ public static class CcrManagerServiceCollectionExtensions
         services.TryAddSingleton(TimeProvider.System);
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<IValidateOptions<CcrManagerOptions>, CcrManagerOptionsValidator>());
-        services.AddSingleton<IOptionsChangeTokenSource<CcrManagerOptions>>(provider =>
-            new ConfigurationChangeTokenSource<CcrManagerOptions>(provider.GetRequiredService<IConfiguration>()));
-        OptionsBuilder<CcrManagerOptions> options = services.AddOptions<CcrManagerOptions>()
-            .Configure<IServiceProvider>((made, provider) => ManagerSettings.Read(
-                provider.GetRequiredService<IConfiguration>(), CcrManagerOptions.Section, ManagerSettings.Shape,
-                provider.GetService<ILogger<CcrManagerService>>(), path => !ManagerSettings.IsOfDatabases(path))
-                .GetSection(CcrManagerOptions.Section).Bind(made));
-        if (configure is not null)
-        {
-            options.Configure(configure);
-        }
-
+        ManagerSettings.Watch<CcrManagerOptions>(services).AddOptions<CcrManagerOptions>()
+            .Configure<IServiceProvider>((made, host) => ManagerSettings.Read(
+                host, CcrManagerOptions.Section, ManagerSettings.Shape, host.GetService<ILogger<CcrManagerService>>(),
+                path => !ManagerSettings.IsOfDatabases(path)).Bind(made))
+            .Configure(made => configure?.Invoke(made));
         services.AddSingleton<CcrManagerService>();
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<CcrManagerService>());
         return services;
@@ -53,19 +46,11 @@ public static class CcrManagerServiceCollectionExtensions
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<
                 IValidateOptions<EmbeddedCcrManagerOptions>, EmbeddedCcrManagerOptionsValidator>());
-        services.AddSingleton<IOptionsChangeTokenSource<EmbeddedCcrManagerOptions>>(provider =>
-            new ConfigurationChangeTokenSource<EmbeddedCcrManagerOptions>(
-                provider.GetRequiredService<IConfiguration>()));
-        OptionsBuilder<EmbeddedCcrManagerOptions> options = services.AddOptions<EmbeddedCcrManagerOptions>()
-            .Configure<IServiceProvider>((made, provider) => ManagerSettings.Read(
-                provider.GetRequiredService<IConfiguration>(), EmbeddedCcrManagerOptions.Section,
-                SettingShape.Of(typeof(EmbeddedCcrManagerOptions)), provider.GetService<ILogger<EmbeddedCcrManager>>())
-                .GetSection(EmbeddedCcrManagerOptions.Section).Bind(made));
-        if (configure is not null)
-        {
-            options.Configure(configure);
-        }
-
+        ManagerSettings.Watch<EmbeddedCcrManagerOptions>(services).AddOptions<EmbeddedCcrManagerOptions>()
+            .Configure<IServiceProvider>((made, host) => ManagerSettings.Read(
+                host, EmbeddedCcrManagerOptions.Section, SettingShape.Of(typeof(EmbeddedCcrManagerOptions)),
+                host.GetService<ILogger<EmbeddedCcrManager>>()).Bind(made))
+            .Configure(made => configure?.Invoke(made));
         services.AddSingleton<EmbeddedCcrManager>();
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<EmbeddedCcrManager>());
         return services;

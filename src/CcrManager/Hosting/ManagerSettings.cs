@@ -1,7 +1,9 @@
 using Ccr.Client.Settings;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Configuration.Memory;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Ccr.CcrManager;
 
@@ -28,18 +30,24 @@ internal static class ManagerSettings
     public static bool IsOfDatabases(string path) =>
         NumbersOfDatabases.Contains(path.Split(':')[^1], StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>One section, ready for the binder.</summary>
+    /// <summary>One section of a host's configuration, ready for the binder.</summary>
     /// <inheritdoc cref="ReadAll"/>
     public static IConfiguration Read(
-        IConfiguration configuration, string section, SettingShape shape, ILogger? logger,
+        IServiceProvider host, string section, SettingShape shape, ILogger? logger,
         Func<string, bool>? isUsed = null) =>
-        ReadAll(configuration, SettingShape.Section().With(shape, section), logger, isUsed);
+        ReadAll(host.GetRequiredService<IConfiguration>(), shape.At(section), logger, isUsed).GetSection(section);
+
+    /// <summary>Makes the options of a host follow its configuration. The caller binds them.</summary>
+    public static IServiceCollection Watch<T>(IServiceCollection services) =>
+        services.AddSingleton<IOptionsChangeTokenSource<T>>(
+            provider => new ConfigurationChangeTokenSource<T>(provider.GetRequiredService<IConfiguration>()));
 
     /// <summary>The section "Ccr" for an embedded manager. What was read before gets no second warning.</summary>
     public static IConfiguration? OfSlots(IConfiguration? configuration, ILogger logger) =>
-        configuration is null or AlreadyRead ? configuration : Read(
-            configuration, CcrManagerOptions.Section,
-            Shape.With(SettingShape.Unused("set Root and Application in CcrEmbedded"), "Node", "Data"),
+        configuration is null or AlreadyRead ? configuration : ReadAll(
+            configuration,
+            Shape.With(SettingShape.Unused("set Root and Application in CcrEmbedded"), "Node", "Data")
+                .At(CcrManagerOptions.Section),
             logger, path => !IsOfDatabases(path));
 
     /// <summary>A configuration with the sections of <paramref name="root"/>, ready for the binder.</summary>
@@ -51,7 +59,7 @@ internal static class ManagerSettings
             ServiceNames(configuration).Concat(
                 root.Keys!.Keys.SelectMany(section => configuration.GetSection(section).AsEnumerable())),
             root);
-        reader.Report(SettingsLog.To(logger), isUsed);
+        reader.Report(SettingsReader.LogTo(logger), isUsed);
         IConfiguration read = new AlreadyRead(reader.Values);
         foreach (IConfigurationSection one in read.GetSection(Databases).GetChildren())
         {

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Protocol;
 using Ccr.Transport;
 using Microsoft.Extensions.Logging;
 
@@ -74,7 +75,7 @@ internal sealed class DirectoryStore(EmbeddedCcrManagerOptions options) : ISlotS
         {
             throw new IOException(
                 $"The root directory '{_root}' of the embedded managers cannot be written "
-                + $"({failure.Message.TrimEnd('.')}): set Root to another directory, or give this user write "
+                + $"({Printable.Clause(failure.Message)}): set Root to another directory, or give this user write "
                 + "permission.",
                 failure);
         }

@@ -35,29 +35,18 @@ internal static class DatabaseCommands
         store.AddTo(command, hasSlot: false);
         command.SetAction(async (parse, cancellation) =>
         {
+            string? only = parse.GetValue(database);
             if (store.Of(parse) is { } request)
             {
-                return await StoreOrphans.RunAsync(request, parse.GetValue(database), cancellation);
+                (Orphans stored, int code) = await StoreOrphans.ListAsync(request, only, cancellation);
+                Print(context, parse, stored, isOfNode: false);
+                return code;
             }
 
             await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
-            Orphans orphans = await manager.OrphansAsync(parse.GetValue(database), cancellation);
-            bool isComplete = IsComplete(orphans);
-            if (context.WantsJson(parse))
-            {
-                context.Terminal.Json(new JsonObject
-                {
-                    ["orphans"] = JsonForms.Array(orphans.Items, JsonForms.Of),
-                    ["notes"] = JsonForms.Array(orphans.Notes, note => JsonValue.Create(note)),
-                    ["complete"] = isComplete,
-                });
-            }
-            else
-            {
-                Print(context.Terminal, orphans, isComplete);
-            }
-
-            return isComplete ? ExitCodes.Done : ExitCodes.Unreachable;
+            Orphans orphans = await manager.OrphansAsync(only, cancellation);
+            Print(context, parse, orphans, isOfNode: true);
+            return IsComplete(orphans) ? ExitCodes.Done : ExitCodes.Unreachable;
         });
         return command;
     }
@@ -128,9 +117,9 @@ internal static class DatabaseCommands
                     removed, "gone");
             }
 
-            return Report(context, parse, await DatabaseRemover.RemoveAsync(
-                await context.ManagerAsync(parse, cancellation), removed,
-                isGone ? DatabaseRemoval.Gone : DatabaseRemoval.WhenClean, cancellation));
+            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
+            DatabaseRemoval removal = isGone ? DatabaseRemoval.Gone : DatabaseRemoval.WhenClean;
+            return Report(context, parse, (await manager.RemoveDatabaseAsync(removed, removal, cancellation)).Text);
         });
         return command;
     }
@@ -191,20 +180,32 @@ internal static class DatabaseCommands
         ? unanswered.Count == 0
         : orphans.Notes.All(note => note.Contains(". Its manager has not ", StringComparison.Ordinal));
 
-    private static void Print(Terminal terminal, Orphans orphans, bool isComplete)
+    /// <summary>Only a node counts the locks of a branch.</summary>
+    private static void Print(CommandContext context, ParseResult parse, Orphans orphans, bool isOfNode)
     {
-        terminal.Table(
-            ["database", "name", "owner", "action", "age", "locks", "blocked", "the log says"],
-            orphans.Items.Select(o => new[]
-            {
-                o.Database, o.Name, o.Owner, o.Action?.ToString() ?? "", o.AgeMs < 0 ? "" : Words.Age(o.AgeMs),
-                Number(o.Locks), Number(o.Blocked), o.Verdict,
-            }),
-            isComplete ? "No branch is prepared." : "Not all databases could be scanned.");
-        foreach (string note in orphans.Notes)
+        Terminal terminal = context.Terminal;
+        if (context.WantsJson(parse))
         {
-            terminal.Output.WriteLine(note);
+            JsonObject json = new()
+            {
+                ["orphans"] = JsonForms.Array(orphans.Items, JsonForms.Of),
+                ["notes"] = JsonForms.Array(orphans.Notes, note => note),
+            };
+            _ = isOfNode && json.TryAdd("complete", IsComplete(orphans));
+            terminal.Json(json);
+            return;
         }
+
+        string[] OfNode(params string[] cells) => isOfNode ? cells : [];
+        terminal.Table(
+            ["database", "name", "owner", "action", "age", .. OfNode("locks", "blocked"), "the log says"],
+            orphans.Items.Select(o => (string[])
+            [
+                o.Database, o.Name, o.Owner, o.Action?.ToString() ?? "", o.AgeMs < 0 ? "" : Words.Age(o.AgeMs),
+                .. OfNode(Number(o.Locks), Number(o.Blocked)), o.Verdict,
+            ]),
+            IsComplete(orphans) ? "No branch is prepared." : "Not all databases could be scanned.");
+        orphans.Notes.ToList().ForEach(isOfNode ? terminal.Output.WriteLine : terminal.Remark);
     }
 
     private static string Number(long value) =>

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
 
@@ -67,7 +68,7 @@ internal static class NodeCommands
         {
             throw new CommandFailedException(
                 ExitCodes.Refused,
-                $"This system cannot create or use the node's keys (ECDSA P-256): {unable.Message.TrimEnd('.')}.");
+                $"This system cannot create or use the node's keys (ECDSA P-256): {Printable.Clause(unable.Message)}.");
         }
         catch (UnauthorizedAccessException denied)
         {

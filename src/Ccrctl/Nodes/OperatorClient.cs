@@ -170,6 +170,11 @@ public sealed class OperatorClient : IAsyncDisposable
             $"{Identity.Node} runs an older release, which does not support this command. Until it is upgraded, "
             + "'list --held' and 'orphans' show its state.");
 
+    /// <summary>A manager that does not know removals yet rejects the kind, and registers nothing.</summary>
+    internal Task<Accomplished> RemoveDatabaseAsync(string name, DatabaseRemoval removal, CancellationToken cancel) =>
+        AskAsync<Accomplished>(
+            at => new RegisterDatabase(at, name, "removed", "", "", "") { Removal = removal }, cancel);
+
     /// <summary>A list of which only the first part fitted: asks for the others.</summary>
     private async Task<List<TItem>> WholeAsync<TPart, TItem>(
         TPart first, Func<TPart, IReadOnlyList<TItem>> items, Func<TPart, bool> more, CancellationToken cancellation)

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Client.Settings;
+using Ccr.Protocol;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using MySqlConnector;
@@ -131,7 +132,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
                     $"The database {Name} has no log store. A replica's startup log names the database that has it.")
                 : new CommandFailedException(
                     e is DbException { SqlState: ['4', '2', ..] } ? ExitCodes.Refused : ExitCodes.Unreachable,
-                    $"{_subject} cannot be read. {e.Message.ReplaceLineEndings(" ").TrimEnd('.')}.");
+                    $"{_subject} cannot be read. {Printable.Clause(e.Message.ReplaceLineEndings(" "))}.");
         }
     }
 }

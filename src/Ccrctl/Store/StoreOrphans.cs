@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Ccr.Client.Settings;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -21,7 +20,8 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
     /// <summary>The databases that it has connected to.</summary>
     public IEnumerable<string> Names => _databases.Select(one => one.Name);
 
-    public static async Task<int> RunAsync(StoreRequest request, string? only, CancellationToken cancel)
+    public static async Task<(Orphans Found, int ExitCode)> ListAsync(
+        StoreRequest request, string? only, CancellationToken cancel)
     {
         await using ReadOnlyDatabase store = await request.ConnectAsync(cancel);
         await using StoreOrphans orphans = new(request, store);
@@ -78,7 +78,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
         }
     }
 
-    private async Task<int> ListAsync(string? only, CancellationToken cancel)
+    private async Task<(Orphans, int)> ListAsync(string? only, CancellationToken cancel)
     {
         // A record is deleted after its branches. So the records count only for a branch that outlasts their reading.
         List<(string Database, PreparedBranch Branch)> before = await ScanAsync(only, cancel);
@@ -91,28 +91,9 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
                 .Select(one => OrphanOf(one.Database, one.Branch, slots, decided)),
         ];
         string[] notes = [.. Failures.Select(one => one.Why).Distinct(), .. StoredSlot.NotesOf(slots)];
-        if (request.WantsJson)
-        {
-            request.Terminal.Json(new JsonObject
-            {
-                ["orphans"] = JsonForms.Array(orphans, JsonForms.Of),
-                ["notes"] = JsonForms.Array(notes, note => note),
-            });
-        }
-        else
-        {
-            request.Terminal.Table(
-                ["database", "name", "owner", "action", "age", "the log says"],
-                orphans.Select(one => new[]
-                {
-                    one.Database, one.Name, one.Owner, one.Action?.ToString() ?? "",
-                    one.AgeMs < 0 ? "" : Words.Age(one.AgeMs), one.Verdict,
-                }),
-                Failures.Count == 0 ? "No branch is prepared." : "Not all databases could be scanned.");
-            Array.ForEach(notes, request.Terminal.Remark);
-        }
-
-        return Math.Max(StoredSlot.ExitCodeOf(slots), Failures.Count == 0 ? ExitCodes.Done : ExitCodes.Unreachable);
+        return (
+            new Orphans(0, orphans, notes) { Unanswered = [.. Failures.Select(one => one.Database)] },
+            Math.Max(StoredSlot.ExitCodeOf(slots), Failures.Count == 0 ? ExitCodes.Done : ExitCodes.Unreachable));
     }
 
     public async Task<List<(string Database, PreparedBranch Branch)>> ScanAsync(

@@ -189,7 +189,8 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
                     _ = _registered.Task.Exception; // who does not wait for it need not look at it
                 }
 
-                await PauseAsync().ConfigureAwait(false);
+                await Task.Delay(ClientLimits.PauseMax, _options.Time, _stopping.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -281,28 +282,6 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         : _highest;
 
     /// <summary>It asks on and on: the same reason is logged once.</summary>
-    private Action<string> LogChanges(string what)
-    {
-        string last = "";
-        return reason =>
-        {
-            if (reason != last)
-            {
-                last = reason;
-                _options.Log?.Invoke($"{_options.Name}: {what}: {reason}");
-            }
-        };
-    }
-
-    private async Task PauseAsync()
-    {
-        try
-        {
-            await Task.Delay(ClientLimits.PauseMax, _options.Time, _stopping.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            // Stopping: the loop sees it.
-        }
-    }
+    private Action<string> LogChanges(string what) =>
+        new FailureLog(reason => _options.Log?.Invoke($"{_options.Name}: {what}: {reason}")).Say;
 }

@@ -34,7 +34,8 @@ internal sealed class LocationRegistrar
     {
         ResiliencePipeline connecting = Connecting.Pipeline(
             int.MaxValue, _options.Time, failed: null, ClientLimits.ServerPauseMax);
-        string last = "";
+        FailureLog failures =
+            new(why => _options.Log?.Invoke($"{_options.Name}: not registered with the Location Server now: {why}"));
         while (!_stopping.IsCancellationRequested)
         {
             try
@@ -52,11 +53,7 @@ internal sealed class LocationRegistrar
             }
             catch (Exception e) when (e is IOException or CcrRefusedException or SessionLostException)
             {
-                if (e.Message != last)
-                {
-                    last = e.Message;
-                    _options.Log?.Invoke($"{_options.Name}: not registered with the Location Server now: {e.Message}");
-                }
+                failures.Say(e.Message);
 
                 // A Location Server that comes back knows nobody: it is told soon. One that refuses, rarely.
                 await PauseAsync(e is CcrRefusedException ? ClientLimits.PauseMax : ClientLimits.PauseMin)
@@ -114,17 +111,8 @@ internal sealed class LocationRegistrar
         }
     }
 
-    private async Task PauseAsync(TimeSpan pause)
-    {
-        try
-        {
-            await Task.Delay(pause, _options.Time, _stopping).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            // Stopping: the loop sees it.
-        }
-    }
+    private async Task PauseAsync(TimeSpan pause) =>
+        await Task.Delay(pause, _options.Time, _stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>One request at a time, and its answer.</summary>
     private sealed class Answers : IFrameSink

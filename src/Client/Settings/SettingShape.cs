@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using Ccr.Protocol;
 using Ccr.Transport;
 
 namespace Ccr.Client.Settings;
@@ -41,6 +42,9 @@ internal sealed record SettingShape
     /// <summary>True where unknown keys of this section are another check's job.</summary>
     public bool AllowsOtherKeys { get; init; }
 
+    /// <summary>True where the caller rejects an unknown key of this section, and does not ignore it.</summary>
+    public bool RejectsOtherKeys { get; init; }
+
     /// <summary>For a setting that has no effect at this place: what to do instead.</summary>
     public string? Instead { get; private init; }
 
@@ -56,6 +60,15 @@ internal sealed record SettingShape
     public static SettingShape Map(SettingShape entry, string example) => new() { Entry = entry, Example = example };
 
     public static SettingShape Unused(string instead) => new() { Instead = instead };
+
+    /// <summary>The message about an unknown key.</summary>
+    public static string NoSetting(string path, string[] names, bool isIgnored = false) => NearestWord.Sentence(
+        $"There is no setting '{path}'{(isIgnored ? ", so it is ignored" : "")}", path.Split(':')[^1], names,
+        $"there are {string.Join(", ", names)}.");
+
+    /// <summary>The root of a configuration that has this shape at a path.</summary>
+    public SettingShape At(string path) =>
+        Enumerable.Reverse(path.Split(':')).Aggregate(this, (inner, key) => Section().With(inner, key));
 
     /// <summary>This section with the properties of another options class, too.</summary>
     public SettingShape And([DynamicallyAccessedMembers(Properties)] Type options) => options

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Ccr.Protocol;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client.Settings;
 
@@ -52,6 +53,10 @@ internal sealed partial class SettingsReader
         }
     }
 
+    /// <summary>Logs each warning.</summary>
+    public static Action<string> LogTo(ILogger? logger) =>
+        logger is null ? static _ => { } : warning => SettingDoubtful(logger, warning);
+
     private void Read(Node node, string path, SettingShape shape, string parent)
     {
         if (Is(node.Key, "Listen") && node.IsList
@@ -80,9 +85,7 @@ internal sealed partial class SettingsReader
             if (known is null && shape is { Keys: not null, AllowsOtherKeys: false } && !node.IsList)
             {
                 string[] names = [.. shape.Keys.Where(one => one.Value.Instead is null).Select(one => one.Key)];
-                Complain(child, NearestWord.Sentence(
-                    $"There is no setting '{child.Path}', so it is ignored", child.Key, names,
-                    $"there are {string.Join(", ", names)}."));
+                Complain(child, SettingShape.NoSetting(child.Path, names, isIgnored: !shape.RejectsOtherKeys));
             }
 
             // A variable's name is written in capitals and cannot have a hyphen; a node's name has no capitals.
@@ -187,6 +190,9 @@ internal sealed partial class SettingsReader
     }
 
     private static bool Is(string key, string name) => key.Equals(name, StringComparison.OrdinalIgnoreCase);
+
+    [LoggerMessage(1011, LogLevel.Warning, "{Warning}")]
+    private static partial void SettingDoubtful(ILogger logger, string warning);
 
     [GeneratedRegex("Ms(Min|Max)?$", RegexOptions.IgnoreCase)]
     private static partial Regex DurationName();

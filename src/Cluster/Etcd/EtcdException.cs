@@ -37,7 +37,7 @@ internal sealed class EtcdException(EtcdError error, string message, Exception? 
     public static EtcdException Of(RpcException failure, string url, int timeoutMs)
     {
         Exception? cause = failure.Status.DebugException;
-        string detail = Printable.Of(cause?.GetBaseException().Message ?? failure.Status.Detail).TrimEnd('.');
+        string detail = Printable.Clause(Printable.Of(cause?.GetBaseException().Message ?? failure.Status.Detail));
         bool Says(string text) => detail.Contains(text, StringComparison.OrdinalIgnoreCase);
         (EtcdError error, string text) =
             Says("database space exceeded")

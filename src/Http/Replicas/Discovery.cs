@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Ccr.Client.Settings;
+using Ccr.Protocol;
 using Microsoft.AspNetCore.Http;
 
 namespace Ccr.Http;
@@ -45,7 +46,7 @@ internal static class Discovery
             }
             catch (HttpRequestException e)
             {
-                failure ??= $"failed: {e.Message.TrimEnd('.')}";
+                failure ??= $"failed: {Printable.Clause(e.Message)}";
                 if (e.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError)
                 {
                     break;

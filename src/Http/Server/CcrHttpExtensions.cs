@@ -1,3 +1,4 @@
+using Ccr.Client.Settings;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
@@ -5,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Http;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Ccr.Http;
@@ -22,13 +24,16 @@ public static class CcrHttpExtensions
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton<IOptionsChangeTokenSource<CcrServiceOptions>>(provider =>
             new ConfigurationChangeTokenSource<CcrServiceOptions>(provider.GetRequiredService<IConfiguration>()));
-        OptionsBuilder<CcrServiceOptions> options = services.AddOptions<CcrServiceOptions>()
-            .Configure<IServiceProvider>(ServiceSection.Bind);
-        if (configure is not null)
+        services.AddOptions<CcrServiceOptions>().Configure<IServiceProvider>((options, provider) =>
         {
-            options.Configure(configure);
-        }
-
+            const string Section = CcrServiceOptions.Section;
+            SettingsReader reader = new(
+                provider.GetRequiredService<IConfiguration>().GetSection(Section).AsEnumerable(),
+                SettingShape.Of(typeof(CcrServiceOptions)).At(Section));
+            reader.Report(SettingsReader.LogTo(provider.GetService<ILogger<CcrService>>()));
+            new ConfigurationBuilder().AddInMemoryCollection(reader.Values).Build().GetSection(Section).Bind(options);
+            configure?.Invoke(options);
+        });
         services.AddSingleton<CcrService>();
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<CcrService>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, ResponseMarker.StartupFilter>());

@@ -10,7 +10,6 @@ internal static partial class Libc
     internal const int OpenFilesLimit = 7; // RLIMIT_NOFILE
 
     internal const int ProtRead = 1;
-    internal const int ProtWrite = 2;
     internal const int ProtExecute = 4;
     internal const int MapShared = 1;
     internal const int MapPrivate = 2;

@@ -8,7 +8,6 @@ namespace Ccr.Os;
 /// </summary>
 internal static partial class Libc
 {
-    internal const int NoSuchProcess = 3; // ESRCH
     internal const int NoMoreData = 6; // ENXIO
 
     /// <summary>The number of the error of this thread's last call.</summary>

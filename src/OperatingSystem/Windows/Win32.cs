@@ -13,7 +13,6 @@ internal static unsafe partial class Win32
     internal const uint AddFile = 0x2;
     internal const uint AddFolder = 0x4;
     internal const uint Traverse = 0x20;
-    internal const uint DeleteChild = 0x40;
     internal const uint ReadAttributes = 0x80;
     internal const uint Delete = 0x1_0000;
     internal const uint Synchronize = 0x10_0000;

@@ -1,3 +1,4 @@
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 
@@ -23,7 +24,7 @@ internal static class RecoveryProbe
     /// <summary>The reason with its consequence, and what to do.</summary>
     public static string Explain(RunningParts parts, string database, string why) =>
         $"The application can reach the database {database}, but recovery cannot, so a crash would leave rows "
-            + $"locked there. {why.TrimEnd('.')}. " + (!parts.IsEmbedded
+            + $"locked there. {Printable.Clause(why)}. " + (!parts.IsEmbedded
                 ? "The node connects with the connection string alone, without the application's data source settings."
                 : $"The manager needs up to {DatabaseLimits.ConnectionsMax + 1} connections of its own.");
 }

@@ -32,10 +32,10 @@ internal sealed class CcrSettings
     /// <summary>How long a start or a stop waits for prepared branches to be ended.</summary>
     public int RecoveryTimeoutMs { get; set; } = 20_000;
 
-    public static CcrSettings Of(CcrBuilder code, IConfiguration? ofHost)
+    public static CcrSettings Of(CcrBuilder code, IConfiguration read)
     {
         CcrSettings settings = new();
-        Read(code, ofHost, logger: null).GetSection(Section).Bind(settings);
+        read.GetSection(Section).Bind(settings);
         settings.Overrule(code.Settings);
         return settings;
     }
@@ -54,8 +54,7 @@ internal sealed class CcrSettings
         if ((node ?? log) is { } place and not ['~', '/' or '\\', ..])
         {
             TypedPath.Expand(
-                place, node is null ? nameof(LogFolder) : nameof(NodeFolder),
-                SettingsLog.To(logger));
+                place, node is null ? nameof(LogFolder) : nameof(NodeFolder), SettingsReader.LogTo(logger));
         }
 
         return ManagerSettings.ReadAll(all, ShapeOf(serves), logger, path => path.Split(':') switch

@@ -1,3 +1,4 @@
+using Ccr.Protocol;
 using Ccr.Resources.Databases;
 
 namespace Ccr;
@@ -57,7 +58,7 @@ internal sealed record StoreChoice(StoreKind Kind, StoreRule Rule, string Subjec
         _ => Detail,
     };
 
-    private string Clause => Detail.TrimEnd('.').ReplaceLineEndings(" ");
+    private string Clause => Printable.Clause(Detail).ReplaceLineEndings(" ");
 
     /// <summary>The table in docs/REPLICAS.md. It depends only on its arguments, so all replicas agree.</summary>
     /// <param name="program">The program's settings.</param>

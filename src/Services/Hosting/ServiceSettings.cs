@@ -63,15 +63,11 @@ public sealed class ServiceSettings
         }
         catch (InvalidOperationException wrong)
         {
-            throw new ArgumentException($"{wrong.Message.TrimEnd('.')}: correct the setting.", wrong);
+            throw new ArgumentException($"{Printable.Clause(wrong.Message)}: correct the setting.", wrong);
         }
     }
 
-    internal static bool IsCommon(string key) =>
-        key.Equals("Node", StringComparison.OrdinalIgnoreCase)
-        || key.Equals("Data", StringComparison.OrdinalIgnoreCase)
-        || key.Equals("Http", StringComparison.OrdinalIgnoreCase)
-        || key.Equals("Host", StringComparison.OrdinalIgnoreCase);
+    internal static bool IsCommon(string key) => key.ToUpperInvariant() is "NODE" or "DATA" or "HTTP" or "HOST";
 
     /// <summary>The options that hold what all services share; the program sets them.</summary>
     private static bool IsSetByProgram(PropertyInfo property) => property.Name is "Node" or "Data" or "Host";

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Ccr.Protocol;
 
 namespace Ccr.Transport;
 
@@ -179,5 +180,5 @@ internal sealed class TlsCarrier : Carrier
     private string TurnedAway() =>
         $"{Peer.Node} closed the connection without a response; it may not trust this node ('ccrctl node trust' there)";
 
-    private static string Reason(Exception e) => (e.InnerException ?? e).Message.TrimEnd('.');
+    private static string Reason(Exception e) => Printable.Clause((e.InnerException ?? e).Message);
 }

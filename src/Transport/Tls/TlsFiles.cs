@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Ccr.Protocol;
 
 namespace Ccr.Transport;
 
@@ -102,7 +103,7 @@ internal static class TlsFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            string what = e is not UnauthorizedAccessException ? e.Message.TrimEnd('.')
+            string what = e is not UnauthorizedAccessException ? Printable.Clause(e.Message)
                 : $"this user may not read '{key}', which belongs to the user who ran 'ccrctl node init'. Run that as "
                 + "the user of the node's services; its --group lets others run applications";
             throw new IOException($"The certificate '{certificate}' cannot be used: {what}.", e);

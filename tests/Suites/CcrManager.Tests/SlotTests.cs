@@ -52,15 +52,16 @@ public sealed class SlotTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task ADamagedLogIsPassedOverAndSaidSo()
     {
+        const int TakeoverFailed = 42, SlotSkipped = 43;
         EmbeddedCcrManager one = await _root.StartAsync();
         string log = one.Layout!.LogDirectory;
         await one.StopAsync(CancellationToken.None);
         await File.WriteAllBytesAsync(Path.Combine(log, "witness"), [1, 2, 3]);
         EmbeddedCcrManager next = await _root.StartAsync();
         Assert.Equal("shop-2", next.Identity!.Node.Value);
-        await _root.Log.WaitForAsync("The slot shop-1 is skipped");
+        await _root.Log.WaitForAsync(SlotSkipped);
         await next.Adoption!.LookAsync();
-        await _root.Log.WaitForAsync("shop-1, whose process has ended, cannot be adopted");
+        await _root.Log.WaitForAsync(TakeoverFailed);
         Assert.Empty(next.Adopted);
     }
 

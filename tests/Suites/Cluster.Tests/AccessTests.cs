@@ -40,6 +40,20 @@ public sealed class AccessTests(ITestOutputHelper output) : EtcdTest(output)
         Assert.Contains(expected, wrong?.Message ?? $"{string.Join(',', read!.Etcd)} {read.Name} {read.LeaseMs}");
     }
 
+    [Theory]
+    [InlineData("Nmae=y", "There is no setting 'Ccr:Cluster:Nmae': did you mean Name?")]
+    [InlineData("User=me", "Set both Ccr:Cluster:User and Ccr:Cluster:Password")]
+    [InlineData("CaFile=Cluster:ca", "The cluster's file 'Cluster:ca' does not exist")]
+    public void A_message_names_a_setting_by_its_whole_path(string setting, string expected)
+    {
+        IConfigurationSection section = new ConfigurationBuilder()
+            .AddCommandLine(["Ccr:Cluster:Etcd=a:1", $"Ccr:Cluster:{setting}"]).Build().GetSection("Ccr:Cluster");
+
+        Exception wrong = Assert.Throws<ArgumentException>(() => ClusterOptions.Read(section)!.Check(section.Path));
+
+        Assert.StartsWith(expected, wrong.Message);
+    }
+
     [Fact]
     public async Task A_rejected_certificate_is_named_and_a_flush_waits_for_a_new_one()
     {

@@ -29,7 +29,7 @@ public sealed class EtcdStoreTests(ITestOutputHelper output) : EtcdTest(output)
         (ClusterSlot tokyo, SpyEtcd spy) = await StartAsync("--max-request-bytes=16384", "--max-txn-ops=8");
         ClusterSlot? deputy = null;
         await CommitAsync(tokyo, Enumerable.Range(1, 1_000));
-        await LoggedAsync("exceeds etcd's request limit");
+        await Log.WaitForAsync(806); // EtcdBatchSplit
         spy.LoseBatch(_ => deputy = Fence("tokyo"), after: 2);
 
         await Assert.ThrowsAsync<LogFailedException>(() => CommitAsync(tokyo, Enumerable.Range(1_001, 1_000)));
@@ -71,7 +71,7 @@ public sealed class EtcdStoreTests(ITestOutputHelper output) : EtcdTest(output)
 
         ClusterStore osaka = Store("osaka", etcd: spy).Start();
 
-        await LoggedAsync("has compacted the watched revision");
+        await Log.WaitForAsync(807); // EtcdWatchCompacted
         await Until.TrueAsync(() => osaka.Abandoned.Contains("tokyo"), "tokyo is abandoned");
     }
 

@@ -15,7 +15,7 @@ public sealed class OutageTests(ITestOutputHelper output) : EtcdTest(output)
         Proxy.BlocksResponses = true;
 
         Task flush = CommitAsync(tokyo, 1);
-        await Until.TrueAsync(() => tokyo.WriteFailure?.Message.Contains("did not answer within") == true, "a timeout");
+        await Until.TrueAsync(() => tokyo.WriteFailure is EtcdException { Error: EtcdError.Slow }, "a timeout");
         Assert.False(flush.IsCompleted);
         (Proxy.Delay, Proxy.BlocksResponses) = (TimeSpan.FromMilliseconds(800), false);
         await flush;

@@ -19,7 +19,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : EtcdTest(output)
         ClusterStore osaka = Store("osaka").Start();
         await Until.TrueAsync(() => osaka.Abandoned.Contains("tokyo"), "the restored lease expires");
         Assert.Null(osaka.TryTakeOver("tokyo"));
-        await LoggedAsync("it was restored from a snapshot");
+        await Log.WaitForAsync(802); // EtcdIsOldCopy
         await LoggedAsync("ccrctl cluster accept tokyo");
         Assert.Contains("old copy", Assert.Throws<IOException>(Store("tokyo").TryClaimName).Message);
         Assert.NotEqual(register, ClusterRegister.Claim(osaka.Cluster, 7, null).History);

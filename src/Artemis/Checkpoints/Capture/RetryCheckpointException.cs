@@ -6,4 +6,7 @@ namespace Ccr.Artemis;
 internal sealed class RetryCheckpointException(Failure why, string message) : Exception(message)
 {
     internal Failure Why { get; } = why;
+
+    /// <summary>The reason comes from another node of the group, and names that node.</summary>
+    internal bool IsRelayed { get; init; }
 }

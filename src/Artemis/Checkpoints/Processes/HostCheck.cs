@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Ccr.Protocol;
 
 namespace Ccr.Artemis;
 
@@ -22,8 +23,8 @@ internal static class HostCheck
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"Checkpoints need a writable /dev/shm ({e.Message.TrimEnd('.')}). In a systemd unit, take it out of "
-                + "InaccessiblePaths and ReadOnlyPaths.", e);
+                $"Checkpoints need a writable /dev/shm ({Printable.Clause(e.Message)}). In a systemd unit, take it out "
+                + "of InaccessiblePaths and ReadOnlyPaths.", e);
         }
     }
 }

@@ -308,7 +308,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
     /// </summary>
     private async Task CatchUpAsync(BackupSender sender, AsyncSignal wanted, CancellationToken cancellation)
     {
-        string? told = null;
+        FailureLog failures = new(why => options.Events.CatchUpFailed(_why = why));
         for (int rounds = 0; rounds < RoundsAheadMax;)
         {
             long began = options.Time.GetTimestamp();
@@ -320,11 +320,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
             }
             catch (CheckpointFailedException failed)
             {
-                if (told != failed.Message)
-                {
-                    options.Events.CatchUpFailed(_why = told = failed.Message);
-                }
-
+                failures.Say(failed.Message);
                 await Task.Delay(FirstPause, options.Time, cancellation).ConfigureAwait(false);
             }
         }

@@ -1,3 +1,4 @@
+using Ccr.Protocol;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Artemis;
@@ -118,8 +119,8 @@ internal static class FileCapture
         catch (IOException e)
         {
             throw new IOException(
-                $"'{path}', which the program writes, cannot be read ({e.Message.TrimEnd('.')}). A checkpoint cannot "
-                + "be restored without its content.", e);
+                $"'{path}', which the program writes, cannot be read ({Printable.Clause(e.Message)}). A checkpoint "
+                + "cannot be restored without its content.", e);
         }
     }
 }

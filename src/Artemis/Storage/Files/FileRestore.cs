@@ -1,3 +1,4 @@
+using Ccr.Protocol;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Artemis;
@@ -190,7 +191,7 @@ internal static class FileRestore
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"'{path}' cannot be restored ({e.Message.TrimEnd('.')}). Give this user permission to write it.",
+                $"'{path}' cannot be restored ({Printable.Clause(e.Message)}). Give this user permission to write it.",
                 e);
         }
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using Ccr.CcrManager;
+using Ccr.Client.Settings;
 using Ccr.Protocol;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
@@ -11,11 +12,7 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : IValidateOptions<DatabasesOptions>
 {
-    private static readonly string[] OfOne =
-    [
-        nameof(DatabaseOptions.Kind), nameof(DatabaseOptions.Connection), nameof(DatabaseOptions.Driver),
-        nameof(DatabaseOptions.Path),
-    ];
+    private static readonly string[] OfOne = [.. ManagerSettings.Shape.Keys!["Databases"].Entry!.Keys!.Keys];
 
     // An embedded manager's own settings stand in the same section.
     private static readonly string[] OfAll =
@@ -42,7 +39,7 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
         string[] known = [.. Others, .. OfAll];
         foreach (IConfigurationSection setting in all.GetChildren().Where(one => !IsOf(known, one.Key)))
         {
-            yield return NoSetting(setting, known);
+            yield return SettingShape.NoSetting(setting.Path, known);
         }
 
         foreach (IConfigurationSection one in databases.GetChildren())
@@ -61,7 +58,7 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
 
             foreach (IConfigurationSection setting in one.GetChildren().Where(s => !IsOf(OfOne, s.Key)))
             {
-                yield return NoSetting(setting, OfOne);
+                yield return SettingShape.NoSetting(setting.Path, OfOne);
             }
         }
     }
@@ -99,9 +96,6 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
                 + "may be prepared at a time, at least 1.";
         }
     }
-
-    private static string NoSetting(IConfigurationSection setting, string[] words) => NearestWord.Sentence(
-        $"There is no setting '{setting.Path}'", setting.Key, words, $"there are {string.Join(", ", words)}.");
 
     private static bool IsOf(string[] words, string key) => words.Contains(key, StringComparer.OrdinalIgnoreCase);
 }

@@ -20,17 +20,10 @@ public static class DatabasesServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<IValidateOptions<DatabasesOptions>, DatabasesOptionsValidator>());
-        services.AddSingleton<IOptionsChangeTokenSource<DatabasesOptions>>(provider =>
-            new ConfigurationChangeTokenSource<DatabasesOptions>(provider.GetRequiredService<IConfiguration>()));
-        OptionsBuilder<DatabasesOptions> options = services.AddOptions<DatabasesOptions>()
-            .Configure<IConfiguration>((made, configuration) => ManagerSettings.Read(
-                configuration, DatabasesOptions.Section, ManagerSettings.Shape, null, ManagerSettings.IsOfDatabases)
-                .GetSection(DatabasesOptions.Section).Bind(made));
-        if (configure is not null)
-        {
-            options.Configure(configure);
-        }
-
+        ManagerSettings.Watch<DatabasesOptions>(services).AddOptions<DatabasesOptions>()
+            .Configure<IServiceProvider>((made, host) => ManagerSettings.Read(
+                host, DatabasesOptions.Section, ManagerSettings.Shape, null, ManagerSettings.IsOfDatabases).Bind(made))
+            .Configure(made => configure?.Invoke(made));
         return services.AddManagerCompanion(provider =>
             new NodeDatabases(provider.GetRequiredService<IOptions<DatabasesOptions>>().Value));
     }

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Protocol;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -165,7 +166,7 @@ internal sealed class MySqlStore : StoreSql
             is NoDatabaseRight or NoDatabase or NoTableRight or NoServerRight or ReadOnly)
         {
             throw new StoreDeniedException(
-                $"The tables ccr_slots and ccr_log cannot be created or used ({e.Message.TrimEnd('.')}). An "
+                $"The tables ccr_slots and ccr_log cannot be created or used ({Printable.Clause(e.Message)}). An "
                 + "administrator can create them. The user needs SELECT, INSERT, UPDATE and DELETE on them, and the "
                 + "privilege PROCESS.", e);
         }

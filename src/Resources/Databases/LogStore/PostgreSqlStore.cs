@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Protocol;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -210,7 +211,7 @@ internal sealed class PostgreSqlStore : StoreSql
         catch (DbException e) when (e.SqlState is "42501" or "P0001") // an event trigger can forbid it, too
         {
             throw new StoreDeniedException(
-                $"The tables ccr.slots and ccr.log cannot be created ({e.Message.TrimEnd('.')}).", e);
+                $"The tables ccr.slots and ccr.log cannot be created ({Printable.Clause(e.Message)}).", e);
         }
     }
 

@@ -7,10 +7,14 @@ namespace Ccr.TestSupport;
 public sealed class LinesLogger<T> : ILogger<T>
 {
     private readonly ConcurrentQueue<string> _lines = new();
+    private readonly ConcurrentDictionary<int, bool> _events = [];
     private volatile TaskCompletionSource _more = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>All lines so far.</summary>
     public IReadOnlyCollection<string> Lines => _lines;
+
+    /// <summary>Waits for the log event with this ID.</summary>
+    public Task WaitForAsync(int id) => Until.TrueAsync(() => _events.ContainsKey(id), $"event {id} is logged", 60_000);
 
     /// <summary>Waits until some line contains a text; fails with all lines when it does not come.</summary>
     public async Task<string> WaitForAsync(string text, int seconds = 10)
@@ -47,6 +51,7 @@ public sealed class LinesLogger<T> : ILogger<T>
         LogLevel logLevel, EventId eventId, TState state, Exception? exception,
         Func<TState, Exception?, string> formatter)
     {
+        _events[eventId.Id] = true;
         _lines.Enqueue($"{logLevel}: {formatter(state, exception)} {exception}".TrimEnd());
         Interlocked.Exchange(
             ref _more, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();

@@ -13,6 +13,7 @@ namespace Ccr.Hosting.Tests;
 public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     private const string Kept = "The log of shop is kept in";
+    private const int UnreadableStore = 1213;
 
     [Theory]
     [InlineData(false)]
@@ -44,14 +45,14 @@ public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData("Ccr:LogFolder=ROOT", "", "Ccr:LogFolder")]
-    [InlineData("CcrEmbedded:Root=ROOT", "", "CcrEmbedded:Root")]
-    [InlineData(InLog, "", "DecideInLog")]
-    [InlineData("Ccr:Peers:shop-1=127.0.0.1:1", "", "Peers names shop-1")]
-    [InlineData("", "peers", "has peers")]
-    [InlineData("", "tls/node.crt", "has certificates")]
-    [InlineData("", "files-state/incarnation", "has a file Server")]
-    public async Task A_directory_stays_the_store(string setting, string existing, string reason)
+    [InlineData("Ccr:LogFolder=ROOT", "", nameof(StoreRule.Named))]
+    [InlineData("CcrEmbedded:Root=ROOT", "", nameof(StoreRule.Named))]
+    [InlineData(InLog, "", nameof(StoreRule.NoTables))]
+    [InlineData("Ccr:Peers:shop-1=127.0.0.1:1", "", nameof(StoreRule.OwnPeer))]
+    [InlineData("", "peers", nameof(StoreRule.ExistingLog))]
+    [InlineData("", "tls/node.crt", nameof(StoreRule.ExistingLog))]
+    [InlineData("", "files-state/incarnation", nameof(StoreRule.ExistingLog))]
+    public async Task A_directory_stays_the_store(string setting, string existing, string rule)
     {
         Db orders = await DatabaseAsync("orders");
         if (existing.Length > 0)
@@ -65,7 +66,8 @@ public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output)
             [.. DefaultsOf(orders), setting.Replace("ROOT", UsualRoot, StringComparison.Ordinal)]);
 
         Assert.Equal(Path.Combine(UsualRoot, "shop-1"), CcrOf(host).NodeFolder);
-        Assert.Contains(reason, Assert.Single(Seen.Lines($"{Kept} the directory {UsualRoot}, because")));
+        Assert.Equal($"the directory {UsualRoot}", Assert.Single(Stores));
+        Assert.Equal(Enum.Parse<StoreRule>(rule), StoreChoice.Of(CcrOf(host).Setup.Store).Rule);
         Assert.False(await HasStoreAsync(orders));
     }
 
@@ -97,7 +99,7 @@ public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output)
 
         await AssertEndedAsync(1, isThere: true, denied, other, published);
         Assert.Matches("directory .* a: .*GRANT.* b: .*ccr_slots.* c: It would publish", Seen.Lines(Kept)[0]);
-        Assert.Contains("the database stock", Seen.Lines(Kept)[1]);
+        Assert.Equal("the database stock", Stores[1]);
         Assert.False(await HasStoreAsync(published));
     }
 
@@ -120,8 +122,8 @@ public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output)
 
         await StartReplicaAsync(DefaultsOf(limited));
 
-        await Until.TrueAsync(() => Seen.Lines("may not read").Length > 0, "it warns", 60_000);
-        Assert.Contains("GRANT SELECT", Assert.Single(Seen.Lines("may not read")));
+        await Until.TrueAsync(() => Seen.Values(UnreadableStore, "Why").Length > 0, "it warns", 60_000);
+        Assert.Contains("GRANT SELECT", Assert.Single(Seen.Values(UnreadableStore, "Why")));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Ccr.Resources.Databases;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Xunit.Abstractions;
@@ -77,7 +78,7 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
         IHost staging = await StartReplicaAsync(SettingsOf(clone, orders, stock));
 
         await BecomesAsync(staging, HealthStatus.Degraded, "shop-r1 is not recovered, because the store " + OldCopy);
-        await BecomesAsync(staging, HealthStatus.Degraded, "shop-r2 is not recovered, because the store " + OldCopy);
+        await ReportsAsync(staging, StoreProblemKind.SlotInOldCopy, "shop-r2");
         await staging.StopAsync();
         await prepared.SignalAsync("CONT");
         await working.SignalAsync("CONT");

@@ -1,5 +1,6 @@
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -22,7 +23,7 @@ public sealed class OutageTests(Servers servers, ITestOutputHelper output) : Rep
         Assert.Equal("holding", await only.AnswerAsync());
 
         await only.SignalAsync("STOP");
-        await Until.PassedAsync(Resources.Databases.SqlHeartbeat.DownAfter + TimeSpan.FromSeconds(1));
+        await Until.PassedAsync(SqlHeartbeat.DownAfter + TimeSpan.FromSeconds(1));
         only.Write(0);
         await only.SignalAsync("CONT");
 
@@ -135,7 +136,7 @@ public sealed class OutageTests(Servers servers, ITestOutputHelper output) : Rep
         await standby.DisconnectAsync();
         await standby.FailOverAsync();
 
-        await BecomesAsync(survivor, HealthStatus.Degraded, "shop-r1 is not recovered");
+        await ReportsAsync(survivor, StoreProblemKind.SlotInOldCopy, "shop-r1");
         await logs.AskAsync("DELETE FROM ccr.slots WHERE node = 'shop-r1'");
         await BecomesAsync(survivor, HealthStatus.Healthy);
         IHost next = await StartReplicaAsync(SettingsOf(logs));

@@ -1,3 +1,4 @@
+using Ccr.Resources.Databases;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Xunit.Abstractions;
@@ -35,7 +36,7 @@ public sealed class RecreatedDatabaseTests(Servers servers, ITestOutputHelper ou
             Assert.Equal("1", await orders.AskAsync($"SELECT count(*) FROM {StoreTest.Slots(orders)}"));
         }
 
-        await BecomesAsync(host, HealthStatus.Degraded, "is an old copy");
+        await ReportsAsync(host, StoreProblemKind.OldCopy, "orders");
     }
 
     [Theory]
@@ -65,7 +66,7 @@ public sealed class RecreatedDatabaseTests(Servers servers, ITestOutputHelper ou
         await SellAsync(CcrOf(host), isAssisted: false, 1, [orders], before: $"{CreateTable}; ");
 
         Assert.True(await orders.HasAsync(1));
-        Assert.Single(Seen.Lines("is kept in the database orders"));
+        Assert.Single(Stores, "the database orders");
     }
 
     private static Task<string> TablesAsync(Db database) => database.AskAsync(

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Ccr.CcrManager;
+using Ccr.Resources.Databases;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -16,6 +18,12 @@ public abstract class ReplicaTest(Servers servers, ITestOutputHelper output)
     private readonly List<IHost> _hosts = [];
 
     protected ITestOutputHelper Output { get; } = output;
+
+    /// <summary>The store of each event LogPlaceChosen.</summary>
+    protected string[] Stores => Seen.Values(1210, "Store");
+
+    /// <summary>The slot of each event LogTakenOver.</summary>
+    protected string[] Adopted => [.. Seen.Values(40, "Self").Select(self => string.Concat(self.TakeWhile(IsOfName)))];
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -64,6 +72,24 @@ public abstract class ReplicaTest(Servers servers, ITestOutputHelper output)
         return health;
     }
 
+    /// <summary>Waits until a problem of the store makes the replica Degraded.</summary>
+    private protected static async Task ReportsAsync(IHost host, StoreProblemKind kind, string subject)
+    {
+        await Until.TrueAsync(
+            () => CcrOf(host).Parts.Manager?.Runner.Store is SqlSlotStore store
+                && store.Problems.Any(one => one.Kind == kind && one.Subject == subject),
+            $"the store reports {kind} of {subject}", 60_000);
+        await BecomesAsync(host, HealthStatus.Degraded);
+    }
+
+    /// <summary>Waits until the replica is Unhealthy for this reason.</summary>
+    private protected static async Task IsUnhealthyAsync(IHost host, SlotReasonKind kind)
+    {
+        await Until.TrueAsync(
+            () => CcrOf(host).Parts.Manager!.Runner.Ask(owner => owner.WhyUnhealthy)?.Kind == kind, $"{kind}", 60_000);
+        await BecomesAsync(host, HealthStatus.Unhealthy);
+    }
+
     protected static async Task PreparedAsync(params Db[] databases)
     {
         foreach (Db one in databases)
@@ -98,4 +124,6 @@ public abstract class ReplicaTest(Servers servers, ITestOutputHelper output)
         await wait;
         Output.WriteLine($"{what} after {Stopwatch.GetElapsedTime(since).TotalSeconds:0.0} s");
     }
+
+    private static bool IsOfName(char letter) => char.IsAsciiLetterOrDigit(letter) || letter == '-';
 }

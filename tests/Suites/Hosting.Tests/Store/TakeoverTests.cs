@@ -1,3 +1,4 @@
+using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -29,8 +30,8 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
 
         await TimedAsync("The locks are free", RecoveredAsync(orders, stock));
         await AssertEndedAsync(1, isDecided, orders, stock);
-        await Until.TrueAsync(() => Seen.Lines("Adopted: shop-r1").Length > 0, "the takeover is logged");
-        Assert.Single(Seen.Lines("Adopted: shop-r1"));
+        await Until.TrueAsync(() => Adopted.Contains("shop-r1"), "the takeover is logged");
+        Assert.Single(Adopted, "shop-r1");
         await Task.WhenAll(others.Select(other => BecomesAsync(other, HealthStatus.Healthy)));
     }
 
@@ -131,7 +132,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
         await StartReplicaAsync([.. SettingsOf(logs, orders, stock), InLog]);
         await TimedAsync("The locks are free", RecoveredAsync(orders, stock));
 
-        await BecomesAsync(cut, HealthStatus.Unhealthy, "does not answer");
+        await IsUnhealthyAsync(cut, SlotReasonKind.DatabaseDown);
         Assert.False(waiting.IsCompleted);
         gate.Open();
         CcrException undone = await Assert.ThrowsAsync<CcrRolledBackException>(() => waiting.WaitAsync(Wait.Limit));
@@ -158,7 +159,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
 
         await RecoveredAsync(orders, stock);
         await AssertEndedAsync(1, isThere: false, orders, stock);
-        await Until.TrueAsync(() => Seen.Lines("Adopted: shop-r2").Length > 0, "the takeover is logged");
+        await Until.TrueAsync(() => Adopted.Contains("shop-r2"), "the takeover is logged");
     }
 
     [Fact]
@@ -201,7 +202,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
 
         await paused.SignalAsync("STOP");
         await killed.KillAsync();
-        await Until.TrueAsync(() => Seen.Lines("Adopted: shop-r1").Length > 0, "the paused one is taken over", 60_000);
+        await Until.TrueAsync(() => Adopted.Contains("shop-r1"), "the paused one is taken over", 60_000);
         await paused.SignalAsync("CONT");
         await ledger.CommitsAsync(paused, 100);
         await paused.KillAsync();

@@ -27,7 +27,7 @@ public sealed class UpgradeTests(Servers servers, ITestOutputHelper output) : Re
         await StartReplicaAsync(DefaultsOf(orders, stock));
 
         await Until.TrueAsync(async () => await orders.HasAsync(2) && await stock.HasAsync(2), "row 2 is in", 60_000);
-        Assert.Single(Seen.Lines("is kept in the database orders"));
+        Assert.Single(Stores, "the database orders");
         Assert.Equal((false, true), (await stock.HasAsync(1), await stock.HasPreparedAsync()));
         await paused.KillAsync();
         await RecoveredAsync(orders, stock);

@@ -8,6 +8,7 @@ namespace Ccr.Hosting.Tests;
 public sealed class Observer : ILoggerFactory
 {
     private readonly ConcurrentQueue<string> _lines = [];
+    private readonly ConcurrentQueue<(int Id, KeyValuePair<string, object?> Property)> _values = [];
     private readonly ActivityListener _listener;
 
     public Observer() => ActivitySource.AddActivityListener(_listener = new ActivityListener
@@ -22,13 +23,17 @@ public sealed class Observer : ILoggerFactory
     /// <summary>The lines, as "LEVEL CATEGORY: TEXT", that have these words.</summary>
     public string[] Lines(string words) => [.. _lines.Where(line => line.Contains(words, StringComparison.Ordinal))];
 
-    public ILogger CreateLogger(string categoryName) => new Logger(categoryName, _lines);
+    /// <summary>One property of each log event with this ID.</summary>
+    public string[] Values(int id, string property) =>
+        [.. _values.Where(one => one.Id == id && one.Property.Key == property).Select(one => $"{one.Property.Value}")];
+
+    public ILogger CreateLogger(string categoryName) => new Logger(categoryName, this);
 
     public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
 
     public void Dispose() => _listener.Dispose();
 
-    private sealed class Logger(string category, ConcurrentQueue<string> lines) : ILogger
+    private sealed class Logger(string category, Observer observer) : ILogger
     {
         public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
 
@@ -37,7 +42,14 @@ public sealed class Observer : ILoggerFactory
 
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter) =>
-            lines.Enqueue($"{logLevel} {category}: {formatter(state, exception)} {exception?.Message}");
+            Func<TState, Exception?, string> formatter)
+        {
+            foreach (KeyValuePair<string, object?> one in state as IEnumerable<KeyValuePair<string, object?>> ?? [])
+            {
+                observer._values.Enqueue((eventId.Id, one));
+            }
+
+            observer._lines.Enqueue($"{logLevel} {category}: {formatter(state, exception)} {exception?.Message}");
+        }
     }
 }
