@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Databases;
@@ -5,6 +6,10 @@ namespace Ccr.Resources.Databases;
 /// <summary>What a node's databases say to people.</summary>
 internal static partial class DatabasesLog
 {
+    /// <summary>Logs each failure of a database once, by default with <see cref="Failed"/>.</summary>
+    public static FailureLog FailuresOf(string name, ILogger logger, Action<ILogger, string, string>? write = null) =>
+        new(failure => (write ?? Failed)(logger, name, failure), () => IsWell(logger, name));
+
     [LoggerMessage(1100, LogLevel.Warning, "Database {Name}: {Sentence}", EventName = "DatabaseWarning")]
     public static partial void Failed(ILogger logger, string name, string sentence);
 

@@ -64,7 +64,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException
             or CheckpointFailedException or SocketException or Win32Exception)
         {
-            return Report(TrialState.Failed, e.Message.Trim());
+            return Report(TrialState.Failed, e.Message);
         }
         finally
         {

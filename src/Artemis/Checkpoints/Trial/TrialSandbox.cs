@@ -84,7 +84,8 @@ internal sealed class TrialSandbox(GroupFolder folder, TrialRoot root, PendingRe
         {
             string said = await launcher.StandardError.ReadToEndAsync(cancellation).ConfigureAwait(false);
             throw new CheckpointFailedException(
-                $"The program exited with {launcher.ExitCode} before it was restored. {said.ReplaceLineEndings(" ")}");
+                $"The program exited with {launcher.ExitCode} before it was restored."
+                + $" {said.ReplaceLineEndings(" ")}".TrimEnd());
         }
 
         await restored.ConfigureAwait(false);

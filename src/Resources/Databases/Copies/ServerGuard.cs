@@ -28,7 +28,7 @@ internal sealed class ServerGuard(
     private readonly string _epoch = $"epoch-{parts.Self.Epoch}", _nextEpoch = $"epoch-{parts.Self.Epoch + 1}";
     private readonly CancellationTokenSource _stopping = CancellationTokenSource.CreateLinkedTokenSource(over);
     private readonly AsyncSignal _wake = new();
-    private readonly FailureLog _failures = new(database, parts.Logger);
+    private readonly FailureLog _failures = DatabasesLog.FailuresOf(database, parts.Logger);
     private readonly TaskCompletionSource _checked = NewSource();
     private TaskCompletionSource _nextAttempt = NewSource();
     private Task _running = Task.CompletedTask;

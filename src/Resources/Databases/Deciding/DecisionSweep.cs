@@ -12,7 +12,7 @@ namespace Ccr.Resources.Databases;
 internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
 {
     private readonly AsyncSignal _wake = new();
-    private string? _lastFailure;
+    private readonly FailureLog _failures = new(why => DatabasesLog.DecisionsNotDeleted(parts.Logger, why));
     private volatile bool _hasOneLeft;
     private long _sweepAtMs = DatabaseLimits.SweepMs;
 
@@ -42,7 +42,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
                 {
                     _sweepAtMs = parts.NowMs + DatabaseLimits.SweepMs;
                     await SweepAsync(stop).ConfigureAwait(false);
-                    _lastFailure = null;
+                    _failures.IsWell();
                 }
             }
             catch (Exception) when (stop.IsCancellationRequested)
@@ -51,10 +51,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
             }
             catch (Exception e)
             {
-                if (e.Message != _lastFailure)
-                {
-                    DatabasesLog.DecisionsNotDeleted(parts.Logger, _lastFailure = e.Message);
-                }
+                _failures.Say(e.Message);
             }
         }
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Ccr.Client;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using Ccr.Transport;
@@ -24,7 +25,7 @@ internal sealed class SeenDecisions
     public SeenDecisions(string? path, ILogger logger)
     {
         _path = path ?? "";
-        _failures = new FailureLog("decisions", logger);
+        _failures = DatabasesLog.FailuresOf("decisions", logger);
         Try(() => _lines.UnionWith(File.Exists(path) ? File.ReadLines(path).Where(line => line.Length > 0) : []));
     }
 

@@ -155,7 +155,7 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
 
             throw Refused(RefusalCode.RetryLater,
                 $"The prepared branches at {name} cannot be listed now, and could not be finished after its removal: "
-                + $"{Whole(why)} "
+                + $"{Printable.Clause(why)}. "
                 + UnreachableAdvice.For(name));
         }
 
@@ -225,8 +225,8 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
             return e is System.Data.Common.DbException { SqlState: { } state } && IsDenied(state)
                 ? throw Refused(RefusalCode.NotPermitted, WirePhrases.About(asked.Name) + database.Explain(e))
                 : new Check(null, [
-                    $"It cannot be reached now ({database.Explain(e).TrimEnd('.')}): it will be checked and scanned "
-                    + "when it is reachable."], IsReached: false);
+                    $"It cannot be reached now ({Printable.Clause(database.Explain(e))}): it will be checked and "
+                    + "scanned when it is reachable."], IsReached: false);
         }
 
         string blocking = string.Join(' ', findings.Where(one => one.Blocks).Select(one => one.Sentence));
@@ -258,8 +258,8 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
 
             throw Refused(RefusalCode.RetryLater,
                 $"{asked.Name} is registered with another connection, and its prepared branches cannot be listed now: "
-                + $"{Whole(why)} Register it again when the old database answers; if that one is gone for good: ccrctl "
-                + $"databases remove {ShellWord.Quoted(asked.Name)} --gone");
+                + $"{Printable.Clause(why)}. Register it again when the old database answers; if that one is gone for "
+                + $"good: ccrctl databases remove {ShellWord.Quoted(asked.Name)} --gone");
         }
 
         if (old.Worker.OwnAtLastScan > 0 || !old.IsIdle)
@@ -305,8 +305,6 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
     }
 
     /// <summary>What a driver says may have no full stop.</summary>
-    private static string Whole(string sentence) => sentence.TrimEnd('.') + ".";
-
     /// <summary>A definite no: wrong password (28), no such database (3D).</summary>
     private static bool IsDenied(string state) =>
         state.StartsWith("28", StringComparison.Ordinal) || state.StartsWith("3D", StringComparison.Ordinal);

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Protocol;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -86,7 +87,7 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
                     if (!mayRetry || e is TimeoutException)
                     {
                         string why = e is OperationCanceledException ? "No connection was made in time." : e.Message;
-                        throw new IOException($"{why.TrimEnd('.').ReplaceLineEndings(" ")}.", e);
+                        throw new IOException($"{Printable.Clause(why).ReplaceLineEndings(" ")}.", e);
                     }
                 }
             }

@@ -17,9 +17,10 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
     private readonly AsyncSignal _wake = new();
     private readonly DemandQueue _demands = new();
     private readonly ScanSchedule _schedule = new(parts);
-    private readonly FailureLog _failures = new(name, parts.Logger) { Write = DatabasesLog.DatabaseUnreachable };
-    private readonly FailureLog _refusals = new(name, parts.Logger);
-    private readonly FailureLog _rights = new(name, parts.Logger);
+    private readonly FailureLog _failures =
+        DatabasesLog.FailuresOf(name, parts.Logger, DatabasesLog.DatabaseUnreachable);
+    private readonly FailureLog _refusals = DatabasesLog.FailuresOf(name, parts.Logger);
+    private readonly FailureLog _rights = DatabasesLog.FailuresOf(name, parts.Logger);
     private IManagerLink? _link;
     private IManagerLink? _reportedTo;
     private BranchScan? _scan;

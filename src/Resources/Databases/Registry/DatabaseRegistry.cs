@@ -56,7 +56,7 @@ internal sealed partial class DatabaseRegistry
         catch (JsonException e)
         {
             throw new IOException(
-                $"The list of this node's databases, {path}, cannot be read ({e.Message.TrimEnd('.')}). Without "
+                $"The list of this node's databases, {path}, cannot be read ({Printable.Clause(e.Message)}). Without "
                 + "it prepared branches cannot be finished: restore the file.", e);
         }
 
