@@ -25,6 +25,23 @@ internal sealed class ClusterLinks(IMembership slot, LaneSet lanes)
         return _found.GetValueOrDefault(node)?.Address is [_, ..] address ? address : null;
     }
 
+    /// <summary>True when the last lookup has found a slot of that name.</summary>
+    public bool IsMember(NodeName node) => _found.ContainsKey(node);
+
+    /// <summary>True when the store has given that start of a node. It may block.</summary>
+    public bool Knows(Announcement start)
+    {
+        // A new owner writes its address with its first heartbeat.
+        bool IsFound() => _found.GetValueOrDefault(start.Identity.Node) is { } found && found.Identity == start.Identity
+            && (found.Address.Length == 0 || found.Address == start.Address);
+        if (!IsFound())
+        {
+            Find(start.Identity.Node);
+        }
+
+        return IsFound();
+    }
+
     /// <summary>A deputy's certificate counts only for the start that the store has given to it (SEM-23).</summary>
     public Refusal? Objection(ManagerIdentity peer, NodeName deputy)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Ccr.CcrManager.Links;
 using Ccr.CcrManager.Sessions;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -18,18 +19,21 @@ internal sealed class ReplicaLinks : IDisposable
 
     private const int WantedEveryMs = 1_000;
 
+    /// <summary>After so long, a service's replicas have adopted and listed all its slots that have work.</summary>
+    private const int AdoptionMs = 30_000;
+
     private readonly LinkTable _links;
     private readonly LinkDialer _dialer;
     private readonly LocationHandler _location;
     private readonly CcrManagerOptions _options;
     private readonly ILogHome _store;
     private readonly Dictionary<string, ServiceDiscovery> _discoveries;
-    private readonly ConcurrentDictionary<string, long> _presentAtMs = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (long FirstMs, long LastMs)> _present = new(StringComparer.Ordinal);
     private readonly HashSet<string> _followed = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _lock = new();
     private readonly long _startedMs = Environment.TickCount64;
-    private Dictionary<NodeName, Announcement> _slots = [];
+    private Dictionary<NodeName, (Announcement Slot, ManagerIdentity Teller)> _slots = [];
     private Roster? _told;
     private long _wantedAtMs;
 
@@ -71,9 +75,13 @@ internal sealed class ReplicaLinks : IDisposable
         Cluster is null && !HasCertificate
             && (!IsReplica(node) || _options.Network is null || _options.Peers.Count > 0);
 
-    /// <summary>Why a node that presents a deputy's certificate is rejected for now, or null.</summary>
-    public Refusal? ObjectionTo(Link link, ManagerIdentity peer) =>
-        link.Connection!.Peer?.Deputy is { } deputy ? Cluster!.Objection(peer, deputy) : null;
+    /// <summary>Why a deputy, or a caller that has this address from a store, is rejected for now. Or null.</summary>
+    public Refusal? ObjectionTo(Link link, LinkHelloFacts peer) =>
+        (link.Connection!.Peer?.Deputy is { } deputy ? Cluster!.Objection(peer.Identity, deputy) : null)
+        ?? (peer.Introducer is not { } introducer || IsOfThisStore(introducer, peer.Identity) ? null : new Refusal(
+            RefusalCode.RetryLater,
+            $"{peer.Identity.Node} has the address of {_links.Self.Node} from another log store, which may be a copy: "
+            + $"this one does not confirm {introducer.Identity} at {Printable.Of(introducer.Address)}."));
 
     /// <summary>A transaction waits for a Server that no linked replica offers.</summary>
     public void Search(string server)
@@ -120,9 +128,11 @@ internal sealed class ReplicaLinks : IDisposable
         lock (_lock)
         {
             Link[] linked = [.. _links.All.Where(link => link is { Phase: LinkPhase.Up, Roster: not null })];
-            _slots = linked.SelectMany(link => link.Roster!.Slots.Where(slot => IsSibling(link, slot)))
-                .GroupBy(slot => slot.Identity.Node)
-                .ToDictionary(slots => slots.Key, slots => slots.MaxBy(slot => slot.Identity.Epoch)!);
+            _slots = linked
+                .SelectMany(link => link.Roster!.Slots.Where(slot => IsSibling(link, slot))
+                    .Select(slot => (Slot: slot, Teller: link.Peer!)))
+                .GroupBy(one => one.Slot.Identity.Node)
+                .ToDictionary(slots => slots.Key, slots => slots.MaxBy(one => one.Slot.Identity.Epoch));
             Dictionary<string, NodeName[]> offers = (
                 from link in linked
                 where link.OpenedHere
@@ -133,6 +143,7 @@ internal sealed class ReplicaLinks : IDisposable
             _followed.UnionWith(offers.Where(offer => _discoveries.ContainsKey(offer.Key))
                 .SelectMany(offer => offer.Value).Select(SlotNames.ApplicationOf).OfType<string>());
             _location.SetReplicas(offers);
+            offers.Keys.Where(_discoveries.ContainsKey).ToList().ForEach(NotePresent);
         }
 
         _location.Lanes!.Kick();
@@ -144,26 +155,34 @@ internal sealed class ReplicaLinks : IDisposable
         Own?.Sync();
         _store.Membership?.Address = _links.Address;
         NodeName[] wanted = _dialer.Wanted();
-        Announcement[] toLink;
+        (Announcement Slot, ManagerIdentity Teller)[] toLink;
         lock (_lock)
         {
             TellChanges();
             toLink =
             [
-                .. _slots.Values.Where(slot => wanted.Contains(slot.Identity.Node)
-                    || (!_options.IsAdopted && _followed.Contains(SlotNames.ApplicationOf(slot.Identity.Node)!))),
+                .. _slots.Where(one => wanted.Contains(one.Key)
+                        || (!_options.IsAdopted && _followed.Contains(SlotNames.ApplicationOf(one.Key)!)))
+                    .Select(one => one.Value),
             ];
         }
 
-        Array.ForEach(toLink, slot => _dialer.Suggest(slot.Identity.Node, slot.Address));
+        foreach ((Announcement slot, ManagerIdentity teller) in toLink)
+        {
+            if (_links.Book.Find(teller.Node) is { } introducer)
+            {
+                _dialer.Suggest(slot.Identity.Node, slot.Address, introducer);
+            }
+        }
+
         AskForOwners(wanted);
         foreach ((string service, ServiceDiscovery discovery) in _discoveries)
         {
             if (_location.IsReachable(service, node => _links.To(node, ownOnly: true) is not null))
             {
-                _presentAtMs[service] = Environment.TickCount64;
+                NotePresent(service);
             }
-            else if (_options.IsAdopted ? wanted.Length > 0 : MayDiscover(service))
+            else if (_options.IsAdopted ? wanted.Length > 0 : MayDiscover(service) && MayNeedRecovery(service, wanted))
             {
                 discovery.Start(isUrgent: false);
             }
@@ -190,7 +209,35 @@ internal sealed class ReplicaLinks : IDisposable
     }
 
     private bool MayDiscover(string service) => _options.Peers.Count == 0 || !HasLocationServer
-        || Environment.TickCount64 - _presentAtMs.GetValueOrDefault(service, _startedMs) >= PeersFirstMs;
+        || Environment.TickCount64 - _present.GetValueOrDefault(service, (0, _startedMs)).LastMs >= PeersFirstMs;
+
+    private void NotePresent(string service)
+    {
+        long now = Environment.TickCount64;
+        _present.AddOrUpdate(service, (now, now), (_, before) => (before.FirstMs, now));
+    }
+
+    /// <summary>
+    /// An idle search would wake a service that is scaled to zero. But a slot of it may be in doubt, and know only old
+    /// addresses of this application. One that has had a link with this manager calls by itself.
+    /// </summary>
+    private bool MayNeedRecovery(string service, NodeName[] wanted)
+    {
+        NodeName introduced = _discoveries[service].Introduced;
+        bool IsOfService(NodeName node) => introduced.IsNone || SlotNames.AreOfOneApplication(node, introduced);
+        return wanted.Any(IsOfService) || !_present.TryGetValue(service, out (long FirstMs, long LastMs) present)
+            || (present.LastMs - present.FirstMs < AdoptionMs
+                && _links.Book.Known.Any(one => IsOfService(one.Identity.Node) && !_links.HasMet(one.Identity.Node)));
+    }
+
+    /// <summary>A member of a cluster names itself. Any other caller names the replica whose roster it has.</summary>
+    private bool IsOfThisStore(Announcement introducer, ManagerIdentity caller) =>
+        introducer.Identity != caller
+            ? Cluster?.Knows(introducer) ?? Own?.Addresses.Knows(introducer) ?? false
+            : Cluster is null
+                || (_links.Book.Find(caller.Node) is { } met
+                    && (met.Identity, met.Address) == (caller, introducer.Address))
+                || Cluster.Knows(introducer);
 
     /// <summary>Under the lock. True when the roster has changed, and was sent on all links.</summary>
     private bool TellChanges()

@@ -69,6 +69,19 @@ internal sealed class SlotAddresses(ILogHome store)
         }
     }
 
+    /// <summary>True when the store has had that owner at that address. It may block.</summary>
+    public bool Knows(Announcement owner)
+    {
+        bool IsKnown() => _known.GetValueOrDefault(owner.Identity.Node) is { } address
+            && address.IsOf(owner.Identity) && address.Link == owner.Address;
+        if (!IsKnown())
+        {
+            Read(owner.Identity.Node);
+        }
+
+        return IsKnown();
+    }
+
     /// <summary>Null when that start of the node is over, or accepts no forwarded requests.</summary>
     public async ValueTask<SlotAddress?> FindForwardingAsync(NodeName node, uint epoch, CancellationToken cancellation)
     {

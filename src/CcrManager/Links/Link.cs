@@ -32,6 +32,9 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     /// <summary>Who was called, where we opened it.</summary>
     public NodeName Expected { get; } = expected;
 
+    /// <summary>The manager whose log store has given the address that we called, or null.</summary>
+    public Announcement? Introducer { get; set; }
+
     /// <summary>Its connection, from the moment it is open.</summary>
     public ILinkConnection? Connection { get; set; }
 

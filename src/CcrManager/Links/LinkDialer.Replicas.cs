@@ -1,3 +1,4 @@
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.CcrManager.Links;
@@ -33,7 +34,10 @@ internal sealed partial class LinkDialer
     }
 
     /// <summary>A roster says where a slot's owner is: a link is opened, unless one is up.</summary>
-    public void Suggest(NodeName node, string address)
+    /// <param name="node">The slot.</param>
+    /// <param name="address">Its owner's.</param>
+    /// <param name="introducer">The sender of the roster; null where the owner itself has answered there.</param>
+    public void Suggest(NodeName node, string address, Announcement? introducer)
     {
         lock (_lock)
         {
@@ -42,7 +46,7 @@ internal sealed partial class LinkDialer
                 Target target = TargetOf(node);
                 if (address != target.Listed || _time.GetTimestamp() >= target.NotBefore)
                 {
-                    target.Listed = address;
+                    (target.Listed, target.ListedBy) = (address, introducer);
                     Dial(target);
                 }
             }
@@ -57,7 +61,7 @@ internal sealed partial class LinkDialer
         lock (_lock)
         {
             target = TargetOf(node);
-            target.Listed = address;
+            (target.Listed, target.ListedBy) = (address, null);
             Dial(target);
             dialing = target.Dialing;
         }
@@ -66,6 +70,17 @@ internal sealed partial class LinkDialer
         return _table.To(node, ownOnly: true) is not null ? null
             : node == _table.Self.Node ? "That is this program's own name. Give each application its own with UseName."
             : target.Failure;
+    }
+
+    /// <summary>
+    /// Whose store an address is from, or null. In a cluster, what is saved of a member may be copied with the slot.
+    /// </summary>
+    private Announcement? IntroducerOf(Target target, string address)
+    {
+        bool isMember = _table.Replicas?.Cluster?.IsMember(target.Node) == true;
+        bool isKnown = address == _configured.GetValueOrDefault(target.Node)
+            || (!isMember && address == _table.Book.Find(target.Node)?.Address);
+        return isKnown ? null : address == target.Listed ? target.ListedBy : isMember ? _table.SelfAnnouncement : null;
     }
 
     private bool IsWanted(Target target) => SlotNames.IsShared(target.Node) && _time.GetTimestamp() < target.WantedUntil
@@ -89,7 +104,7 @@ internal sealed partial class LinkDialer
             }
 
             _first.From(link.Expected);
-            Suggest(replica, address);
+            Suggest(replica, address, null);
         }
     }
 

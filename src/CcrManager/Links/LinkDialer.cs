@@ -31,6 +31,9 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         /// <summary>Its address from a roster or from discovery, until a link is up.</summary>
         public string Listed { get; set; } = "";
 
+        /// <summary>The manager whose log store has given that address; null after discovery.</summary>
+        public Announcement? ListedBy { get; set; }
+
         public long WantedUntil { get; set; }
 
         public bool IsDialing { get; set; }
@@ -260,24 +263,32 @@ internal sealed partial class LinkDialer : IAsyncDisposable
             return;
         }
 
-        if (_table.Replicas?.Cluster is { } cluster)
+        string? member = _table.Replicas?.Cluster is { } cluster
+            ? await cluster.AddressOfAsync(target.Node, token).ConfigureAwait(false)
+            : null;
+        (string Address, Announcement? Introducer)[] addresses;
+        lock (_lock)
         {
-            target.Listed = await cluster.AddressOfAsync(target.Node, token).ConfigureAwait(false) ?? target.Listed;
+            if (member is not null)
+            {
+                (target.Listed, target.ListedBy) = (member, _table.SelfAnnouncement);
+            }
+
+            addresses = [.. AddressesOf(target).Select(address => (address, IntroducerOf(target, address)))];
         }
 
-        IReadOnlyList<string> addresses = AddressesOf(target);
-        if (addresses.Count == 0)
+        if (addresses.Length == 0)
         {
             throw new PeerRefusedException(
                 $"The address of {target.Node} is unknown: set it with --peer {target.Node}=HOST:PORT.");
         }
 
         IOException? last = null;
-        foreach (string address in addresses)
+        foreach ((string address, Announcement? introducer) in addresses)
         {
             try
             {
-                await GreetAsync(target.Node, address, token).ConfigureAwait(false);
+                await GreetAsync(target.Node, address, introducer, token).ConfigureAwait(false);
                 return;
             }
             catch (IOException e)
@@ -290,7 +301,7 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         throw last!;
     }
 
-    private async Task GreetAsync(NodeName node, string address, CancellationToken token)
+    private async Task GreetAsync(NodeName node, string address, Announcement? introducer, CancellationToken token)
     {
         string? osi = ListenAddresses.OsiPart(address);
         Carrier carrier = await FrameDialer.ConnectToNodeAsync("tcp:" + (osi ?? address), node, _credentials, token)
@@ -303,6 +314,7 @@ internal sealed partial class LinkDialer : IAsyncDisposable
                 $"{_table.Self.Node} has {ManagerLimits.LinksMax} links, which is the limit.");
         }
 
+        link.Introducer = introducer;
         FramedConnection connection = osi is null
             ? FramedConnection.Start(carrier, Sink!, new FramedConnectionOptions { Tag = link })
             : _table.Osi.OpenLink(link, carrier, osi);

@@ -28,6 +28,7 @@ internal sealed class LinkHandshake(
         {
             Known = table.Book.Find(link.Expected)?.Identity,
             Release = StatusReporter.Release,
+            Introducer = link.Introducer,
         });
         link.Connection.Flush();
     }
@@ -198,7 +199,7 @@ internal sealed class LinkHandshake(
             ? new Refusal(
                 RefusalCode.NotPermitted,
                 $"A node that calls itself {peer.Identity.Node} presented the certificate of {proved.Node}.")
-            : table.Replicas?.ObjectionTo(link, peer.Identity) ?? log.Judge(peer.Known, peer.Identity.Node.Value);
+            : table.Replicas?.ObjectionTo(link, peer) ?? log.Judge(peer.Known, peer.Identity.Node.Value);
     }
 
     /// <summary>What is new of the peer; null when it was refused.</summary>

@@ -11,6 +11,7 @@ internal sealed record LinkHelloFacts(
         new(hello.Version, hello.Identity, hello.Lanes, hello.Address, hello.LocationAddress)
         {
             Known = hello.Known,
+            Introducer = hello.Introducer,
         };
 
     public static LinkHelloFacts Of(LinkWelcome welcome) =>
@@ -21,6 +22,9 @@ internal sealed record LinkHelloFacts(
 
     /// <summary>What the sender has seen of the receiver.</summary>
     public ManagerIdentity? Known { get; init; }
+
+    /// <inheritdoc cref="LinkHello.Introducer"/>
+    public Announcement? Introducer { get; init; }
 
     /// <summary>As it is kept and passed on.</summary>
     public Announcement Announcement => new(Identity, Address, LocationAddress);

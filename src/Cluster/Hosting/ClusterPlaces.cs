@@ -72,9 +72,19 @@ internal sealed class ClusterPlaces : IPlaceDirectory
     public DirectoryAnswer Find(string server)
     {
         string node = NodeName.TryParse(server.Split('.')[0], out NodeName name) ? name.Value : "";
-        TxnResponse read = _cluster.Read(
-            Ops.GetAll(_cluster.Keys.Server(server, "")), Ops.Get(_cluster.Keys.Head(node)));
-        Place[] places = [.. read.Rows(0).Select(PlaceOf).OfType<Place>().Where(place => place.Server == server)];
+        ClusterKeys keys = _cluster.Keys;
+        TxnResponse read =
+            _cluster.Read(Ops.GetAll(keys.Server(server, "")), Ops.Get(keys.Slot(node)), Ops.Get(keys.Origin));
+        string? origin = Records.Parse(read.Text(2), Records.Default.OriginRecord)?.Id;
+
+        // A lease outlives a restore, so a copy of etcd has the Servers of its original for a while.
+        bool IsCopied(string of) => IsOfOtherHistory(
+            of == node ? read.Text(1) : _cluster.Read(Ops.Get(keys.Slot(of))).Text(0), origin);
+        Place[] places =
+        [
+            .. read.Rows(0).Select(PlaceOf).OfType<Place>()
+                .Where(place => place.Server == server && !IsCopied(place.Node.Value)),
+        ];
         if (places.Length > 0 && (_cache.Count < Limits.LocationCacheMax || _cache.ContainsKey(server)))
         {
             _cache[server] = places;
@@ -89,6 +99,19 @@ internal sealed class ClusterPlaces : IPlaceDirectory
         Task stopped = Heartbeat.StopAsync();
         _cluster.Dispose();
         await stopped.ConfigureAwait(false);
+    }
+
+    /// <summary>The Servers of a node whose slot has a later format can still be used.</summary>
+    private static bool IsOfOtherHistory(string? slot, string? origin)
+    {
+        try
+        {
+            return SlotRecord.Parse(slot) is { } record && record.Origin != origin;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
     }
 
     private void Publish()

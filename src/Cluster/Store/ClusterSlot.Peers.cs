@@ -19,9 +19,15 @@ internal sealed partial class ClusterSlot
         }
     } = "";
 
-    public override byte[]? ReadStateOf(NodeName node, string name) =>
-        _cluster.Read(Ops.Get(_keys.State(node.Value, name))).Rows(0).FirstOrDefault()?.Value.ToByteArray();
+    public override byte[]? ReadStateOf(NodeName node, string name)
+    {
+        TxnResponse read = _cluster.Read(Ops.Get(_keys.Slot(node.Value)), Ops.Get(_keys.State(node.Value, name)));
+        return SlotRecord.Parse(read.Text(0))?.Origin == Record.Origin
+            ? read.Rows(1).FirstOrDefault()?.Value.ToByteArray()
+            : null;
+    }
 
+    /// <summary>The owner of a slot from another history of etcd may be the original of this copy.</summary>
     public ClusterPeer? Find(NodeName node)
     {
         if (_store.Heartbeat.LastingFailure is { } failure)
@@ -31,8 +37,8 @@ internal sealed partial class ClusterSlot
 
         TxnResponse read = _cluster.Read(Ops.Get(_keys.Slot(node.Value)), Ops.Get(_keys.Lease(node.Value)));
         bool isFree = read.Text(1) == ClusterKeys.Free;
-        return SlotRecord.Parse(read.Text(0)) is { } record
-            ? new ClusterPeer(record.IdentityOf(node.Value), record.Holder, isFree ? "" : read.Text(1) ?? "", isFree)
-            : null;
+        return SlotRecord.Parse(read.Text(0)) is not { } record ? null
+            : record.Origin != Record.Origin ? new ClusterPeer(record.IdentityOf(node.Value), "", "", IsFree: false)
+            : new ClusterPeer(record.IdentityOf(node.Value), record.Holder, isFree ? "" : read.Text(1) ?? "", isFree);
     }
 }

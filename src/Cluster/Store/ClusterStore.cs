@@ -209,7 +209,7 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
 
         if (Member.IsReplica)
         {
-            _siblings = [.. ReadSiblings()];
+            _siblings = [.. ReadSiblings(origin)];
         }
 
         if (held.Select(slot => slot.WriteFailure).OfType<IOException>().FirstOrDefault() is { } failure)
@@ -231,7 +231,8 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
     }
 
     /// <summary>Slots of a later format are left out.</summary>
-    private List<SlotEntry> ReadSiblings()
+    /// <param name="origin">The history whose slots are trusted.</param>
+    private List<SlotEntry> ReadSiblings(string? origin = null)
     {
         string prefix = $"{Member.Name}-r";
         TxnResponse read = Cluster.Read(Ops.GetAll(Cluster.Keys.Slot(prefix)), Ops.GetAll(Cluster.Keys.Lease(prefix)));
@@ -245,7 +246,10 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
                 SlotStatus status = !leases.TryGetValue(row.Name(), out string? lease) ? SlotStatus.Unfinished
                     : lease == ClusterKeys.Free ? SlotStatus.Free
                     : SlotStatus.Taken;
-                slots.Add(new SlotEntry(record.IdentityOf(row.Name()), status, record.Tag));
+                slots.Add(new SlotEntry(record.IdentityOf(row.Name()), status, record.Tag)
+                {
+                    IsTrusted = record.Origin == origin,
+                });
             }
             catch (IOException)
             {

@@ -17,6 +17,9 @@ public sealed record LinkHello(
     /// <summary>The sender's release, for operators. Null up to release 0.2.0.</summary>
     public string? Release { get; init; }
 
+    /// <summary>The manager whose log store has given the receiver's address. Null for any other address.</summary>
+    public Announcement? Introducer { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -28,6 +31,7 @@ public sealed record LinkHello(
         writer.WriteText(C4, LocationAddress);
         writer.WriteOptionalIdentity(C5, Known);
         writer.WriteOptionalText(C6, Release);
+        Introducer?.Write(writer, C7);
     }
 
     internal static LinkHello Read(ref BerReader reader) => new(
@@ -36,6 +40,7 @@ public sealed record LinkHello(
     {
         Known = reader.ReadOptionalIdentity(C5),
         Release = reader.ReadOptionalText(C6),
+        Introducer = reader.NextIs(C7) ? Announcement.Read(ref reader, C7) : null,
     };
 }
 
