@@ -6,7 +6,7 @@ namespace Ccr.Http.Tests;
 /// <summary>The service's store has a slot that was copied from the store of a production that keeps running.</summary>
 public sealed class CopiedStoreTests(World world, ITestOutputHelper output) : ReplicaServiceTest(world, output)
 {
-    /// <summary>The row gets the copy's origin, so that it is announced as earlier releases announce every row.</summary>
+    /// <summary>The row gets the origin of the copy, so that it is announced as by an earlier release.</summary>
     [Fact]
     public async Task The_original_rejects_a_caller_that_has_its_address_from_the_copy()
     {
