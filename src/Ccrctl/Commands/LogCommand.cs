@@ -26,7 +26,7 @@ internal static class LogCommand
         Command command = new("dump", "Print all records in order, and mark any that are missing") { folder };
         StoreOptions store = new(context);
         store.AddTo(command);
-        command.SetAction((parse, cancellation) => store.Of(parse, parse.GetValue(folder)) is { } request
+        command.SetAction((parse, cancellation) => store.OfLog(parse, parse.GetValue(folder)) is { } request
             ? StoreLogs.DumpAsync(request, cancellation)
             : Task.FromResult(Reading(() => Dump(context, parse, FolderOf(context, parse, folder)))));
         return command;
@@ -52,7 +52,7 @@ internal static class LogCommand
             new("verify", "Check whether a manager can start on the log, and report what is missing") { folder };
         StoreOptions store = new(context);
         store.AddTo(command);
-        command.SetAction((parse, cancellation) => store.Of(parse, parse.GetValue(folder)) is { } request
+        command.SetAction((parse, cancellation) => store.OfLog(parse, parse.GetValue(folder)) is { } request
             ? StoreLogs.VerifyAsync(request, cancellation)
             : Task.FromResult(Reading(() => Verify(context, parse, FolderOf(context, parse, folder)))));
         return command;

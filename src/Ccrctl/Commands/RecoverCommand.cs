@@ -1,11 +1,12 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Ccr.Ccrctl.Nodes;
+using Ccr.Ccrctl.Store;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Ccrctl.Commands;
 
-/// <summary>ccrctl recover [ID].</summary>
+/// <summary>ccrctl recover [ID], and ccrctl recover --store.</summary>
 internal static class RecoverCommand
 {
     public static Command Create(CommandContext context)
@@ -15,12 +16,30 @@ internal static class RecoverCommand
             Description = "only this transaction, as list prints it",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        Command command = new("recover", "Retry recovery now, for all transactions or for one")
+        Option<bool> discard = new("--discard")
         {
-            id,
+            Description = "with --store: delete the slots instead, as in a clone",
         };
+        Command command = new("recover", "Retry recovery now; with --store, recover the slots that wait (asks twice)")
+        {
+            id, discard,
+        };
+        (StoreOptions store, Confirmation confirmation) = (new(context), new());
+        store.AddTo(command);
+        confirmation.AddTo(command);
         command.SetAction(async (parse, cancellation) =>
         {
+            // The variable alone does not select the store: scripts that have it set mean the node.
+            if (store.AreIn(parse) || Array.Exists([discard, confirmation.Yes, confirmation.IKnow], parse.GetValue))
+            {
+                StoreRequest request = (parse.GetValue(id) is null ? store.Of(parse) : null)
+                    ?? throw new CommandFailedException(
+                        ExitCodes.Usage, $"These options need {StoreOptions.Name}, and take no transaction ID.");
+                return await new StoreRecovery(request, parse.GetValue(discard)).RunAsync(
+                    (risk, subject, verb) => confirmation.Require(parse, context.Terminal, risk, subject, verb),
+                    cancellation);
+            }
+
             await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             AtomicActionId? action = parse.GetValue(id) is { } text
                 ? CommandContext.ActionOf(text, manager.Identity.Node)

@@ -8,7 +8,7 @@ using Npgsql;
 
 namespace Ccr.Ccrctl.Store;
 
-/// <summary>A connection on which the server rejects every write. Each failure ends the command.</summary>
+/// <summary>A connection that only <see cref="WriteAsync"/> can write with. Each failure ends the command.</summary>
 internal sealed class ReadOnlyDatabase : IAsyncDisposable
 {
     private readonly string _subject;
@@ -70,6 +70,18 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
         },
         cancel);
 
+    /// <summary>Runs statements in one transaction, and commits it.</summary>
+    public Task<T> WriteAsync<T>(Func<DbConnection, Task<T>> write, CancellationToken cancel) => UseAsync(
+        async connection =>
+        {
+            await Sql.ExecuteAsync(connection, "START TRANSACTION READ WRITE", cancel);
+            T result = await write(connection);
+            await Sql.ExecuteAsync(connection, "COMMIT", cancel);
+            return result;
+        },
+        cancel,
+        "changed");
+
     /// <summary>The branches that are prepared in this database.</summary>
     public Task<PreparedBranch[]> ScanAsync(CancellationToken cancel) => UseAsync<PreparedBranch[]>(
         async connection => [.. (await Kind.Dialect.ScanAsync(connection, cancel)).Where(one => one.IsHere)], cancel);
@@ -117,7 +129,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
             .ConfigureTypeLoading(types => types.EnableTypeLoading(false)).Build();
     }
 
-    private async Task<T> UseAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel)
+    private async Task<T> UseAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel, string verb = "read")
     {
         try
         {
@@ -132,7 +144,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
                     $"The database {Name} has no log store. A replica's startup log names the database that has it.")
                 : new CommandFailedException(
                     e is DbException { SqlState: ['4', '2', ..] } ? ExitCodes.Refused : ExitCodes.Unreachable,
-                    $"{_subject} cannot be read. {Printable.Clause(e.Message.ReplaceLineEndings(" "))}.");
+                    $"{_subject} cannot be {verb}. {Printable.Clause(e.Message.ReplaceLineEndings(" "))}.");
         }
     }
 }

@@ -1,17 +1,23 @@
 using System.CommandLine;
+using Ccr.AtomicActionLog;
 using Ccr.Ccrctl.Commands;
+using Ccr.Client;
+using Ccr.Clustering;
 
 namespace Ccr.Ccrctl.Store;
 
-/// <summary>The options with which a command reads a log store in a database instead of asking a node.</summary>
+/// <summary>The options with which a command reads a log store instead of asking a node.</summary>
 internal sealed class StoreOptions(CommandContext context)
 {
     public const string Name = "--store", Variable = "CCR_STORE";
 
+    /// <summary>The value that means the etcd of the node at hand.</summary>
+    private const string OfNode = "cluster";
+
     private readonly Option<string?> _store = new(Name)
     {
-        Description = "read the replicas' logs in this database: a connection string, a URL, or '-' for the standard "
-            + $"input; else ${Variable}",
+        Description = "use the logs in this store: a database's connection string or URL, etcd's URL, "
+            + $"'{OfNode}' for the node's etcd, or '-' for the standard input; else ${Variable}",
         HelpName = "STRING",
     };
 
@@ -54,7 +60,7 @@ internal sealed class StoreOptions(CommandContext context)
     {
         string? text = parse.GetValue(_store);
         bool namesNode = !string.IsNullOrEmpty(directory ?? parse.GetValue(context.Data));
-        if (text is not null && namesNode)
+        if (text is not null && namesNode && (text != OfNode || directory is not null))
         {
             throw new CommandFailedException(ExitCodes.Usage, $"Name either a directory or {Name}, not both.");
         }
@@ -69,12 +75,66 @@ internal sealed class StoreOptions(CommandContext context)
         (string? kind, string? slot) = (parse.GetValue(_kind), parse.GetValue(_slot));
         return !string.IsNullOrEmpty(text) ? new StoreRequest(context.Terminal, text, kind)
             {
+                Cluster = ClusterOf(text, parse),
                 Slot = slot,
                 IsFromVariable = parse.GetValue(_store) is null,
                 WantsJson = context.WantsJson(parse),
             }
             : kind is null && slot is null ? null
             : throw new CommandFailedException(ExitCodes.Usage, $"--kind and --slot need {Name} or {Variable}.");
+    }
+
+    /// <summary>True when the command line itself has one of these options.</summary>
+    public bool AreIn(ParseResult parse) =>
+        (parse.GetValue(_store) ?? parse.GetValue(_kind) ?? parse.GetValue(_slot)) is not null;
+
+    /// <summary>The same as <see cref="Of"/>, or else the node's own slot if its log is in etcd.</summary>
+    public StoreRequest? OfLog(ParseResult parse, string? directory) => Of(parse, directory)
+        ?? (directory is null && context.Node(parse) is var node && !LogInspector.HasBegun(node.LogDirectory)
+            && MemberFile.Read(node) is { } member
+                ? new StoreRequest(context.Terminal, OfNode, null)
+                {
+                    Cluster = new ClusterReader(member.Cluster, node),
+                    Slot = member.Node,
+                    WantsJson = context.WantsJson(parse),
+                }
+                : null);
+
+    /// <summary>Null for a database. A URL gets its credentials from the variables that a node would read.</summary>
+    private ClusterReader? ClusterOf(string text, ParseResult parse)
+    {
+        if (text == OfNode)
+        {
+            NodeLayout node = context.Node(parse);
+            return MemberFile.Read(node) is { } member ? new ClusterReader(member.Cluster, node)
+                : throw new CommandFailedException(ExitCodes.Usage, $"The node in {node.Root} is in no cluster.");
+        }
+
+        if (text.Split("://")[0].ToUpperInvariant() is not ("HTTP" or "HTTPS"))
+        {
+            return null;
+        }
+
+        string? Setting(string name) =>
+            context.Terminal.Variable($"CCR_CLUSTER__{name}") is [_, ..] value ? value : null;
+        ClusterOptions options = new()
+        {
+            Etcd = [text],
+            CaFile = Setting("CAFILE"),
+            CertificateFile = Setting("CERTIFICATEFILE"),
+            KeyFile = Setting("KEYFILE"),
+            User = Setting("USER"),
+            Password = Setting("PASSWORD"),
+        };
+        options.Name = Setting("NAME") ?? options.Name;
+        try
+        {
+            return new ClusterReader(options.Check(), null);
+        }
+        catch (ArgumentException e)
+        {
+            throw new CommandFailedException(ExitCodes.Usage, e.Message, e);
+        }
     }
 }
 
@@ -86,6 +146,9 @@ internal sealed class StoreRequest(Terminal terminal, string connection, string?
     /// <summary>As it was typed, or null.</summary>
     public string? Kind { get; } = kind;
 
+    /// <summary>Null for a store in a database.</summary>
+    public ClusterReader? Cluster { get; init; }
+
     /// <summary>Null: all slots.</summary>
     public string? Slot { get; init; }
 
@@ -93,6 +156,12 @@ internal sealed class StoreRequest(Terminal terminal, string connection, string?
 
     public bool WantsJson { get; init; }
 
-    public Task<ReadOnlyDatabase> ConnectAsync(CancellationToken cancel) =>
-        ReadOnlyDatabase.ConnectAsync("The store", connection, Kind, cancel);
+    public Task<ReadOnlyDatabase> ConnectAsync(CancellationToken cancel) => Cluster is null
+        ? ReadOnlyDatabase.ConnectAsync("The store", connection, Kind, cancel)
+        : throw new CommandFailedException(
+            ExitCodes.Usage, "This command reads only a store in a database. For etcd, see 'ccrctl cluster'.");
+
+    /// <summary>Null for a store in etcd.</summary>
+    public async Task<ReadOnlyDatabase?> ConnectUnlessClusterAsync(CancellationToken cancel) =>
+        Cluster is null ? await ConnectAsync(cancel) : null;
 }

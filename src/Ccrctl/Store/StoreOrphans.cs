@@ -10,7 +10,9 @@ namespace Ccr.Ccrctl.Store;
 /// ccrctl orphans of a log store. It reports what is recorded. It never says "roll back": the owner may still write a
 /// commit record, and the store may be an old copy.
 /// </summary>
-internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store) : IAsyncDisposable
+/// <param name="request">The command's.</param>
+/// <param name="store">Null for a store in etcd.</param>
+internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store) : IAsyncDisposable
 {
     private readonly List<(string Name, ReadOnlyDatabase Database)> _databases = [];
 
@@ -23,7 +25,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
     public static async Task<(Orphans Found, int ExitCode)> ListAsync(
         StoreRequest request, string? only, CancellationToken cancel)
     {
-        await using ReadOnlyDatabase store = await request.ConnectAsync(cancel);
+        await using ReadOnlyDatabase? store = await request.ConnectUnlessClusterAsync(cancel);
         await using StoreOrphans orphans = new(request, store);
         await orphans.ConnectAsync(only, cancel);
         return await orphans.ListAsync(only, cancel);
@@ -40,6 +42,12 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
     /// <summary>The store holds no connection strings, so they come from the variables that a replica has.</summary>
     public async Task ConnectAsync(string? only, CancellationToken cancel)
     {
+        if (store is null)
+        {
+            await ConnectInClusterAsync(only, cancel);
+            return;
+        }
+
         string here = (await store.ReadAsync(
             connection => Sql.RowsAsync(
                 connection, store.Kind.Store!.DatabasePlace, row => Fingerprint.Of(row.Text(0), row.Text(1), ""),
@@ -49,12 +57,10 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
             .SelectMany(slot => slot.Row.Resources).ToLookup(one => one.Key, one => one.Value);
         foreach (IGrouping<string, string> named in places)
         {
-            string name = named.Key, variable = $"ConnectionStrings__{name}";
-            if (request.Terminal.Variable(variable) is { Length: > 0 } text)
+            string name = named.Key;
+            if (request.Terminal.Variable(VariableOf(name)) is { Length: > 0 } text)
             {
-                string kind = ConnectionUrl.KindOf(text) ?? store.Kind.Name;
-                await TryAsync(name, async () => _databases.Add(
-                    (name, await ReadOnlyDatabase.ConnectAsync($"The database {name}", text, kind, cancel))));
+                await AddAsync(name, text, store.Kind.Name, cancel);
             }
             else if (named.Any(place => Fingerprint.AreSame(place, here)))
             {
@@ -62,8 +68,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
             }
             else if ((only ?? name) == name)
             {
-                Failures.Add(
-                    (name, $"The database {name} was not scanned. Put its connection string in {variable}.", false));
+                AddMissing(name);
             }
         }
 
@@ -82,7 +87,8 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
     {
         // A record is deleted after its branches. So the records count only for a branch that outlasts their reading.
         List<(string Database, PreparedBranch Branch)> before = await ScanAsync(only, cancel);
-        List<StoredSlot> slots = await StoreReader.SlotsAsync(store, null, cancel);
+        List<StoredSlot> slots =
+            store is null ? request.Cluster!.Slots(null) : await StoreReader.SlotsAsync(store, null, cancel);
         Dictionary<Guid, string> decided = await DecisionsAsync(before.Select(one => one.Branch), cancel);
         HashSet<(string, string)> earlier = [.. before.Select(one => (one.Database, one.Branch.NativeName))];
         Orphan[] orphans =
@@ -110,7 +116,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
     }
 
     /// <summary>The database that has committed each transaction, where one has (ADR 0012).</summary>
-    private async Task<Dictionary<Guid, string>> DecisionsAsync(
+    public async Task<Dictionary<Guid, string>> DecisionsAsync(
         IEnumerable<PreparedBranch> branches, CancellationToken cancel)
     {
         Guid[] actions = [.. branches.Select(one => one.DecidedAt?.Action).OfType<Guid>().Distinct()];
@@ -124,6 +130,38 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase store)
 
         return decided;
     }
+
+    private static string VariableOf(string database) => $"ConnectionStrings__{database}";
+
+    /// <summary>A member of the cluster also has the connection strings that were added to it.</summary>
+    private async Task ConnectInClusterAsync(string? only, CancellationToken cancel)
+    {
+        DatabaseDefinition[] all = [.. request.Cluster!.Slots(request.Slot).SelectMany(slot => slot.Databases)];
+        if (only is not null && !Array.Exists(all, one => one.Name == only))
+        {
+            throw new CommandFailedException(ExitCodes.Refused, $"No slot has a database '{only}'.");
+        }
+
+        foreach ((string name, string kind, string text) in all.Select(one => (one.Name, one.Kind,
+            request.Terminal.Variable(VariableOf(one.Name)) is [_, ..] given ? given : one.Connection)).Distinct())
+        {
+            if (text.Length > 0)
+            {
+                await AddAsync(name, text, kind, cancel);
+            }
+            else if ((only ?? name) == name)
+            {
+                AddMissing(name);
+            }
+        }
+    }
+
+    private Task AddAsync(string name, string text, string kind, CancellationToken cancel) => TryAsync(
+        name, async () => _databases.Add((name, await ReadOnlyDatabase.ConnectAsync(
+            $"The database {name}", text, ConnectionUrl.KindOf(text) ?? kind, cancel))));
+
+    private void AddMissing(string name) => Failures.Add(
+        (name, $"The database {name} was not scanned. Put its connection string in {VariableOf(name)}.", false));
 
     /// <summary>A database that fails does not hide the others.</summary>
     private async Task TryAsync(string database, Func<Task> use)

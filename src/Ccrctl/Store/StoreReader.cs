@@ -18,6 +18,11 @@ internal static class StoreReader
     /// <summary>The slots that a command is about, with their logs.</summary>
     public static async Task<List<StoredSlot>> SlotsAsync(StoreRequest request, CancellationToken cancel)
     {
+        if (request.Cluster is { } cluster)
+        {
+            return cluster.Slots(request.Slot);
+        }
+
         await using ReadOnlyDatabase store = await request.ConnectAsync(cancel);
         return await SlotsAsync(store, request.Slot, cancel);
     }

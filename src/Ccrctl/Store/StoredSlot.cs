@@ -40,6 +40,9 @@ internal sealed class StoredSlot
     /// <summary>Oldest first. It is complete only where <see cref="Unread"/> is null.</summary>
     public IReadOnlyList<StoredAction> Unfinished { get; } = [];
 
+    /// <summary>Those of a slot in etcd. A slot in a database has them in its row.</summary>
+    public IReadOnlyList<DatabaseDefinition> Databases { get; init; } = [];
+
     public string? Damage { get; }
 
     /// <summary>Why the log was not read to its end, or null.</summary>

@@ -8,8 +8,8 @@ namespace Ccr.Clustering;
 /// <summary>An operator's decisions about a slot.</summary>
 internal static class ClusterAdmin
 {
-    /// <summary>The lost part of etcd's history may have had starts, whose epochs must not be used again.</summary>
-    private const uint EpochsSkipped = 10_000;
+    /// <summary>The lost part of a store's history may have had starts, whose epochs must not be used again.</summary>
+    public const uint EpochsSkipped = 10_000;
 
     /// <summary>Trusts the log in an old copy of etcd. False when it is trusted already.</summary>
     public static bool Accept(ClusterConnection cluster, string node)

@@ -180,8 +180,9 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
     public static string? ObjectionTo(string node, SlotRecord record, string origin) =>
         record.IsMoving ? $"The log of {node} is being moved. Finish 'ccrctl cluster join' or 'leave' on its machine."
         : record.Origin == origin ? null
-        : $"The log of {node} is not used, because etcd is an old copy, and commit records may be missing. If it has "
-            + $"lost nothing, run 'ccrctl cluster accept {node}'. Otherwise resolve its branches manually first.";
+        : $"The log of {node} is not used, because etcd is an old copy, and commit records may be missing. "
+            + $"'ccrctl recover --store ETCD-URL --slot {node}' shows what would be committed and rolled back, and "
+            + $"asks. So does 'ccrctl cluster accept {node}'. In a clone, add --discard to the first.";
 
     private bool Holds(string node) => Held.Any(slot => slot.Node == node);
 

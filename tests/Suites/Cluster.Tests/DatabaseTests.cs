@@ -36,6 +36,35 @@ public sealed class DatabaseTests(ITestOutputHelper output) : NodeTest(output)
     }
 
     [Fact]
+    public async Task The_restored_log_of_a_stopped_node_can_be_read_and_is_recovered_on_confirmation()
+    {
+        await using PostgreSqlCluster server = await StartServersAsync();
+        ServiceProcess tokyo = Start("tokyo", AfterDecision);
+        await AtAsync("tokyo", @"tokyo\.files", "status");
+        await using CcrRuntime shop = await StartAsync(server, ccr => ccr.UseNode(Layout("tokyo").Root));
+        Task commit = Task.Run(() => InsertAsync(shop, 1));
+        await tokyo.Exited.WaitAsync(Wait.Limit);
+        string snapshot = Path.Combine(Etcd.Folder, "snapshot"), url = $"{Etcd.Urls}/shop";
+        Etcd.Save(snapshot);
+        Etcd.Restore(snapshot, "--initial-cluster-token=second");
+        await Etcd.StartAsync();
+
+        await AtAsync("tokyo", @"log-commit +tokyo:", "log", "dump");
+        await AtAsync("tokyo", @"tokyo\t\d+\tyes\t.*old copy", "log", "verify");
+        await AtAsync("tokyo", @"(?s)(\b(orders|stock)\t[^\n]*\tcommit.*){2}", "orphans", "--store", "cluster");
+        await CtlUntilAsync(@"tokyo:.*\tcommitted", "list", "--store", url);
+        await CtlUntilAsync("(?s)commit record.*ConnectionStrings__stock.*Nothing was done", "recover", "--store", url);
+        await ShownAsync("tokyo.*old-copy");
+
+        await AtAsync(
+            "tokyo", @"(?s)orders, stock\tcommit.*tokyo is accepted",
+            "recover", "--store", "cluster", "--yes", "--i-know");
+        Start("tokyo");
+        await Task.WhenAll(Names.Select(name => RowsAsync(server, name, "1")));
+        Assert.IsNotType<TransactionAbortedException>(await Record.ExceptionAsync(() => commit));
+    }
+
+    [Fact]
     public async Task A_replica_that_is_cut_off_is_taken_over_learns_its_outcome_and_continues()
     {
         await using PostgreSqlCluster server = await StartServersAsync();

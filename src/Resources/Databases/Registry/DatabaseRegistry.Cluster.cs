@@ -59,6 +59,14 @@ internal sealed partial class DatabaseRegistry
             .Select(one => $"{one.Name} ({one.Connection})")];
     }
 
+    /// <summary>The databases of a slot. Those that this process cannot serve have no connection string.</summary>
+    public static DatabaseDefinition[] AllInCluster(Func<string, byte[]?> state, string? file, DatabasesOptions options)
+    {
+        Content stored = Stored(state) ?? new Content(0, [], []);
+        DatabaseDefinition[] own = OwnOf(stored, file, options);
+        return [.. stored.Databases.Select(one => Resolve(one, own, file, options))];
+    }
+
     private static Content? Stored(Func<string, byte[]?> state) => Stored(state, "A list of databases in etcd");
 
     private static DatabaseDefinition[] OwnOf(Content stored, string? file, DatabasesOptions options)
