@@ -1,3 +1,4 @@
+using Ccr.Client.Settings;
 using Ccr.Clustering;
 using Ccr.Protocol.Names;
 
@@ -43,6 +44,7 @@ public static class CcrClusterExtensions
         try
         {
             ClusterOptions options = ClusterOptions.Read(setup.Configuration.GetSection(Section)) ?? new();
+            TypedAddress.CheckClusterValue(etcd);
             options.Etcd = etcd is null ? options.Etcd : [etcd];
             configure?.Invoke(options);
             return options.Check(Section);

@@ -83,6 +83,7 @@ internal sealed class ClusterCommands(CommandContext context)
         IConfiguration settings = SettingsOf(parse);
         IConfigurationSection section = settings.GetSection(ClusterOptions.Section);
         section.Value = urls.Length > 0 ? urls : section.Value;
+        TypedAddress.CheckClusterValue(section.Value);
         return ClusterOptions.Read(section) is { Etcd.Count: > 0 } named ? named.Check()
             : MemberFile.Read(NodeOf(parse))?.Cluster
                 ?? throw new ArgumentException("The node is in no cluster. Name one with --cluster or --config.");
@@ -96,7 +97,6 @@ internal sealed class ClusterCommands(CommandContext context)
                 ?? throw new ArgumentException(LimitedInput.TooLarge($"The file '{path}'", FileBytesMax));
         using MemoryStream json = new(Encoding.UTF8.GetBytes(LimitedInput.TextOf(file)));
         IConfiguration read = new ConfigurationBuilder().AddJsonStream(json).Build();
-        TypedAddress.CheckClusterValue(read[ClusterOptions.Section]);
         return new ConfigurationBuilder().AddConfiguration(read).AddEnvironmentVariables("CCR_").Build();
     }
 

@@ -52,14 +52,16 @@ internal static partial class TypedAddress
     /// <summary>True for a port, a switch or the word for a missing value, which resolvers take for a host.</summary>
     public static bool IsNoHost(string host) => NoHost().IsMatch(host.Trim());
 
-    /// <summary>A single word in a file's "Cluster" is as likely the cluster's name as a host.</summary>
+    /// <summary>A single word for "Cluster" or --cluster is as likely the cluster's name as a host.</summary>
     /// <exception cref="ArgumentException">The value is such a word.</exception>
     public static void CheckClusterValue(string? value)
     {
-        if (value?.Trim() is [_, ..] word and not "localhost"
+        if (value?.Trim().Trim(',') is [_, ..] word and not "localhost"
             && word.All(c => char.IsLetterOrDigit(c) || c is '-' or '_'))
         {
-            throw new ArgumentException($"Cluster is a single word: write {ClusterForm}, or remove it.");
+            throw new ArgumentException(
+                "Cluster is a single word, which may be a host or the cluster's name: write https://HOST:2379/NAME, or "
+                + $"in a file {ClusterForm}.");
         }
     }
 

@@ -61,6 +61,7 @@ internal static class ServiceConfiguration
         reader.Report(warnings.Add);
         host.Sources.Add(new IndexedSettings(reader.Values));
         ServiceSettings.CheckLogLevels(host);
+        TypedAddress.CheckClusterValue(host["Cluster"]);
 
         IEnumerable<string> variables = Environment.GetEnvironmentVariables().Keys.Cast<string>();
         warnings.AddRange(
@@ -112,7 +113,6 @@ internal static class ServiceConfiguration
             throw new ArgumentException($"{named} has a key of over {KeyLengthMax} characters, which is the limit.");
         }
 
-        TypedAddress.CheckClusterValue(file.TryGetValue("Cluster", out string? cluster) ? cluster : null);
         sources.Add(new IndexedSettings(file));
     }
 

@@ -36,14 +36,46 @@ public sealed class TypedSettingsTests : IDisposable
             (owner, name) => owner.GetType().GetProperty(name, Any)!.GetValue(owner)!));
     }
 
-    [Fact]
-    public void An_applications_cluster_is_no_single_word()
+    [Theory]
+    [InlineData("Ccr:Cluster=false", null)]
+    [InlineData("Other=1", "shop")]
+    public void An_applications_cluster_is_no_single_word(string setting, string? inCode)
     {
-        IConfiguration typed = new ConfigurationBuilder().AddCommandLine(["Ccr:Cluster=false"]).Build();
-        using ServiceProvider services =
-            new ServiceCollection().AddCcr(ccr => ccr.UseConfiguration(typed).UseCluster()).BuildServiceProvider();
+        IConfiguration typed = new ConfigurationBuilder().AddCommandLine([setting]).Build();
+        using ServiceProvider services = new ServiceCollection()
+            .AddCcr(ccr => ccr.UseConfiguration(typed).UseCluster(inCode)).BuildServiceProvider();
 
-        Assert.Contains("single word", Assert.Throws<ArgumentException>(services.GetService<CcrRuntime>).Message);
+        Assert.Contains("single word", Assert.ThrowsAny<Exception>(services.GetService<CcrRuntime>).Message);
+    }
+
+    [Theory]
+    [InlineData("ccr-node --node a --data d --check-config --cluster shop", "A=1")]
+    [InlineData("ccr-manager --node a --data d --check-config --cluster shop", "A=1")]
+    [InlineData("ccr-location --node a --data d --check-config", "CCR_CLUSTER=shop")]
+    [InlineData("ccrctl cluster --cluster shop --config node.json", "A=1")]
+    [InlineData("ccrctl cluster --config node.json", "CCR_CLUSTER=shop")]
+    public async Task A_cluster_in_an_argument_or_a_variable_is_no_single_word(string command, string variable)
+    {
+        // The missing file stops a program that accepts the word, before it looks that host up.
+        await File.WriteAllTextAsync(_scenario.PathOf("node.json"), """{ "Cluster": { "CaFile": "missing" } }""");
+        RunningProgram program = _scenario.Start(command.Split(' '), variable);
+
+        Assert.Equal(2, await program.ExitCodeAsync());
+        Assert.Contains("https://HOST:2379/NAME", program.Output);
+    }
+
+    [Theory]
+    [InlineData("localhost")]
+    [InlineData("etcd:2379")]
+    [InlineData("etcd/shop")]
+    [InlineData("etcd1,etcd2")]
+    [InlineData("etcd.example")]
+    public async Task A_cluster_that_is_clearly_an_address_is_accepted(string value)
+    {
+        RunningProgram node =
+            _scenario.Start(["ccr-node", "--node", "a", "--data", "d", "--check-config", "--cluster", value]);
+
+        Assert.True(await node.ExitCodeAsync() == 0, node.Output);
     }
 
     [Fact]
