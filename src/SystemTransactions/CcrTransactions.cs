@@ -152,16 +152,18 @@ public sealed class CcrTransactions : IAsyncDisposable
         (await ScopeAsync(transaction, CancellationToken.None).ConfigureAwait(false)).Action;
 
     /// <summary>The action of a transaction, or null if it has none yet.</summary>
-    internal AtomicAction? FindAction(Transaction transaction) =>
+    internal AtomicAction? FindAction(Transaction transaction) => FindScope(transaction)?.Action;
+
+    internal ScopeAction? FindScope(Transaction transaction) =>
         _scopes.GetValueOrDefault(transaction) is { IsValueCreated: true, Value.IsCompletedSuccessfully: true } scope
-            ? Blocking.Run(new ValueTask<ScopeAction>(scope.Value)).Action
+            ? Blocking.Run(new ValueTask<ScopeAction>(scope.Value))
             : null;
 
-    /// <summary>Enlists in a new transaction of RunAsync.</summary>
+    /// <summary>Opens the action of a new transaction of RunAsync. It enlists when the work first uses Ccr.</summary>
     internal async ValueTask<ScopeAction> BeginAwaitedAsync(
         Transaction transaction, DataIsolation level, CancellationToken cancellation)
     {
-        ScopeAction scope = await ScopeAsync(transaction, cancellation).ConfigureAwait(false);
+        ScopeAction scope = await BegunAsync(transaction, isRun: true, cancellation).ConfigureAwait(false);
         (scope.Action.Isolation, scope.Action.IsOfScope) = (level, false);
         return scope;
     }
@@ -227,6 +229,13 @@ public sealed class CcrTransactions : IAsyncDisposable
     /// <summary>The action of a transaction; whoever comes first opens it and enlists.</summary>
     private async ValueTask<ScopeAction> ScopeAsync(Transaction transaction, CancellationToken cancellation)
     {
+        ScopeAction scope = await BegunAsync(transaction, isRun: false, cancellation).ConfigureAwait(false);
+        scope.Enlist();
+        return scope;
+    }
+
+    private async ValueTask<ScopeAction> BegunAsync(Transaction transaction, bool isRun, CancellationToken cancellation)
+    {
         if (transaction is SubordinateTransaction)
         {
             throw new InvalidOperationException(ErrorMessages.Subordinate);
@@ -245,7 +254,7 @@ public sealed class CcrTransactions : IAsyncDisposable
             }
 
             Transaction own = transaction.Clone();
-            Lazy<Task<ScopeAction>> mine = new(() => BeginAsync(own));
+            Lazy<Task<ScopeAction>> mine = new(() => BeginAsync(own, isRun));
             scope = _scopes.GetOrAdd(own, mine);
             if (scope != mine)
             {
@@ -256,7 +265,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         return await scope.Value.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
-    private async Task<ScopeAction> BeginAsync(Transaction transaction)
+    private async Task<ScopeAction> BeginAsync(Transaction transaction, bool isRun)
     {
         AtomicAction? action = null;
         try
@@ -264,7 +273,15 @@ public sealed class CcrTransactions : IAsyncDisposable
             action = await Client.OpenAsync().ConfigureAwait(false);
             (action.Isolation, action.IsOfScope) = (LevelOf(transaction.IsolationLevel), true);
             ScopeAction scope = new(this, transaction, action);
-            scope.Enlist();
+            if (isRun)
+            {
+                scope.EndWithTransaction();
+            }
+            else
+            {
+                scope.Enlist();
+            }
+
             return scope;
         }
         catch

@@ -47,7 +47,11 @@ internal static class AmbientScopes
     private static void OnStockCommand(DbConnection connection, Transaction scope)
     {
         CcrTransactions[] live = Volatile.Read(ref s_live);
-        if (!Array.Exists(live, one => one.Has(scope)))
+        if (Array.Find(live, one => one.Has(scope)) is { } owner)
+        {
+            owner.StockScopes.ExecutesInRun(connection, owner.FindScope(scope));
+        }
+        else
         {
             Array.ForEach(live, one => one.StockScopes.Executes(connection, scope));
         }
@@ -64,7 +68,8 @@ internal static class AmbientScopes
             || (DatabaseHost.Of(database)?.Databases is [{ } first, ..] && transactions.Databases.Contains(first)));
 
     private static AtomicAction? FindBegun() =>
-        Transaction.Current is { } scope && Array.Exists(Volatile.Read(ref s_live), one => one.Has(scope))
+        Transaction.Current is { } scope && Array.Exists(
+            Volatile.Read(ref s_live), one => one.Has(scope) && one.FindScope(scope) is not { IsEnlisted: false })
             ? Find(null)
             : null;
 

@@ -16,7 +16,9 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
 
     private readonly CcrTransactions _owner;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _enlisting = new();
     private volatile Exception? _whyAborted;
+    private volatile bool _isEnlisted;
 
     public ScopeAction(CcrTransactions owner, Transaction transaction, AtomicAction action)
     {
@@ -46,14 +48,40 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <summary>The error for work that finds the transaction rolled back.</summary>
     public TransactionAbortedException Aborted() => new(ErrorMessages.Over, _whyAborted);
 
-    /// <summary>Enlists: nobody durable may be there.</summary>
+    /// <summary>False while the work of RunAsync has not used Ccr.</summary>
+    public bool IsEnlisted => _isEnlisted;
+
+    /// <summary>A DbContext has worked in a database that Ccr does not have, as in a test.</summary>
+    public bool HasOtherContext { get; set; }
+
+    /// <summary>Enlists, once: nobody durable may be there.</summary>
     public void Enlist()
     {
-        if (!Transaction.EnlistPromotableSinglePhase(this, PromoterType))
+        if (_isEnlisted)
         {
-            throw new InvalidOperationException(ErrorMessages.SomebodyDurable);
+            return;
+        }
+
+        lock (_enlisting)
+        {
+            if (!_isEnlisted && !Transaction.EnlistPromotableSinglePhase(this, PromoterType))
+            {
+                throw new InvalidOperationException(ErrorMessages.SomebodyDurable);
+            }
         }
     }
+
+    /// <summary>
+    /// Ends the empty action with its transaction, unless <see cref="Enlist"/> is called before. A driver that is alone
+    /// in the transaction then commits in one phase, as it does in a scope.
+    /// </summary>
+    public void EndWithTransaction() => Transaction.TransactionCompleted += (_, _) =>
+    {
+        if (!_isEnlisted)
+        {
+            _ = RollbackAsync(enlistment: null, isAbrupt: !HasWorkEnded);
+        }
+    };
 
     /// <summary>The connection of one database, whose work is a branch of the action.</summary>
     public async ValueTask<XaConnection> OpenAsync(
@@ -94,10 +122,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     }
 
     /// <inheritdoc/>
-    void IPromotableSinglePhaseNotification.Initialize()
-    {
-        // The action is open already: its identifier was leased.
-    }
+    void IPromotableSinglePhaseNotification.Initialize() => _isEnlisted = true;
 
     /// <inheritdoc/>
     byte[] ITransactionPromoter.Promote()
@@ -142,7 +167,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         _ = RollbackAsync(singlePhaseEnlistment, isAbrupt: !HasWorkEnded && !AbruptEnd.IsEndOfScope(Transaction));
     }
 
-    private async Task RollbackAsync(SinglePhaseEnlistment enlistment, bool isAbrupt)
+    private async Task RollbackAsync(SinglePhaseEnlistment? enlistment, bool isAbrupt)
     {
         try
         {
@@ -160,7 +185,11 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         }
         finally
         {
-            new ScopeAnswer(_owner, Action, enlistment).RolledBack();
+            if (enlistment is not null)
+            {
+                new ScopeAnswer(_owner, Action, enlistment).RolledBack();
+            }
+
             Dispose();
         }
     }

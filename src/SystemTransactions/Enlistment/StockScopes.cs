@@ -22,6 +22,20 @@ internal sealed class StockScopes(CcrTransactions owner)
         }
     }
 
+    /// <summary>Contexts that a test has pointed to its own databases commit in RunAsync as in a scope.</summary>
+    public void ExecutesInRun(DbConnection connection, ScopeAction? run)
+    {
+        if (run is { IsEnlisted: false })
+        {
+            run.HasOtherContext = run.HasOtherContext || !owner.Databases.Any(database => IsTo(database, connection));
+            if (run.HasOtherContext && _hasWarned == 0 && EnlistedDrivers.Count(run.Transaction) is { All: > 1 }
+                && Interlocked.Exchange(ref _hasWarned, 1) == 0)
+            {
+                owner.Log(ErrorMessages.WithoutCcr(connection.Database));
+            }
+        }
+    }
+
     private static bool IsTo(XaDatabase database, DbConnection connection)
     {
         using DbConnection own = database.Source.CreateConnection();

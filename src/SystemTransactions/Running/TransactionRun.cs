@@ -48,9 +48,14 @@ internal sealed class TransactionRun(
     {
         try
         {
+            if (!scope.IsEnlisted && !scope.HasOtherContext && EnlistedDrivers.Count(transaction) is { All: > 1 })
+            {
+                scope.Enlist(); // and reject them: Assist was forgotten
+            }
+
             IAsyncResult commit = transaction.BeginCommit(null, null);
             await scope.Ended.ConfigureAwait(false);
-            if (!commit.IsCompleted)
+            if (scope.IsEnlisted && !commit.IsCompleted)
             {
                 throw new CcrOutcomeUnknownException(
                     scope.Action.Id, $"The outcome of {scope.Action.Id} is unknown. Recovery finishes it.");

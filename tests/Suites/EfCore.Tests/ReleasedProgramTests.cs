@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Resources.Xa;
+using Microsoft.Extensions.Logging;
 using Npgsql;
 
 namespace Ccr.EfCore.Tests;
@@ -25,6 +26,24 @@ public sealed class ReleasedProgramTests(Server server)
         });
 
         Assert.Equal("orders(sales=1,2)", await shop.OutcomeAsync());
+    }
+
+    /// <summary>0.2.0 numbered it 3. The number of the later release counts (docs/UPGRADING.md).</summary>
+    [Fact]
+    public async Task The_warning_about_a_renamed_applications_logs_keeps_its_event_ID()
+    {
+        await using Shop shop = new(server, usesCcr: true);
+        await shop.CreateAsync("orders");
+        using LoggerFactory logging = new([shop]);
+        string logs = Path.Combine(Environment.GetEnvironmentVariable("XDG_DATA_HOME")!, "renamed");
+        foreach (string name in (string[])["till", "checkout"])
+        {
+            Assert.DoesNotContain(1203, shop.Warnings);
+            await using CcrRuntime ccr = await CcrRuntime.StartAsync(setup =>
+                setup.UseName(name).UseLog(logs).UseLoggerFactory(logging).AddPostgreSql("orders", shop.At("orders")));
+        }
+
+        Assert.Contains(1203, shop.Warnings);
     }
 
     [Fact]

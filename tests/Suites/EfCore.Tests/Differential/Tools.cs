@@ -49,6 +49,50 @@ internal static class Tools
         }
     }
 
+    /// <summary>PostgreSQL cannot prepare a transaction that has notified, so this commits in one phase.</summary>
+    [Scenario("FormatException orders(sales=) test(sales=1)")]
+    public static async Task A_replaced_context_in_RunAsync(Shop shop)
+    {
+        await shop.CreateAsync("test");
+        await shop.StartAsync(options => options.UseNpgsql(shop.At("test")));
+        await shop.TransactAsync(() => shop.Orders().RunAsync("INSERT INTO sales VALUES (1); NOTIFY sold"));
+        await shop.TransactAsync(async () =>
+        {
+            await shop.Orders().SellAsync(2);
+            throw new FormatException();
+        });
+    }
+
+    [Scenario("first(sales=1) orders(sales=) second(sales=1)")]
+    public static async Task Two_replaced_contexts_in_RunAsync(Shop shop)
+    {
+        await shop.CreateAsync("first");
+        await shop.CreateAsync("second");
+        await shop.StartAsync();
+        await shop.TransactAsync(async () =>
+        {
+            foreach (OrdersContext context in (OrdersContext[])[shop.Orders("first"), shop.Orders("second")])
+            {
+                context.Configuring = options => options.UseNpgsql(shop.At(context.Tenant));
+                await context.SellAsync();
+            }
+        });
+    }
+
+    [Scenario("2 orders(sales=) test(sales=2)")]
+    public static async Task RunAsync_retries_a_replaced_context(Shop shop)
+    {
+        await shop.CreateAsync("test");
+        await shop.StartAsync(options => options.UseNpgsql(shop.At("test")));
+        int attempts = shop.UsesCcr ? 0 : 1; // a scope does not retry
+        await shop.TransactAsync(async () =>
+        {
+            await shop.Orders().SellAsync(++attempts);
+            await shop.Orders().RunAsync(attempts == 1 ? "DO 'BEGIN RAISE serialization_failure; END'" : "SELECT 1");
+        });
+        shop.Note(attempts);
+    }
+
     [Scenario("2 orders(sales=2)")]
     public static async Task Aspire_retries_a_scope_whose_session_was_ended(Shop shop)
     {
@@ -93,8 +137,7 @@ internal static class Tools
     {
         await shop.CreateAsync("orders");
         await Programs.RunAsync(
-            "exec", "--roll-forward", "Major",
-            Directory.GetFiles(Programs.PathOf("EfTool"), "dotnet-ef.dll", SearchOption.AllDirectories)[0],
+            "exec", "--roll-forward", "Major", Programs.EfTool,
             "database", "update", "--connection", shop.At("staging"), "--context", nameof(OrdersContext),
             "--project", Path.Combine(Programs.PathOf("Root"), "tests/Suites/EfCore.Tests"), "--no-build",
             "--configuration", new DirectoryInfo(AppContext.BaseDirectory).Name,

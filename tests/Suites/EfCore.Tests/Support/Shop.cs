@@ -43,6 +43,9 @@ internal sealed class Shop(Server server, bool usesCcr) : IAsyncDisposable, ILog
         option, new TransactionOptions { IsolationLevel = IsolationLevel.ReadCommitted },
         TransactionScopeAsyncFlowOption.Enabled);
 
+    /// <summary>RunAsync, whose counterpart on plain Npgsql is a scope.</summary>
+    public Task TransactAsync(Func<Task> work) => usesCcr ? Ccr.RunAsync(_ => work()) : CommitAsync(work);
+
     public string NameOf(string database) => _prefix + database;
 
     public string At(string database) => server.At(NameOf(database));
