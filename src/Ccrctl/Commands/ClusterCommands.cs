@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Ccr.AtomicActionLog;
 using Ccr.AtomicActions.Contract;
+using Ccr.Ccrctl.Store;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Clustering;
@@ -52,17 +53,25 @@ internal sealed class ClusterCommands(CommandContext context)
         SetAction(show, Show);
         SetAction(join, (parse, cluster) => Move(parse, cluster, joins: true));
         SetAction(leave, (parse, cluster) => Move(parse, cluster, joins: false));
-        SetAction(accept, (parse, cluster) => Accept(parse, cluster, NameIn(parse), confirmation));
+        accept.SetAction((parse, cancel) =>
+            RunAsync(parse, cluster => AcceptAsync(parse, cluster, NameIn(parse), confirmation, cancel)));
         SetAction(remove, (parse, cluster) => Remove(parse, cluster, NameIn(parse), confirmation));
         return show;
     }
 
-    private void SetAction(Command command, Action<ParseResult, ClusterConnection> run) => command.SetAction(parse =>
+    private void SetAction(Command command, Action<ParseResult, ClusterConnection> run) =>
+        command.SetAction(parse => RunAsync(parse, cluster =>
+        {
+            run(parse, cluster);
+            return Task.CompletedTask;
+        }));
+
+    private async Task<int> RunAsync(ParseResult parse, Func<ClusterConnection, Task> run)
     {
         try
         {
             using ClusterConnection cluster = new(OptionsOf(parse), NullLogger.Instance);
-            run(parse, cluster);
+            await run(cluster);
             return ExitCodes.Done;
         }
         catch (Exception e) when (
@@ -75,7 +84,7 @@ internal sealed class ClusterCommands(CommandContext context)
             bool isDown = e is EtcdException { Error: < EtcdError.OverQuota };
             throw new CommandFailedException(isDown ? ExitCodes.Unreachable : ExitCodes.Refused, e.Message, e);
         }
-    });
+    }
 
     private ClusterOptions OptionsOf(ParseResult parse)
     {
@@ -165,12 +174,31 @@ internal sealed class ClusterCommands(CommandContext context)
                 + "cluster's settings.");
     }
 
-    private void Accept(ParseResult parse, ClusterConnection cluster, string node, Confirmation confirmation)
+    private async Task AcceptAsync(
+        ParseResult parse, ClusterConnection cluster, string node, Confirmation confirmation, CancellationToken cancel)
     {
         ClusterAdmin.Require(cluster, node);
+        await ShowPlanAsync(parse, cluster, node, cancel);
         string risk = $"Branches of transactions that {node} committed after the snapshot will be rolled back.";
         confirmation.Require(parse, context.Terminal, risk, node, "accept");
         Done(parse, node, $"The log of {node} is {(ClusterAdmin.Accept(cluster, node) ? "accepted" : "no old copy")}.");
+    }
+
+    /// <summary>It goes with the question, so the output stays one line.</summary>
+    private async Task ShowPlanAsync(
+        ParseResult parse, ClusterConnection cluster, string node, CancellationToken cancel)
+    {
+        bool hasNode = $"{parse.GetValue(context.Data)}{SettingsOf(parse)["Data"]}".Length > 0;
+        ClusterReader reader = new(cluster.Options, hasNode ? NodeOf(parse) : null);
+        StoreRequest request = new(context.Terminal, "", null) { Cluster = reader, Slot = node };
+        await using StoreOrphans databases = new(request, null);
+        await databases.ConnectAsync(null, cancel);
+        PlannedAction[] plan = await RecoveryPlan.OfAsync(reader.Slots(node), databases, cancel);
+        foreach (string line in plan.Select(one => $"{one.Decision} {one.Action}: {one.Reason}.")
+            .Concat(RecoveryPlan.NotesOf(databases)))
+        {
+            context.Terminal.Error.WriteLine(line);
+        }
     }
 
     private void Remove(ParseResult parse, ClusterConnection cluster, string node, Confirmation confirmation)

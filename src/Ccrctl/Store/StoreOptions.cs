@@ -73,15 +73,19 @@ internal sealed class StoreOptions(CommandContext context)
 
         text ??= namesNode ? null : context.Terminal.Variable(Variable);
         (string? kind, string? slot) = (parse.GetValue(_kind), parse.GetValue(_slot));
-        return !string.IsNullOrEmpty(text) ? new StoreRequest(context.Terminal, text, kind)
-            {
-                Cluster = ClusterOf(text, parse),
-                Slot = slot,
-                IsFromVariable = parse.GetValue(_store) is null,
-                WantsJson = context.WantsJson(parse),
-            }
-            : kind is null && slot is null ? null
-            : throw new CommandFailedException(ExitCodes.Usage, $"--kind and --slot need {Name} or {Variable}.");
+        if (string.IsNullOrEmpty(text))
+        {
+            return kind is null && slot is null ? null
+                : throw new CommandFailedException(ExitCodes.Usage, $"--kind and --slot need {Name} or {Variable}.");
+        }
+
+        return new StoreRequest(context.Terminal, text, kind)
+        {
+            Cluster = ClusterOf(text, parse),
+            Slot = slot,
+            IsFromVariable = parse.GetValue(_store) is null,
+            WantsJson = context.WantsJson(parse),
+        };
     }
 
     /// <summary>True when the command line itself has one of these options.</summary>

@@ -54,6 +54,7 @@ public sealed class DatabaseTests(ITestOutputHelper output) : NodeTest(output)
         await AtAsync("tokyo", @"(?s)(\b(orders|stock)\t[^\n]*\tcommit.*){2}", "orphans", "--store", "cluster");
         await CtlUntilAsync(@"tokyo:.*\tcommitted", "list", "--store", url);
         await CtlUntilAsync("(?s)commit record.*ConnectionStrings__stock.*Nothing was done", "recover", "--store", url);
+        await AtAsync("tokyo", "(?s)commit tokyo:.*Nothing was done", "cluster", "accept", "tokyo");
         await ShownAsync("tokyo.*old-copy");
 
         await AtAsync(
