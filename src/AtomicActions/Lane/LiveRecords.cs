@@ -35,6 +35,8 @@ public sealed class LiveRecords
     /// <summary>True once a whole checkpoint was applied: what stood before it is not needed.</summary>
     public bool HasCheckpoint { get; private set; }
 
+    internal bool HasTransactions => _entries.Count > 0;
+
     /// <summary>The next record of the log.</summary>
     /// <param name="content">The record.</param>
     /// <param name="octets">Its length in the log, for <see cref="Octets"/>.</param>

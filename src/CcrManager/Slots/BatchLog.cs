@@ -86,6 +86,8 @@ internal sealed class BatchLog : IAtomicActionLog
     /// <summary>The bytes of the live records, and how many fill the log. Any thread may ask.</summary>
     public (long Bytes, long Limit) LiveSize => (_live.Octets, LiveOctetsMax);
 
+    public bool HasUnfinished => _live.HasTransactions;
+
     public void Append(LogContent content)
     {
         lock (_lock)

@@ -29,6 +29,9 @@ internal interface ILogHome : INodeState
     /// <inheritdoc cref="ISlot.HasSocket"/>
     bool HasSocket => true;
 
+    /// <summary>A log that others can read has a record of a transaction. A hint that does not wait.</summary>
+    bool HasUnfinished => false;
+
     /// <summary>Other nodes may connect to the manager, although it knows none of them.</summary>
     bool ExpectsPeers => true;
 

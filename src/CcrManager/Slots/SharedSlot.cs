@@ -43,6 +43,8 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public bool IsSupervised => true;
 
+    public bool HasUnfinished => Log.HasUnfinished;
+
     public bool ExpectsPeers => Membership is not null;
 
     public virtual IMembership? Membership => null;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Ccr.Ccrctl.Nodes;
+using Ccr.Ccrctl.Store;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -25,6 +26,8 @@ internal static class HeuristicCommands
             id, commit, rollback, branch,
         };
         confirmation.AddTo(command);
+        StoreOptions store = new(context);
+        store.AddTo(command);
         command.Validators.Add(result =>
         {
             if (result.GetValue(commit) == result.GetValue(rollback))
@@ -34,19 +37,22 @@ internal static class HeuristicCommands
         });
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
-            AtomicActionId action = CommandContext.ActionOf(parse, id, manager.Identity.Node);
+            await using ManagerChoice manager = await ManagerChoice.OfAsync(context, store, parse, cancellation);
+            AtomicActionId action = manager.ChooseFor(parse.GetRequiredValue(id));
             bool commits = parse.GetValue(commit);
             string word = commits ? "commit" : "rollback";
             confirmation.Require(
                 parse, context.Terminal,
-                $"Node {manager.Identity.Node} has promised to follow the decision of the superior of {action}. You "
+                $"Node {manager.Node} has promised to follow the decision of the superior of {action}. You "
                 + $"are about to {(commits ? "commit" : "roll back")} its part now. If the superior decides "
                 + "differently, the nodes become inconsistent. That is recorded and reported as heuristic damage, and "
                 + "is not repaired automatically.",
                 action.ToString(), word);
-            string text = await manager.ResolveAsync(
-                action, BranchOf(parse.GetValue(branch)), commits ? Decision.Commit : Decision.Rollback, cancellation);
+            string text = await manager.OrderAsync(
+                at => new Resolve(
+                    at, action, BranchOf(parse.GetValue(branch)), commits ? Decision.Commit : Decision.Rollback,
+                    Environment.UserName),
+                cancellation);
             return Report(context, parse, text);
         });
         return command;
@@ -65,6 +71,8 @@ internal static class HeuristicCommands
             database, name, commit, rollback,
         };
         confirmation.AddTo(command);
+        StoreOptions store = new(context);
+        store.AddTo(command);
         command.Validators.Add(result =>
         {
             if (result.GetValue(commit) && result.GetValue(rollback))
@@ -74,8 +82,9 @@ internal static class HeuristicCommands
         });
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
+            await using ManagerChoice manager = await ManagerChoice.OfAsync(context, store, parse, cancellation);
             string orphan = parse.GetRequiredValue(name);
+            manager.ChooseFor(parse.GetRequiredValue(database), orphan);
             bool commits = parse.GetValue(commit);
             bool byHand = commits || parse.GetValue(rollback);
             if (byHand)
@@ -90,9 +99,10 @@ internal static class HeuristicCommands
                     orphan, word);
             }
 
-            string text = await manager.ResolveOrphanAsync(
-                parse.GetRequiredValue(database), orphan,
-                !byHand ? OrphanDecision.AsLogged : commits ? OrphanDecision.Commit : OrphanDecision.Rollback,
+            OrphanDecision decision =
+                !byHand ? OrphanDecision.AsLogged : commits ? OrphanDecision.Commit : OrphanDecision.Rollback;
+            string text = await manager.OrderAsync(
+                at => new ResolveOrphan(at, parse.GetRequiredValue(database), orphan, decision, Environment.UserName),
                 cancellation);
             return Report(context, parse, text);
         });
@@ -105,17 +115,21 @@ internal static class HeuristicCommands
         Confirmation confirmation = new();
         Command command = new("forget", "Clear the recorded heuristic damage of a transaction (asks twice)") { id };
         confirmation.AddTo(command);
+        StoreOptions store = new(context);
+        store.AddTo(command);
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
-            AtomicActionId action = CommandContext.ActionOf(parse, id, manager.Identity.Node);
+            await using ManagerChoice manager = await ManagerChoice.OfAsync(context, store, parse, cancellation);
+            AtomicActionId action = manager.ChooseFor(parse.GetRequiredValue(id));
             confirmation.Require(
                 parse, context.Terminal,
-                $"The damage of {action} is recorded at node {manager.Identity.Node} until it has been repaired. You "
+                $"The damage of {action} is recorded at node {manager.Node} until it has been repaired. You "
                 + "are about to confirm that it has been: the record is deleted, and is no longer reported to a "
                 + "superior.",
                 action.ToString(), "forget");
-            return Report(context, parse, await manager.ForgetAsync(action, cancellation));
+            string text =
+                await manager.OrderAsync(at => new ForgetDamage(at, action, Environment.UserName), cancellation);
+            return Report(context, parse, text);
         });
         return command;
     }

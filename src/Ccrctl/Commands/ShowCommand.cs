@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Ccr.Ccrctl.Nodes;
+using Ccr.Ccrctl.Store;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -13,16 +13,26 @@ internal static class ShowCommand
     {
         Argument<string> id = CommandContext.ActionArgument();
         Command command = new("show", "Show a transaction with its branches and its outcome") { id };
+        StoreOptions store = new(context);
+        store.AddTo(command);
         command.SetAction(async (parse, cancellation) =>
         {
-            await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
-            AtomicActionId action = CommandContext.ActionOf(parse, id, manager.Identity.Node);
-            Actions found = await manager.ActionsAsync(action, false, 1000, cancellation);
+            await using ManagerChoice manager = await ManagerChoice.OfAsync(context, store, parse, cancellation);
+            AtomicActionId action = manager.ChooseFor(parse.GetRequiredValue(id));
+            if (manager.Local is null)
+            {
+                StoredAction[] stored =
+                    [.. manager.Slots.SelectMany(slot => slot.Unfinished).Where(one => one.Action.Equals(action))];
+                Print(context.Terminal, stored, context.WantsJson(parse));
+                return stored.Any(one => one.Damages.Count > 0) ? ExitCodes.Damage : ExitCodes.Done;
+            }
+
+            Actions found = await manager.Local.ActionsAsync(action, false, 1000, cancellation);
             if (found.Items.Count == 0)
             {
                 throw new CommandFailedException(
                     ExitCodes.Refused,
-                    $"Node {manager.Identity.Node} has no record of {action}: it took no part, or has forgotten it.");
+                    $"Node {manager.Node} has no record of {action}: it took no part, or has forgotten it.");
             }
 
             if (context.WantsJson(parse))
@@ -41,6 +51,34 @@ internal static class ShowCommand
             return found.Items.Any(a => a.Damages.Count > 0) ? ExitCodes.Damage : ExitCodes.Done;
         });
         return command;
+    }
+
+    private static void Print(Terminal terminal, StoredAction[] records, bool asJson)
+    {
+        if (asJson)
+        {
+            terminal.Json(new JsonObject { ["actions"] = JsonForms.Array(records, one => one.ToJson()) });
+            return;
+        }
+
+        foreach (StoredAction one in records)
+        {
+            terminal.Line($"action   {one.Action}");
+            terminal.Line($"slot     {one.Slot}");
+            (string Name, string? Text)[] facts =
+            [
+                ("superior", one.Superior is { } superior ? $"{superior}, branch {one.Branch}" : null),
+                ("outcome", Words.Of(one.Outcome)),
+                ("time", one.Time),
+                ("note", one.Damages.Count == 0 ? one.Note : null),
+                .. one.Damages.Select(damage => ("DAMAGE", (string?)Words.Of(damage))),
+                .. one.Branches.Select(below => ("branch", (string?)$"{below.Branch} to {below.To}")),
+            ];
+            foreach ((string name, string? text) in facts.Where(fact => !string.IsNullOrEmpty(fact.Text)))
+            {
+                terminal.Line($"{name,-8} {text}");
+            }
+        }
     }
 
     private static void Print(Terminal terminal, ActionStatus action)

@@ -190,7 +190,7 @@ public sealed class OperatorClient : IAsyncDisposable
         return all;
     }
 
-    private async Task<string> OrderAsync(Func<long, SessionMessage> order, CancellationToken cancellation)
+    internal async Task<string> OrderAsync(Func<long, SessionMessage> order, CancellationToken cancellation)
     {
         try
         {

@@ -15,6 +15,16 @@ internal static class StoreReader
         return store.ReadAsync(connection => Sql.RowsAsync(connection, query, SlotRow.Read, cancel), cancel);
     }
 
+    /// <summary>A usable slot with its details.</summary>
+    public static async Task<SlotRow> RowAsync(ReadOnlyDatabase store, string node, CancellationToken cancel)
+    {
+        StoreSql sql = store.Kind.Store!;
+        string query = $"SELECT {SlotRow.Columns}, {sql.HasSession}, {SlotRow.Details} FROM {sql.Slots} "
+            + $"WHERE node = '{node}'";
+        return (await store.ReadAsync(connection => Sql.RowsAsync(connection, query, SlotRow.Read, cancel), cancel))
+            .FirstOrDefault() ?? throw new CommandFailedException(ExitCodes.Unreachable, $"The slot {node} is gone.");
+    }
+
     /// <summary>The slots that a command is about, with their logs.</summary>
     public static async Task<List<StoredSlot>> SlotsAsync(StoreRequest request, CancellationToken cancel)
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -13,6 +14,9 @@ internal sealed record StoredAction(
     public IReadOnlyList<Damage> Damages { get; init; } = [];
 
     public string Note { get; init; } = "";
+
+    /// <summary>When the damage or the manual decision was recorded, in UTC. Null for other records.</summary>
+    public string? Time { get; init; }
 
     /// <summary>In doubt, damaged or decided manually.</summary>
     public bool IsHeld => Outcome == Outcome.InDoubt || Note.Length > 0;
@@ -31,10 +35,12 @@ internal sealed record StoredAction(
         Heuristic taken => new(slot, taken.Action, taken.Branch, null, Outcome.InDoubt)
         {
             Note = $"manual decision {taken.Decision} by {taken.Operator}",
+            Time = TimeOf(taken.TimeUs),
         },
         LogDamage damage => new(slot, damage.Action, damage.Branch, damage.Superior?.Node, damage.Outcome)
         {
             Damages = damage.Damages,
+            Time = TimeOf(damage.TimeUs),
             Note = $"DAMAGE: {string.Join("; ", damage.Damages.Select(Words.Of))}",
         },
         _ => null,
@@ -51,7 +57,11 @@ internal sealed record StoredAction(
             Branches, one => new JsonObject { ["branch"] = one.Branch.ToString(), ["to"] = one.To }),
         ["damages"] = JsonForms.Array(Damages, JsonForms.Of),
         ["note"] = Note,
+        ["time"] = Time,
     };
+
+    private static string? TimeOf(long? microseconds) => microseconds is not { } since ? null
+        : DateTime.UnixEpoch.AddMicroseconds(since).ToString("u", CultureInfo.InvariantCulture);
 
     private static (BranchId, string)[] Below(IEnumerable<Subordinate> nodes, IEnumerable<ServerBranch> servers) =>
         [.. nodes.Select(one => (one.Branch, one.Node.Value)), .. servers.Select(one => (one.Branch, one.Server))];

@@ -128,6 +128,12 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
 
         _sweep = new DecisionSweep(_databases, parts);
         _sweeping = Task.Run(() => _sweep.RunAsync(_stopping.Token), CancellationToken.None);
+        if (slot.TakesOrders)
+        {
+            StoredOrderReader orders = new(surroundings, _databases, _questions);
+            _sweeping = Task.WhenAll(_sweeping, orders.RunAsync(_stopping.Token));
+        }
+
         if (surroundings.IsAdopted)
         {
             return; // its databases are those of its own process, whose configuration is not here

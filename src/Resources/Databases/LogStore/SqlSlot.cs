@@ -149,6 +149,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         }
     }
 
+    public bool TakesOrders => true;
+
     public DatabaseRegistry OpenRegistry(DatabasesOptions options) => DatabaseRegistry.Open(this, options);
 
     public override string PlaceOf(string name) => $"'{name}' of the slot {Node}";

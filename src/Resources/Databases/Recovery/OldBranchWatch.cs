@@ -15,8 +15,13 @@ internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILog
     /// <summary>A branch of this age is not part of an ordinary commit.</summary>
     public const int OldMs = HealthLimits.PreparedMs;
 
+    private const int LastingMs = 2_000;
+
     private readonly Lock _lock = new();
     private Dictionary<string, (long SinceMs, bool IsReported)> _seen = [];
+
+    /// <summary>The last scan showed a branch of Ccr that has been prepared for more than a moment.</summary>
+    public bool HasLasting { get; private set; }
 
     /// <summary>Takes the result of a scan, and returns Ccr's branches in it.</summary>
     public List<AgedBranch> Look(IReadOnlyList<PreparedBranch> shown, long nowMs)
@@ -40,7 +45,7 @@ internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILog
                 }
             }
 
-            _seen = seen;
+            (_seen, HasLasting) = (seen, all.Exists(one => one.AgeMs >= LastingMs));
         }
 
         if (old.Count > 0)

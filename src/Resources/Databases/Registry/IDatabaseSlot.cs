@@ -8,6 +8,9 @@ internal interface IDatabaseSlot
     /// <summary>The log is that of a lost node, and the connection strings are this node's (ADR 0027).</summary>
     bool IsOfOtherNode => false;
 
+    /// <summary>ccrctl can leave a <see cref="StoredOrder"/> in its state.</summary>
+    bool TakesOrders => false;
+
     /// <summary>Directories are implemented in a project that knows no databases, so they are adapted here.</summary>
     static IDatabaseSlot Of(ManagerSurroundings manager) => manager.Home as IDatabaseSlot ?? new InDirectory(manager);
 
