@@ -80,7 +80,9 @@ internal sealed class AssistedQueue
         long[] sizes = [.. _demand.Keys.Union(pools).Where(IsScarce).Select(pool => (long)pool.Size).Order().Take(2)];
         return sizes.Length < 2 || _running.Count + 1 < sizes.Sum();
 
-        bool IsScarce(DriverPool pool) => _demand.GetValueOrDefault(pool) + (pools.Contains(pool) ? 1 : 0) > pool.Size;
+        // A pool counts once it can be full, because its holders may name another database later.
+        bool IsScarce(DriverPool pool) =>
+            _demand.GetValueOrDefault(pool) + (pools.Contains(pool) ? 1 : 0) >= pool.Size;
     }
 
     private void AdmitWaiting()

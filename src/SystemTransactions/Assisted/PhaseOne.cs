@@ -67,6 +67,10 @@ internal sealed class PhaseOne(CcrTransactions owner, AssistedWork work, Transac
         {
             _ = AnswerForSilentAsync();
         }
+        else if (AbruptEnd.WhyAborted(transaction) is TimeoutException)
+        {
+            EnlistedDrivers.Disconnect(transaction);
+        }
 
         End(enlistment);
     }

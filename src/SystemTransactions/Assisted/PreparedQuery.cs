@@ -151,9 +151,16 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         if (_connection is not { State: ConnectionState.Open })
         {
             Dispose();
-            _connection = database.Source.OpenConnection();
+
+            // The transactions that fill the pool may be waiting for this answer.
+            _connection = database.Pool.IsFull
+                ? Blocking.Run(OpenUnpooledAsync())
+                : database.Source.OpenConnection();
         }
     }
+
+    private async ValueTask<DbConnection> OpenUnpooledAsync() =>
+        await database.Pool.Driver.OpenUnpooledAsync(default).ConfigureAwait(false);
 
     private DbDataReader TakeAnswer()
     {

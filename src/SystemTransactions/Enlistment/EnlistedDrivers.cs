@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using System.Reflection;
 using System.Transactions;
 
@@ -101,6 +102,31 @@ internal static class EnlistedDrivers
     }
 
     /// <summary>
+    /// After a timeout, Npgsql rolls back and leaves its connections open, so the application's next statement would
+    /// commit by itself. This stops them from sending: the server rolls back, and that statement fails.
+    /// </summary>
+    public static void Disconnect(Transaction transaction)
+    {
+        foreach (object enlistment in Known?.Enlistments(transaction) ?? [])
+        {
+            object? driver = Known!.NotificationOf(enlistment);
+            object? session = driver is not null && DriverOf(driver) == "Npgsql" ? SessionOf(driver) : null;
+            try
+            {
+                if (session?.GetType().GetProperty("Connection", Fields)?.GetValue(session) is not null)
+                {
+                    (session.GetType().GetField("_socket", Fields)?.GetValue(session) as Socket)
+                        ?.Shutdown(SocketShutdown.Send);
+                }
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                // It is disconnected already.
+            }
+        }
+    }
+
+    /// <summary>
     /// Gives the seats of a transaction's drivers to somebody, while its state cannot change. False, and nothing is
     /// given, unless it is undecided and has two or more of Npgsql's behind ours, and nobody else.
     /// </summary>
@@ -129,9 +155,12 @@ internal static class EnlistedDrivers
     private static string DriverOf(object notification) => Assemblies.GetOrAdd(
         notification.GetType(), static type => type.Assembly.GetName().Name ?? "");
 
+    private static object? SessionOf(object driver) =>
+        driver.GetType().GetField("_connector", Fields)?.GetValue(driver);
+
     private static bool IsIdle(object driver)
     {
-        object? session = driver.GetType().GetField("_connector", Fields)?.GetValue(driver);
+        object? session = SessionOf(driver);
         return session?.GetType().GetProperty("IsReady", Fields)?.GetValue(session) is true
             || session?.GetType().GetProperty("IsBroken", Fields)?.GetValue(session) is true;
     }

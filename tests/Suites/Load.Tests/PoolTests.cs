@@ -44,6 +44,56 @@ public sealed class PoolTests(Servers servers) : LoadTest(servers)
         await AssertTotalsAsync(8 * size);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Assisted_scopes_that_add_their_second_database_later_all_commit(bool isManaged)
+    {
+        await StartAsync(more: "Maximum Pool Size=2");
+
+        await AllAsync(12, n => ScopeAsync(async () =>
+        {
+            (Bank first, Bank second) = (Banks[n % 2], Banks[1 - (n % 2)]);
+            await Ccr.AssistAsync([first.Name]);
+            await AddOnOwnConnectionAsync(first, n);
+            await Until.PassedAsync(4 * Pause);
+            await Ccr.AssistAsync(isManaged ? [first.Name] : [second.Name]);
+            await (isManaged ? AddAsync(second.Name, n) : AddOnOwnConnectionAsync(second, n));
+        }));
+
+        await AssertTotalsAsync(12);
+    }
+
+    [Fact]
+    public async Task After_a_timeout_a_statement_on_an_assisted_connection_does_not_commit_by_itself()
+    {
+        await StartAsync(more: "Maximum Pool Size=2");
+        await Ccr.RunAsync(_ => AddEverywhereAsync());
+
+        for (int i = 0; i < 3; i++) // more than the pool has connections
+        {
+            await Assert.ThrowsAnyAsync<Exception>(() => Ccr.RunAsync(
+                async cancel =>
+                {
+                    await Ccr.AssistAsync(["orders", "stock"], cancel);
+                    await AddOnOwnConnectionAsync(Banks[1], 1);
+                    await using NpgsqlConnection own = new(Banks[0].Text);
+                    await own.OpenAsync(cancel);
+                    await own.ExecuteAsync("UPDATE accounts SET balance = 10 WHERE id = 2");
+                    await Until.TrueAsync(
+                        async () => await Banks[0].AskAsync(
+                            "SELECT id FROM accounts WHERE id = 2 FOR UPDATE SKIP LOCKED") == "2",
+                        "it is rolled back");
+                    await Until.PassedAsync(4 * Pause);
+                    await own.ExecuteAsync("UPDATE accounts SET balance = 100 WHERE id = 3");
+                },
+                new() { Timeout = TimeSpan.FromSeconds(0.5) }));
+        }
+
+        await AllAsync(2, n => AddOnOwnConnectionAsync(Banks[n - 1], 1));
+        await AssertTotalsAsync(2);
+    }
+
     [Fact]
     public async Task Assisted_scopes_with_one_order_use_their_whole_pools_also_with_inner_scopes()
     {
