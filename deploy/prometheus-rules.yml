@@ -4,6 +4,29 @@
 groups:
   - name: ccr
     rules:
+      # The replicas of an application have the slots NAME-r1, NAME-r2 and so on. Here their ccr_node is NAME.
+      - record: ccr:application_problems
+        expr: |
+          max by (job, namespace, ccr_node, ccr_kind, ccr_severity) (
+            label_replace(ccr_problems{ccr_node=~".+-r[0-9]+"}, "ccr_node", "$1", "ccr_node", "(.+)-r[0-9]+"))
+
+      # One series for each problem of a node or of a whole application, with its worst severity.
+      - record: ccr:problems
+        expr: |
+          ccr_problems{ccr_node!~".+-r[0-9]+"} > 0
+          or ccr:application_problems{ccr_severity="critical"} > 0
+          or ignoring (ccr_severity) ccr:application_problems > 0
+
+      - alert: CcrApplicationDown
+        expr: |
+          max by (job, namespace, ccr_node) (max_over_time(ccr:application_problems{ccr_kind=~"in-doubt"}[1d]))
+            unless on (job, namespace, ccr_node) ccr:application_problems
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: No replica is left, so nobody recovers its transactions."
+          runbook: TROUBLESHOOTING.md#application-down
+
       - alert: CcrNodeDown
         expr: up{job=~"ccr.*"} == 0
         for: 1m
@@ -13,12 +36,14 @@ groups:
           runbook: TROUBLESHOOTING.md#node-down
 
       # A manager with databases is left out: it sees their failed transactions, but not most of the commits.
+      # So is an application that tells failures from the rollbacks that it asked for. The floor is three in 5 minutes.
       - alert: CcrManyRollbacks
         expr: |
-          sum by (job, instance) (rate(ccr_action_duration_seconds_count{ccr_outcome="rolled_back"}[5m]))
+          (sum by (job, instance) (rate(ccr_action_duration_seconds_count{ccr_outcome="rolled_back"}[5m])) > 0.01)
             / sum by (job, instance) (rate(ccr_action_duration_seconds_count[5m])) > 0.5
+            unless on (job, instance) ccr_problems{ccr_kind=~"transactions-failing"}
           or
-          sum by (job, instance) (rate(ccr_transaction_duration_seconds_count{ccr_outcome="rolled_back"}[5m]))
+          (sum by (job, instance) (rate(ccr_transaction_duration_seconds_count{ccr_outcome="rolled_back"}[5m])) > 0.01)
             / sum by (job, instance) (rate(ccr_transaction_duration_seconds_count[5m])) > 0.5
             unless on (job, instance) (ccr_action_duration_seconds_count or ccr_database_up)
         for: 10m
@@ -27,50 +52,70 @@ groups:
           summary: "{{ $labels.instance }}: Most transactions are rolled back."
           runbook: TROUBLESHOOTING.md#many-rollbacks
 
+      # Its severity can change with each commit, which must not restart the wait.
+      - alert: CcrTransactionsFailing
+        expr: max without (ccr_severity) (ccr:problems{ccr_kind="transactions-failing"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: Transactions are failing."
+          runbook: TROUBLESHOOTING.md#transactions-failing
+
       - alert: CcrInDoubt
-        expr: ccr_problems{ccr_kind="in-doubt"} > 0
+        expr: ccr:problems{ccr_kind="in-doubt"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction is in doubt, and holds its locks."
           runbook: TROUBLESHOOTING.md#in-doubt
 
       - alert: CcrUnconfirmed
-        expr: ccr_problems{ccr_kind="unconfirmed"} > 0
+        expr: ccr:problems{ccr_kind="unconfirmed"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A decided transaction is not confirmed by all its branches."
           runbook: TROUBLESHOOTING.md#unconfirmed
 
       - alert: CcrHeuristicDamage
-        expr: ccr_problems{ccr_kind="heuristic-damage"} > 0
+        expr: ccr:problems{ccr_kind="heuristic-damage"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction has heuristic damage."
           runbook: TROUBLESHOOTING.md#heuristic-damage
 
       - alert: CcrQuarantined
-        expr: ccr_problems{ccr_kind="quarantined"} > 0
+        expr: ccr:problems{ccr_kind="quarantined"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction is quarantined."
           runbook: TROUBLESHOOTING.md#quarantined
 
       - alert: CcrPreparedBranches
-        expr: ccr_problems{ccr_kind="prepared-branches"} > 0
+        expr: |
+          ccr:problems{ccr_kind="prepared-branches"} > 0
+            unless ignoring (ccr_kind, ccr_severity) ccr:problems{ccr_kind=~"in-doubt|unconfirmed"}
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A branch stays prepared in a database."
           runbook: TROUBLESHOOTING.md#prepared-branches
 
       - alert: CcrOrphanedBranches
-        expr: ccr_problems{ccr_kind="orphaned-branches"} > 0
+        expr: ccr:problems{ccr_kind="orphaned-branches"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A database has prepared branches of another log."
           runbook: TROUBLESHOOTING.md#orphaned-branches
 
+      - alert: CcrForeignBranches
+        expr: ccr:problems{ccr_kind="foreign-branches"} > 0
+        labels: { severity: "{{ $labels.ccr_severity }}" }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: Sessions wait for another program's prepared transaction."
+          runbook: TROUBLESHOOTING.md#foreign-branches
+
       - alert: CcrDatabaseUnreachable
-        expr: ccr_problems{ccr_kind="database-unreachable"} > 0
+        expr: |
+          ccr:problems{ccr_kind="database-unreachable"} > 0
+            unless ignoring (ccr_kind, ccr_severity) ccr:problems{ccr_kind=~"store-unreachable"}
         for: 1m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -78,7 +123,7 @@ groups:
           runbook: TROUBLESHOOTING.md#database-unreachable
 
       - alert: CcrPeerUnreachable
-        expr: ccr_problems{ccr_kind="peer-unreachable"} > 0
+        expr: ccr:problems{ccr_kind="peer-unreachable"} > 0
         for: 2m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -86,7 +131,7 @@ groups:
           runbook: TROUBLESHOOTING.md#peer-unreachable
 
       - alert: CcrLogSpace
-        expr: ccr_problems{ccr_kind="log-space"} > 0
+        expr: ccr:problems{ccr_kind="log-space"} > 0
         for: 1m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -94,14 +139,14 @@ groups:
           runbook: TROUBLESHOOTING.md#log-space
 
       - alert: CcrLogFull
-        expr: ccr_problems{ccr_kind="log-full"} > 0
+        expr: ccr:problems{ccr_kind="log-full"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The transaction log is full."
           runbook: TROUBLESHOOTING.md#log-full
 
       - alert: CcrDiskSpace
-        expr: ccr_problems{ccr_kind="disk-space"} > 0
+        expr: ccr:problems{ccr_kind="disk-space"} > 0
         for: 5m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -109,21 +154,21 @@ groups:
           runbook: TROUBLESHOOTING.md#disk-space
 
       - alert: CcrDiskFull
-        expr: ccr_problems{ccr_kind="disk-full"} > 0
+        expr: ccr:problems{ccr_kind="disk-full"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The disk is full."
           runbook: TROUBLESHOOTING.md#disk-full
 
       - alert: CcrCertificateExpiry
-        expr: ccr_problems{ccr_kind="certificate-expiry"} > 0
+        expr: ccr:problems{ccr_kind="certificate-expiry"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A certificate expires soon, or has expired."
           runbook: TROUBLESHOOTING.md#certificate-expiry
 
       - alert: CcrArtemisUnprotected
-        expr: ccr_problems{ccr_kind="artemis-unprotected"} > 0
+        expr: ccr:problems{ccr_kind="artemis-unprotected"} > 0
         for: 1m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -131,7 +176,7 @@ groups:
           runbook: TROUBLESHOOTING.md#artemis-unprotected
 
       - alert: CcrStoreUnreachable
-        expr: ccr_problems{ccr_kind="store-unreachable"} > 0
+        expr: ccr:problems{ccr_kind="store-unreachable"} > 0
         for: 30s
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -139,7 +184,7 @@ groups:
           runbook: TROUBLESHOOTING.md#store-unreachable
 
       - alert: CcrStoreDegraded
-        expr: ccr_problems{ccr_kind="store-degraded"} > 0
+        expr: ccr:problems{ccr_kind="store-degraded"} > 0
         for: 2m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -147,7 +192,7 @@ groups:
           runbook: TROUBLESHOOTING.md#store-degraded
 
       - alert: CcrTakeoverFailed
-        expr: ccr_problems{ccr_kind="takeover-failed"} > 0
+        expr: ccr:problems{ccr_kind="takeover-failed"} > 0
         for: 1m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -155,7 +200,7 @@ groups:
           runbook: TROUBLESHOOTING.md#takeover-failed
 
       - alert: CcrServerLost
-        expr: ccr_problems{ccr_kind="server-lost"} > 0
+        expr: ccr:problems{ccr_kind="server-lost"} > 0
         for: 1m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -163,7 +208,7 @@ groups:
           runbook: TROUBLESHOOTING.md#server-lost
 
       - alert: CcrDraining
-        expr: ccr_problems{ccr_kind="draining"} > 0
+        expr: ccr:problems{ccr_kind="draining"} > 0
         for: 1h
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
@@ -171,14 +216,14 @@ groups:
           runbook: TROUBLESHOOTING.md#draining
 
       - alert: CcrManagerFailed
-        expr: ccr_problems{ccr_kind="manager-failed"} > 0
+        expr: ccr:problems{ccr_kind="manager-failed"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The manager has failed."
           runbook: TROUBLESHOOTING.md#manager-failed
 
       - alert: CcrCheckFailed
-        expr: ccr_problems{ccr_kind="check-failed"} > 0
+        expr: ccr:problems{ccr_kind="check-failed"} > 0
         for: 2m
         labels: { severity: warning }
         annotations:

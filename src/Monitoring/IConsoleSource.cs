@@ -1,3 +1,5 @@
+using Ccr.CcrManager.Health;
+using Ccr.Client.Watching;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 
@@ -18,6 +20,11 @@ internal interface IConsoleSource
     /// <summary>The slots of the log store that are not free; empty where the log is in a directory.</summary>
     IEnumerable<Replica> Replicas { get; }
 
+    /// <summary>Null for a node.</summary>
+    TransactionJournal? Journal => null;
+
+    IEnumerable<PastProblem> EndedProblems { get; }
+
     Task<NodeHealth> HealthAsync(CancellationToken cancellation);
 
     sealed string Ccrctl(string arguments) =>
@@ -25,4 +32,5 @@ internal interface IConsoleSource
 }
 
 /// <summary>A slot, and the process that runs it.</summary>
-internal sealed record Replica(string Node, string Owner, HealthLevel Level, string State);
+internal sealed record Replica(
+    string Node, string Owner, HealthLevel Level, string State, string? Host, string? Version);

@@ -10,7 +10,7 @@ namespace Ccr.Monitoring;
 internal static class Json
 {
     /// <summary>A page that stays open during an upgrade asks for a reload when this changes.</summary>
-    private const int Format = 1;
+    private const int Format = 2;
 
     /// <summary>Control characters become visible, because operators paste these texts into terminals.</summary>
     public static JsonNode? Text(object? value) => value?.ToString() is { } text ? Printable.Of(text) : null;

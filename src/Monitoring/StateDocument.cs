@@ -26,6 +26,8 @@ internal static class StateDocument
             ["level"] = Words(health.Level),
             ["ccrctl"] = Text(source.Ccrctl("").TrimEnd()),
             ["problems"] = List(health.Problems, Of),
+            ["ended"] = List(source.EndedProblems, JournalDocument.Of),
+            ["journal"] = JournalDocument.Of(source.Journal),
             ["readings"] = List(health.Readings, one => new JsonObject
             {
                 ["name"] = one.Name,
@@ -38,6 +40,8 @@ internal static class StateDocument
                 ["owner"] = Text(one.Owner),
                 ["level"] = Words(one.Level),
                 ["state"] = Text(one.State),
+                ["host"] = Text(one.Host),
+                ["version"] = Text(one.Version),
             }),
             ["manager"] = await manager.ConfigureAwait(false),
             ["held"] = await held.ConfigureAwait(false),
@@ -145,5 +149,7 @@ internal static class StateDocument
         ["cause"] = Text(problem.Cause),
         ["command"] = Text(problem.Command),
         ["ageMs"] = problem.AgeMs,
+        ["node"] = Text(problem.Node),
+        ["count"] = problem.Count,
     };
 }

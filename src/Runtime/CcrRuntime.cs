@@ -192,6 +192,8 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
                 async () =>
                 {
                     await _parts.StartAsync(_stopping.Token).ConfigureAwait(false);
+                    _parts.Client.Journal = _parts.Health.Journal;
+                    _parts.Health.Start(Health.History);
                     MetricSources.Add(RecentHealth);
                     return _parts;
                 },

@@ -31,6 +31,13 @@ public static class CcrServiceCollectionExtensions
         return services;
     }
 
+    /// <summary>
+    /// Adds the health check "ccr-ready", for a readiness probe. It fails only for what is wrong with this replica
+    /// alone, and asks no database. It needs <see cref="AddCcr"/>.
+    /// </summary>
+    public static IHealthChecksBuilder AddCcrReadiness(this IHealthChecksBuilder checks) =>
+        checks.AddCheck<CcrReadinessCheck>("ccr-ready");
+
     private static void AddParts(IServiceCollection services)
     {
         services.AddSingleton(provider =>

@@ -181,7 +181,7 @@ internal sealed class Site : IDisposable
               server {
                 listen "unix:{{PathOf("shop.sock")}}";
                 location / { proxy_pass http://shop; }
-                location ~ ^/probe/([0-9.]+)$ { proxy_pass http://$1:{{Container.Port}}/ready; }
+                location ~ ^/probe/([0-9.]+)$ { proxy_pass http://$1:{{Container.Port}}/health; }
               }
               server { listen {{Host}}:{{BillingPort}}; location / { proxy_pass http://billing; } }
             }

@@ -28,9 +28,10 @@ internal sealed class CertificateHealth(NodeCredentials credentials, string? app
             (_all, _readAt) = (credentials.Expiries(now), time.GetTimestamp());
         }
 
-        string command = application is null
-            ? findings.Ccrctl("node certificates")
-            : $"openssl x509 -noout -dates -in {ShellWord.Quoted(Path.Combine(application, "tls.crt"))}";
+        string CommandFor(string name) => application is null ? findings.Ccrctl("node certificates")
+            : "openssl x509 -noout -dates -in "
+                + ShellWord.Quoted(Path.Combine(application, name == application ? "tls.crt" : "ca.crt"));
+
         foreach ((string name, DateTimeOffset end, string? warning) in _all)
         {
             findings.Read(ReadingNames.CertificateSecondsLeft, name, (long)(end - now).TotalSeconds);
@@ -39,7 +40,7 @@ internal sealed class CertificateHealth(NodeCredentials credentials, string? app
                 bool isUrgent = (end - now).TotalDays < HealthLimits.CertificateCriticalDays;
                 findings.Add(new HealthProblem(
                     ProblemKinds.CertificateExpiry, isUrgent ? HealthLevel.Critical : HealthLevel.Warning, name,
-                    warning, command));
+                    warning, CommandFor(name)));
             }
         }
 

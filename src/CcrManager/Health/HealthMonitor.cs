@@ -26,6 +26,8 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     /// <summary>The limit for each source. It is longer than that of a database, and shorter than ccrctl's.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(9);
 
+    public ProblemHistory History { get; } = new(time);
+
     /// <summary>Null is ignored.</summary>
     public void Add(IHealthSource? source)
     {
@@ -113,6 +115,10 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
         }
 
         NodeHealth report = findings.ToReport();
+        bool isComplete = report.Problems.All(one => one.Kind != ProblemKinds.CheckFailed);
+        History.Observe( // failing transactions are left out of a report that has their cause
+            report.Problems,
+            one => one.Kind == ProblemKinds.TransactionsFailing ? report.Problems.Count == 0 : isComplete);
         _last = new Result(time.GetTimestamp(), report);
         return report;
     }

@@ -5,15 +5,30 @@ using Ccr.Protocol.Messages;
 namespace Ccr.CcrManager.Health;
 
 /// <summary>Collects the reports of the file Server and of ARTEMIS groups, and reports dead ones.</summary>
-internal sealed class ServerHealth(ServerRegistry servers) : IHealthSource
+internal sealed class ServerHealth(ServerRegistry servers, NodeLayout layout) : IHealthSource
 {
     /// <summary>A group that has failed over or was deleted never comes back. A file Server has to.</summary>
     private const int MissedForMs = 3_600_000;
 
     public string Subject => "the Servers";
 
-    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation) =>
-        Task.WhenAll(servers.Watched().Select(one => CheckAsync(findings, one, cancellation)));
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
+    {
+        // A file Server writes that file when it first connects. It is all that a restarted manager knows of one.
+        if (servers.AbsentMs("files") is >= HealthLimits.PreparedMs and long ageMs
+            && File.Exists(Path.Combine(layout.FilesStateDirectory, "manager")))
+        {
+            findings.Add(new HealthProblem(
+                ProblemKinds.ServerLost, HealthLevel.Warning, "files",
+                $"This node has had a file Server, and none has been connected for {HealthLimits.Age(ageMs)}.",
+                findings.Ccrctl("status"))
+            {
+                AgeMs = ageMs,
+            });
+        }
+
+        return Task.WhenAll(servers.Watched().Select(one => CheckAsync(findings, one, cancellation)));
+    }
 
     private static async Task CheckAsync(HealthFindings findings, WatchedServer server, CancellationToken cancellation)
     {

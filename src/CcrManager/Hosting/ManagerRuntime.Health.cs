@@ -15,8 +15,14 @@ internal sealed partial class ManagerRuntime
     /// <summary>What is wrong with this node.</summary>
     public HealthMonitor Health { get; }
 
+    /// <summary>The part of that report which needs no I/O.</summary>
+    public IHealthSource TransactionHealth { get; private set; } = null!;
+
     /// <summary>True while it takes new transactions. It does not depend on peers or databases.</summary>
-    public bool IsReady => Failure is null && WhyNotAdmitted is null && _disk is not { IsFull: true };
+    public bool IsReady => WhyNotReady is null;
+
+    public string? WhyNotReady =>
+        Failure ?? WhyNotAdmitted?.Text ?? (_disk is { IsFull: true } ? "The disk of the log is full." : null);
 
     private Refusal? WhyNotAdmitted =>
         _stopping ? new Refusal(RefusalCode.Stopping, $"Node {Self.Node} is stopping: try again when it is back.")
@@ -45,14 +51,14 @@ internal sealed partial class ManagerRuntime
         _disk = _home.HasLocalLog && !_options.IsAdopted
             ? new DiskWatch(_layout.LogDirectory, _layout.Root, FreeSpace.Of, _logger)
             : null;
-        Health.Add(new TransactionHealth(_lanes, _failure, _links.Book, _time));
+        Health.Add(TransactionHealth = new TransactionHealth(_lanes, _failure, _links.Book, _time));
         Health.Add(new LogHealth(_log, _feed!, _disk));
         Health.Add(_drain);
         if (!_options.IsAdopted)
         {
             _options.Network?.IsDrained = false;
             Health.Add(new PeerHealth(_links, _dialer, _options));
-            Health.Add(new ServerHealth(_handlers.Registry));
+            Health.Add(new ServerHealth(_handlers.Registry, _layout));
             Health.Add(_credentials is null
                 ? null
                 : new CertificateHealth(_credentials, _options.Network?.Certificate?.Directory, _time));

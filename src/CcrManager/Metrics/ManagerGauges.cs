@@ -39,6 +39,11 @@ internal static class ManagerGauges
     {
         ManagerMeter.Meter.CreateObservableGauge(
             "ccr.problems", Problems, "{problem}", "Problems that ccrctl check reports.");
+        ManagerMeter.Meter.CreateObservableGauge(
+            "ccr.build.info",
+            () => Reports().Select(
+                report => new Measurement<double>(1, Node(report.Node), new("ccr.version", CcrTelemetry.Version))),
+            null, "Always 1. Its label has the version of Ccr.");
         Gauge(ReadingNames.Open, "ccr.transactions.open", Transactions, "Transactions that have not ended.");
         Gauge(ReadingNames.InDoubt, "ccr.transactions.in_doubt", Transactions, "Transactions in doubt.");
         Gauge(ReadingNames.InDoubtAgeMs, "ccr.transactions.in_doubt.age", "s", "Age of the oldest one in doubt.");

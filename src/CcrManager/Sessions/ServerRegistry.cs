@@ -10,10 +10,13 @@ internal sealed class ServerRegistry
     {
         /// <summary>When a Server that reports its health ended without saying so first.</summary>
         public long? LostAtMs { get; init; }
+
+        public long EndedAtMs { get; init; }
     }
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Entry> _servers = new(StringComparer.Ordinal);
+    private readonly long _startedAtMs = Environment.TickCount64;
 
     /// <summary>Takes a registration, or says why not (SEM-7: of two claims the higher incarnation wins).</summary>
     /// <param name="session">Who registers.</param>
@@ -92,9 +95,22 @@ internal sealed class ServerRegistry
                 _servers[server] = entry with
                 {
                     Session = null,
+                    EndedAtMs = Environment.TickCount64,
                     LostAtMs = session.Health is { IsLeaving: false } ? Environment.TickCount64 : null,
                 };
             }
+        }
+    }
+
+    /// <summary>How long no Server of a kind has been here. Null while one is, or is reported as lost.</summary>
+    public long? AbsentMs(string kind)
+    {
+        lock (_lock)
+        {
+            Entry[] known = [.. _servers.Values.Where(one => one.Kind == kind)];
+            return known.Any(one => one.Session is not null || one.LostAtMs is not null)
+                ? null
+                : Environment.TickCount64 - known.Select(one => one.EndedAtMs).Append(_startedAtMs).Max();
         }
     }
 

@@ -32,6 +32,9 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
 
     public Adoption? Adoption => _adoption;
 
+    /// <summary>What the program adds to the report of its manager.</summary>
+    public IHealthSource? ProgramHealth { get; set; }
+
     /// <summary>How long commits wait for a store that is down. Negative: without a limit.</summary>
     public TimeSpan OutageLimit { get; init; } = Timeout.InfiniteTimeSpan;
 
@@ -152,6 +155,7 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
             Adoption adoption = plan.AdoptionOf(store, () => own.Runtime.Failure is null);
             own.Runtime.Health.Add(new AdoptionHealth(adoption));
             own.Runtime.Health.Add(store as IHealthSource);
+            own.Runtime.Health.Add(ProgramHealth);
             (_own, _adoption) = (own, adoption);
             await (plan.Recover is null ? Task.CompletedTask : adoption.LookAsync()).ConfigureAwait(false);
             adoption.Start();

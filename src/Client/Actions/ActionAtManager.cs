@@ -149,6 +149,7 @@ internal sealed class ActionAtManager(
     public void Leave()
     {
         action.State.Telemetry?.End(null); // a known outcome has ended it before
+        action.State.Watch?.End(null);
         action.Client.Ended(action.Id, isKnown: !IsUnknown);
         action.Client.Host?.Ended();
         ReturnLease();

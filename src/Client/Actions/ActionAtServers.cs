@@ -80,8 +80,9 @@ internal sealed class ActionAtServers(AtomicAction action)
             Add([place]);
             return place;
         }
-        catch (CcrRefusedException)
+        catch (CcrRefusedException e)
         {
+            action.State.Watch?.Note(server, e);
             request.Answered();
             throw;
         }

@@ -1,3 +1,4 @@
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -25,6 +26,9 @@ internal sealed class ActionState(AtomicActionId id)
 
     /// <summary>Null while nobody listens.</summary>
     public ActionTelemetry? Telemetry { get; set; }
+
+    /// <summary>Null unless the client has a journal.</summary>
+    public TransactionWatch? Watch { get; set; }
 
     /// <summary>How it ended, as soon as that is known.</summary>
     public CcrOutcome? Outcome
@@ -159,6 +163,7 @@ internal sealed class ActionState(AtomicActionId id)
             }
 
             Telemetry?.Closing();
+            Watch?.IsCommitting = true;
             _stage = Stage.Closing;
             return null;
         }
@@ -208,19 +213,23 @@ internal sealed class ActionState(AtomicActionId id)
         lock (Lock)
         {
             _stage = Stage.Open;
+            Watch?.IsCommitting = false;
         }
     }
 
     /// <summary>The user is told the outcome.</summary>
     public void End(CcrOutcome outcome)
     {
+        Refusal? earlier;
         lock (Lock)
         {
+            earlier = _outcome?.Refusal ?? _rollbackOnly;
             _outcome = outcome;
             _stage = Stage.Ended;
             TellUndone(outcome);
         }
 
+        Watch?.End(outcome, earlier);
         Telemetry?.End(outcome);
     }
 

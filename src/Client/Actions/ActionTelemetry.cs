@@ -17,7 +17,7 @@ internal sealed class ActionTelemetry
     private string? _decider;
     private int _ended;
 
-    /// <summary>Null unless the console was open when the action began.</summary>
+    /// <summary>Null unless the console was open when the action began, or its span is recorded.</summary>
     public CommitSteps? Steps { get; private init; }
 
     /// <summary>Called from an asynchronous method, so that the caller's own span stays current for it.</summary>
@@ -28,12 +28,13 @@ internal sealed class ActionTelemetry
             return null;
         }
 
+        Activity? span = CcrTelemetry.Source.StartActivity("ccr.action");
         ActionTelemetry begun = new()
         {
-            _span = CcrTelemetry.Source.StartActivity("ccr.action"),
-            Steps = TransactionFeed.IsWatched ? new CommitSteps(action) : null,
+            _span = span,
+            Steps = TransactionFeed.IsWatched || span is { IsAllDataRequested: true } ? new CommitSteps(action) : null,
         };
-        if (begun._span is { IsAllDataRequested: true } span)
+        if (span is { IsAllDataRequested: true })
         {
             span.SetTag("ccr.action.id", action.ToString());
         }
@@ -98,12 +99,33 @@ internal sealed class ActionTelemetry
             {
                 Activity? commit = CcrTelemetry.Source.StartActivity(
                     "ccr.commit", ActivityKind.Internal, _span.Context, startTime: DateTimeOffset.UtcNow - took);
+                AddParticipants(commit, tags, outcome);
                 Stop(commit, tags, outcome);
             }
         }
 
         CcrTelemetry.ActionDuration.Record(Stopwatch.GetElapsedTime(_begunAt).TotalSeconds, tags);
         Stop(_span, tags, outcome);
+    }
+
+    /// <summary>A span for each step with a database. An only step is the commit's own span.</summary>
+    private void AddParticipants(Activity? commit, in TagList tags, CcrOutcome? outcome)
+    {
+        if (commit is null || Steps?.Exchanges.ToList() is not { Count: > 1 } exchanges)
+        {
+            return;
+        }
+
+        foreach ((string database, TraceEvent request, TraceEvent response) in exchanges)
+        {
+            Activity? step = CcrTelemetry.Source.StartActivity(
+                "ccr.branch", ActivityKind.Internal, commit.Context,
+                [new("ccr.database", database), new("ccr.step", request.What), new("ccr.response", response.What)],
+                startTime: DateTime.UnixEpoch.AddMicroseconds(request.TimeUs));
+            step?.DisplayName = $"{request.What}: {database}";
+            step?.SetEndTime(DateTime.UnixEpoch.AddMicroseconds(response.TimeUs));
+            Stop(step, tags, outcome);
+        }
     }
 
     private TagList TagsOf(CcrOutcome? outcome)

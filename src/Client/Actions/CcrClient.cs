@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -93,6 +94,12 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
             TransOpenAck ack = answer as TransOpenAck ?? throw Unexpected(session, answer);
             return await OpenedAsync(ack).ConfigureAwait(false);
         }
+        catch (CcrRefusedException e)
+            when (e.Refusal.Code is not (RefusalCode.RetryLater or RefusalCode.Stopping or RefusalCode.LogFull))
+        {
+            Journal?.Begin(null).End(CcrOutcome.RolledBack(e.Refusal));
+            throw;
+        }
         catch (SessionLostException e)
         {
             throw new CcrManagerLostException(
@@ -121,6 +128,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
         (LeaseBlock lease, AtomicActionId id) = await _leases.NextAsync(cancellation).ConfigureAwait(false);
         AtomicAction action = new(this, lease.Session, id, lease, timeout);
         action.State.Telemetry = ActionTelemetry.Begin(id);
+        action.State.Watch = Journal?.Begin(id);
         return action;
     }
 
@@ -270,6 +278,9 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
 
     internal IManagerHost? Host { get; private init; }
 
+    /// <summary>Set by AddCcr, when the program's own transactions begin.</summary>
+    internal TransactionJournal? Journal { get; set; }
+
     internal ReadOnlyHistory ReadOnly { get; } = new();
 
     internal ProvenDatabases Proven { get; }
@@ -284,11 +295,16 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
 
     internal TimeProvider Time => _options.Time;
 
+    /// <summary>Connects if necessary. True if the manager has said that its node is drained.</summary>
+    internal async Task<bool> IsDrainedAsync(CancellationToken cancellation) =>
+        _leases.IsDrained(await SessionAsync(cancellation).ConfigureAwait(false));
+
     /// <summary>Its user was told that the outcome is unknown: it must not be forgotten.</summary>
     internal void Left(AtomicAction action)
     {
         _actions.TryRemove(action.Id, out _);
         action.State.Telemetry?.End(null);
+        action.State.Watch?.End(null);
         action.AtManager.ReturnLease();
     }
 
@@ -372,6 +388,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
         try
         {
             action.AtServers.Add(ack.Places);
+            action.State.Watch = Journal?.Begin(action.Id);
             return action;
         }
         catch (CcrRefusedException)

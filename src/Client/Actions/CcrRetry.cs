@@ -101,6 +101,7 @@ public static class CcrRetry
                 .ConfigureAwait(false);
             await using (action.ConfigureAwait(false))
             {
+                action.State.Watch?.IsRetried = retries < options.RetriesMax;
                 await work(action, cancellation).ConfigureAwait(false);
                 return await action.TransCloseAsync(options.Answer, cancellation).ConfigureAwait(false);
             }

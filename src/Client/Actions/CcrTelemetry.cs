@@ -9,7 +9,8 @@ public static class CcrTelemetry
     /// <summary>The name of the ActivitySource and of the Meter. Pass it to AddSource and AddMeter.</summary>
     public const string Name = "Ccr";
 
-    private static readonly string? Version = typeof(CcrTelemetry).Assembly.GetName().Version?.ToString(3);
+    internal static readonly string? Version = typeof(CcrTelemetry).Assembly.GetName().Version?.ToString(3);
+
     private static readonly Meter Meter = new(Name, Version);
 
     internal static readonly InstrumentAdvice<double> Seconds = new()

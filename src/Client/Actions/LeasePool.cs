@@ -30,6 +30,8 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
         }
     }
 
+    public bool IsDrained(ManagerSession of) => Volatile.Read(ref _drained) == of;
+
     /// <summary>How many transactions of a session have begun and not ended.</summary>
     public int CountOpen(ManagerSession of)
     {

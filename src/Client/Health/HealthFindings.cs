@@ -65,10 +65,16 @@ internal sealed class HealthFindings(string node, string? directory)
 
     private HealthProblem[] WorstFirst() =>
     [
-        .. _problems.OrderBy(one => Rank(one.Level)).ThenBy(one => one.Kind, StringComparer.Ordinal)
+        .. _problems.Where(one => !IsConsequence(one))
+            .OrderBy(one => Rank(one.Level)).ThenBy(one => one.Kind, StringComparer.Ordinal)
             .ThenBy(one => one.Subject, StringComparer.Ordinal).ThenBy(one => one.Node != node)
             .DistinctBy(one => (one.Kind, one.Subject, ProblemKinds.IsShared(one.Kind) ? "" : one.Cause)),
     ];
+
+    /// <summary>One cause should raise one alert.</summary>
+    private bool IsConsequence(HealthProblem problem) => problem.Kind == ProblemKinds.TransactionsFailing
+        && _problems.Exists(cause => ProblemKinds.RefusesTransactions(cause.Kind) || (cause.Subject == problem.Subject
+            && cause.Kind is ProblemKinds.DatabaseUnreachable or ProblemKinds.ForeignBranches));
 
     /// <summary>A check that could not run may hide something worse than a warning.</summary>
     private static int Rank(HealthLevel level) => level switch

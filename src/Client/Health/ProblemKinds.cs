@@ -9,6 +9,8 @@ internal static class ProblemKinds
     public const string Quarantined = "quarantined";
     public const string PreparedBranches = "prepared-branches";
     public const string OrphanedBranches = "orphaned-branches";
+    public const string ForeignBranches = "foreign-branches";
+    public const string TransactionsFailing = "transactions-failing";
     public const string DatabaseUnreachable = "database-unreachable";
     public const string PeerUnreachable = "peer-unreachable";
     public const string LogSpace = "log-space";
@@ -30,6 +32,7 @@ internal static class ProblemKinds
         InDoubt, Unconfirmed, HeuristicDamage, Quarantined, PreparedBranches, OrphanedBranches, DatabaseUnreachable,
         PeerUnreachable, LogSpace, LogFull, DiskSpace, DiskFull, CertificateExpiry, ArtemisUnprotected,
         StoreUnreachable, StoreDegraded, TakeoverFailed, ServerLost, Draining, ManagerFailed, CheckFailed,
+        ForeignBranches, TransactionsFailing,
     ];
 
     /// <summary>True if a node with this problem cannot take new transactions.</summary>
@@ -38,5 +41,10 @@ internal static class ProblemKinds
 
     /// <summary>True if several parts of a node can notice the same problem. A report lists it once.</summary>
     public static bool IsShared(string kind) =>
-        kind is DatabaseUnreachable or PeerUnreachable or DiskSpace or DiskFull or StoreUnreachable;
+        kind is DatabaseUnreachable or PeerUnreachable or DiskSpace or DiskFull or StoreUnreachable
+            or PreparedBranches or ForeignBranches or TransactionsFailing;
+
+    /// <summary>True for the kinds that a process finds in its own memory, and that no other replica can see.</summary>
+    public static bool IsOfTransactions(string kind) =>
+        kind is InDoubt or Unconfirmed or HeuristicDamage or Quarantined or TransactionsFailing;
 }

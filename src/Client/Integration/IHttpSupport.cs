@@ -23,6 +23,9 @@ internal interface IHttpSupport
         IServiceCollection services, Func<IServiceProvider, IAsyncDisposable?> running,
         Func<IServiceProvider, Func<Uri?, string?>?> called);
 
+    /// <summary>Returns a function that gives the route of the current request, or null.</summary>
+    Func<string?>? RouteOf(IServiceProvider container);
+
     /// <summary>Starts the program's service. The inner task ends when the manager has registered it.</summary>
     /// <param name="name">The name of the service.</param>
     /// <param name="node">The directory of its node.</param>

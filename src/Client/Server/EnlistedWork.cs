@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -13,6 +14,7 @@ internal sealed class EnlistedWork(BranchContext context)
     private EnlistedReport? _report;
     private EnlistedBranches? _branches;
     private ManagerSession? _session;
+    private ActivityContext _trace;
     private Task _preparing = Task.CompletedTask;
     private bool _isShut;
 
@@ -60,6 +62,7 @@ internal sealed class EnlistedWork(BranchContext context)
             EnlistedBelow enlisted = new(this, session, branch);
             register(enlisted); // orders may come as soon as it is enlisted
             _all.Add(enlisted);
+            _trace = Activity.Current?.Context ?? _trace;
             _branches.Add(branch);
             _branches.Enlist(timeoutMs: 0);
         }
@@ -111,6 +114,7 @@ internal sealed class EnlistedWork(BranchContext context)
 
         try
         {
+            using Activity? span = StartSpan("Prepare", null);
             Refusal? why = await branches.PrepareAsync(cancellation).ConfigureAwait(false);
             lock (_lock)
             {
@@ -149,7 +153,13 @@ internal sealed class EnlistedWork(BranchContext context)
             await _preparing.ConfigureAwait(false);
             try
             {
-                enlisted.Ended(await EndClaimedAsync(enlisted, commit, options).ConfigureAwait(false));
+                BranchEnd end;
+                using (StartSpan(commit ? "Commit" : "Rollback", enlisted.Branch.Database))
+                {
+                    end = await EndClaimedAsync(enlisted, commit, options).ConfigureAwait(false);
+                }
+
+                enlisted.Ended(end);
             }
             catch (Exception e)
             {
@@ -217,5 +227,23 @@ internal sealed class EnlistedWork(BranchContext context)
     {
         await over.ConfigureAwait(false);
         await branch.RollbackAsync(CancellationToken.None).ConfigureAwait(false);
+    }
+
+    /// <summary>The manager's orders carry no trace, so they join that of the request that began the work.</summary>
+    private Activity? StartSpan(string step, string? database)
+    {
+        try
+        {
+            Activity? span = _trace == default
+                ? null
+                : CcrTelemetry.Source.StartActivity("ccr.branch", ActivityKind.Internal, _trace);
+            span?.DisplayName = database is null ? step : $"{step}: {database}";
+            return span?.SetTag("ccr.action.id", Context.Action.ToString()).SetTag("ccr.step", step)
+                .SetTag("ccr.database", database);
+        }
+        catch (Exception)
+        {
+            return null; // a listener is foreign code, and must not decide a transaction
+        }
     }
 }

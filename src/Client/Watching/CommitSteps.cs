@@ -6,11 +6,11 @@ namespace Ccr.Client.Watching;
 
 /// <summary>
 /// What an application and its databases exchange to end one transaction, for the console's sequence chart. No manager
-/// sees these steps. They are recorded only while the console is open.
+/// sees these steps. They are recorded only while the console is open, or the transaction is traced.
 /// </summary>
 internal sealed class CommitSteps(AtomicActionId action)
 {
-    private const string Application = "client";
+    private const string Application = "client", Server = "server ";
 
     private static ConditionalWeakTable<IApplicationBranch, CommitSteps>? s_followed;
 
@@ -27,10 +27,18 @@ internal sealed class CommitSteps(AtomicActionId action)
         }
     }
 
+    /// <summary>Each request that a database has answered, with that answer.</summary>
+    public IEnumerable<(string Database, TraceEvent Request, TraceEvent Response)> Exchanges =>
+        from database in Events.GroupBy(one => one.From == Application ? one.To : one.From)
+        from pair in database.Zip(database.Skip(1))
+        where pair.First.From == Application && pair.Second.From != Application
+        select (database.Key[Server.Length..], pair.First, pair.Second);
+
     /// <summary>Records a request to a branch. Returns null unless the branch is followed.</summary>
     public static CommitSteps? Sent(IApplicationBranch branch, string request)
     {
-        if (!TransactionFeed.IsWatched || s_followed is null || !s_followed.TryGetValue(branch, out CommitSteps? steps))
+        if (!(TransactionFeed.IsWatched || CcrTelemetry.Source.HasListeners()) || s_followed is null
+            || !s_followed.TryGetValue(branch, out CommitSteps? steps))
         {
             return null;
         }
@@ -61,7 +69,7 @@ internal sealed class CommitSteps(AtomicActionId action)
         TransactionFeed.Publish(new EndedTransaction(action, FeedRole.Application, end, duration.TotalSeconds, this));
     }
 
-    private static string LabelOf(IApplicationBranch branch) => "server " + branch.Database;
+    private static string LabelOf(IApplicationBranch branch) => Server + branch.Database;
 
     private void Add(string from, string to, string what)
     {

@@ -217,6 +217,11 @@ internal sealed class OutgoingCall<TRequest, TResponse>
             case RpcException answer when CallEnd.IsAnswer(answer.StatusCode) && (!_request.ServiceMarks
                 || answer.Trailers.Get(CallEnd.Trailer) is not null
                 || await IsMarkedAsync(answer).ConfigureAwait(false)):
+                if (failure is RpcException { StatusCode: StatusCode.Unknown or StatusCode.Internal } error)
+                {
+                    _request.Failed($"the status {error.StatusCode}");
+                }
+
                 _request.Answered();
                 break;
             case RpcException end:

@@ -61,6 +61,11 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
                     + "pass, or set CcrService:RequireResponseHeader=false at the service)");
             }
 
+            if (response.StatusCode >= HttpStatusCode.InternalServerError)
+            {
+                underWay.Failed($"the status {(int)response.StatusCode}");
+            }
+
             underWay.Answered();
             if (response.StatusCode != HttpStatusCode.SwitchingProtocols && request.Method != HttpMethod.Connect)
             {

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Http;
@@ -23,6 +24,8 @@ internal abstract class ServiceRequest(string server)
     /// <summary>True when the service marks its responses; known once the context is there.</summary>
     public bool ServiceMarks { get; private set; }
 
+    protected virtual TransactionWatch? Watch => null;
+
     /// <summary>Null outside an action.</summary>
     /// <exception cref="CcrRefusedException">The action is rolled back already, or can only be.</exception>
     public static ServiceRequest? Begin(string server) =>
@@ -35,6 +38,7 @@ internal abstract class ServiceRequest(string server)
     {
         try
         {
+            Watch?.Calling = server;
             (RequestContext context, ServerPlace place) = await NumberedAsync(cancellation).ConfigureAwait(false);
             ServiceMarks = place.Begun!.Addresses.Contains(ResponseMarks.Announcement);
             return context;
@@ -52,11 +56,20 @@ internal abstract class ServiceRequest(string server)
     /// <summary>The service has answered, be it with a failure: it knows what the request did.</summary>
     public void Answered() => End(unknown: null);
 
+    /// <summary>The service reports an error of its own. That explains a rollback, and does not cause one.</summary>
+    public void Failed(string status) =>
+        Watch?.Note(new FailureReason(server, status, $"The service {server} responded with {status}."));
+
     /// <summary>It was refused. It may have worked before, if the request came a second time.</summary>
     /// <param name="why">The reason.</param>
     /// <param name="isByService">False: another service, or another start of this one, has refused it.</param>
     public CcrRefusedException Refused(Refusal why, bool isByService)
     {
+        if (why.Code != RefusalCode.Asked)
+        {
+            Watch?.Note(FailureReason.Of(why, server));
+        }
+
         End(why.Code == RefusalCode.AssociationLost || !isByService ? why : null);
         return new CcrRefusedException(why);
     }
@@ -73,6 +86,12 @@ internal abstract class ServiceRequest(string server)
     {
         if (Interlocked.Exchange(ref _ended, 1) == 0)
         {
+            Watch?.Calling = null;
+            if (unknown is { Code: not RefusalCode.Asked })
+            {
+                Watch?.Note(FailureReason.Of(unknown, server));
+            }
+
             Ended(unknown);
         }
     }
@@ -89,6 +108,8 @@ internal abstract class ServiceRequest(string server)
     private sealed class OfAction(string server, AtomicAction action) : ServiceRequest(server)
     {
         private readonly ActionRequest _request = action.BeginRequest();
+
+        protected override TransactionWatch? Watch => action.State.Watch;
 
         public override Task<T> WaitAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken cancellation) =>
             _request.WaitAsync(ask, cancellation);

@@ -1,5 +1,7 @@
 using Ccr.Client.Settings;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Http;
@@ -29,9 +31,26 @@ internal sealed class HttpSupport : IHttpSupport
     {
         services.TryAddSingleton(provider => running(provider) as CcrService ?? throw new InvalidOperationException(
             "This program is not a Ccr service: name it with ServeAs, or with the setting Ccr:ServeAs."));
+        services.AddHttpContextAccessor();
         services.AddHttpClient(Discovery.Name).RemoveAllLoggers();
         services.AddSingleton<IHttpMessageHandlerBuilderFilter>(provider => new OutgoingRequests(called(provider)));
         services.AddSingleton<IStartupFilter>(provider => new IncomingRequests(() => running(provider) as CcrService));
+    }
+
+    public Func<string?>? RouteOf(IServiceProvider container)
+    {
+        IHttpContextAccessor? requests = container.GetService<IHttpContextAccessor>();
+        return () =>
+        {
+            try
+            {
+                return (requests?.HttpContext?.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText;
+            }
+            catch (Exception)
+            {
+                return null; // work that a request has started can outlive it, and HttpContext is not thread-safe
+            }
+        };
     }
 
     public async Task<(IAsyncDisposable Service, Task Registered)> ServeAsync(

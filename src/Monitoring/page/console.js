@@ -1,13 +1,14 @@
-// Polls the node while the page is visible, and connects the controls.
+// Polls the node, and connects the controls.
 import { chart } from './chart.js';
 import { byId, html, render } from './dom.js';
-import { age, clock, empty, failure } from './parts.js';
+import { age, clock, empty, failure, moment } from './parts.js';
 import { plots, recent } from './plots.js';
 import { sections } from './sections.js';
 import { problemList, summaryOf, tiles, verdict } from './status.js';
 
-const FORMAT = 1;
+const FORMAT = 2;
 const POLL_MS = 2000;
+const HIDDEN_POLL_MS = 30000;
 const TIMEOUT_MS = 15000;
 
 let node = '';
@@ -32,11 +33,12 @@ async function get(path) {
   return data;
 }
 
-function poll(path, show, fail) {
+function poll(path, show, fail, hiddenMs = Infinity) {
   let isBusy = false;
+  let askedAt = 0;
   async function update() {
-    if (!isBusy && !document.hidden && !isPaused()) {
-      isBusy = true;
+    if (!isBusy && (!document.hidden || Date.now() - askedAt >= hiddenMs) && !isPaused()) {
+      [isBusy, askedAt] = [true, Date.now()];
       await get(path).then(data => isPaused() || show(data)).catch(fail);
       isBusy = false;
     }
@@ -48,18 +50,19 @@ function poll(path, show, fail) {
 
 function showVerdict(level, headline, explanation) {
   byId('status').className = `card ${level}`;
+  document.title = [level !== 'ok' && headline, node, 'Ccr console'].filter(Boolean).join(' · ');
+  document.querySelector('link[rel=icon]').setAttribute('href', level === 'ok' ? 'icon.svg' : 'problem.svg');
   render('verdict', verdict(level, headline, explanation));
 }
 
 function showState(state) {
   const { version, upMs } = state.manager;
   [node, checkedAt] = [state.node, Date.now()];
-  document.title = `${node} · Ccr console`;
   Object.assign(byId('details'), { hidden: false, className: '' });
   showVerdict(...summaryOf(state));
   render('identity',
     html('strong', {}, node), version && html('span', { class: 'muted' }, ` Ccr ${version} · up ${age(upMs)}`));
-  render('checked', `Checked at ${clock(checkedAt)}`);
+  render('checked', `Checked at ${moment(checkedAt)}`);
   render('problems', problemList(state));
   render('tiles', tiles(state));
   render('sections', sections(state));
@@ -118,7 +121,7 @@ function applyTheme(chosen) {
 byId('theme').addEventListener('change', event => applyTheme(event.target.value));
 byId('pause').addEventListener('click', () => {
   byId('pause').ariaPressed = String(!isPaused());
-  render('checked', checkedAt && `${isPaused() ? 'Paused. ' : ''}Checked at ${clock(checkedAt)}`);
+  render('checked', checkedAt && `${isPaused() ? 'Paused. ' : ''}Checked at ${moment(checkedAt)}`);
 });
 byId('find').addEventListener('submit', event => {
   event.preventDefault();
@@ -132,5 +135,5 @@ addEventListener('click', event => event.target.dataset?.copy && copy(event.targ
 
 applyTheme();
 showTrace();
-poll('api/state', showState, showFailure);
+poll('api/state', showState, showFailure, HIDDEN_POLL_MS);
 poll('api/activity', showActivity, error => render('plots', failure(error.message)));

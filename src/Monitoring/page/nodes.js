@@ -24,7 +24,8 @@ export function membersOf(state) {
     }
   }
   for (const replica of state.replicas) {
-    members.set(replica.node, { ...members.get(replica.node), ...replica });
+    const peer = members.get(replica.node);
+    members.set(replica.node, { ...peer, ...replica, version: replica.version ?? peer?.version });
   }
   const self = {
     ...members.get(state.node), ...state.manager, node: state.node, level: 'ok',
@@ -67,12 +68,13 @@ export function nodes(state) {
   const hasReplicas = state.replicas.length > 0;
   const rows = [self, ...others.toSorted((a, b) => rank(a.level) - rank(b.level))].map(one => [
     one.node, badge(one === self ? 'first' : one.level, one.state), one.address || '–', one.version || '–',
-    ...hasReplicas ? [one.owner ?? '–'] : [],
+    ...hasReplicas ? [one.host || '–', one.owner ?? '–'] : [],
   ]);
+  const columns = ['Name', 'State', 'Address', 'Version', ...hasReplicas ? ['Host', 'Process'] : []];
   return card(hasReplicas ? 'Replicas and nodes' : 'Nodes', others.length > 0 && `As ${state.node} sees them`,
     error && failure(error),
     others.length === 0 ? !error && empty(`${state.node} knows no other node or replica.`)
       : html('div', { class: 'network' },
-        map(self, others),
-        table('Table of nodes', ['Name', 'State', 'Address', 'Version', ...hasReplicas ? ['Process'] : []], rows)));
+        others.some(one => one.link) && map(self, others),
+        table('Table of nodes', columns, rows)));
 }

@@ -9,6 +9,12 @@ export const count = (value, one, many = `${one}s`) => `${number(value)} ${value
 
 export const clock = time => new Date(time).toLocaleTimeString('en-GB');
 
+export const moment = time => new Date(time).toLocaleString('en-GB',
+  { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit', second: '2-digit', timeZoneName: 'short' });
+
+export const titleOf = kind =>
+  (kind.charAt(0).toUpperCase() + kind.slice(1)).replaceAll('-', ' ').replace('Artemis', 'ARTEMIS');
+
 export const latency = ms => ms < 1000 ? `${number(ms)} ms` : `${number(ms / 1000)} s`;
 
 export function age(ms) {
@@ -49,7 +55,8 @@ export const table = (label, columns, rows) => scrolling(label, html('table', {}
   html('thead', {}, html('tr', {}, columns.map(name => html('th', { scope: 'col' }, name)))),
   html('tbody', {}, rows.map(([first, ...cells]) => {
     const heading = html('th', { scope: 'row' }, first);
-    return html('tr', { 'data-key': heading.textContent }, heading, cells.map(cell => html('td', {}, cell)));
+    return html('tr', { 'data-key': heading.textContent }, heading,
+      cells.map((cell, index) => html('td', { 'data-label': columns[index + 1] }, html('div', {}, cell))));
   }))));
 
 /** False if a missing reading may mean that a check has not run. */
@@ -57,6 +64,9 @@ export const isComplete = state =>
   reading(state, 'open') !== undefined && !problemOf(state, ['check-failed', 'server-lost']);
 
 export const readings = (state, name) => state.readings.filter(one => one.name === name);
+
+/** Most applications have no ARTEMIS group. */
+export const hasGroups = state => !state.journal || readings(state, 'groupProtected').length > 0;
 
 /** Undefined if it could not be read. */
 export const reading = (state, name, subject = '') => readings(state, name).find(one => one.subject === subject)?.value;

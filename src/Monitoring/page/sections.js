@@ -1,9 +1,10 @@
 // The tables below the plots.
 import { html, svg } from './dom.js';
+import { endedProblems, failedTransactions, openTransactions } from './journal.js';
 import { nodes } from './nodes.js';
 import {
-  age, badge, bytes, card, command, count, empty, failure, isComplete, muted, number, problemOf, reading, readings,
-  table, transaction,
+  age, badge, bytes, card, command, count, empty, failure, hasGroups, isComplete, muted, number, problemOf, reading,
+  readings, table, transaction,
 } from './parts.js';
 
 /** Every commit is prepared and in doubt for a moment. Listing those would only make the page flicker. */
@@ -25,9 +26,9 @@ function held(state) {
     }
     return [
       transaction(one.id),
-      badge(problemOf(state, [one.state.replace(' ', '-')])?.level ?? 'neutral', one.state),
+      [badge(problemOf(state, [one.state.replace(' ', '-')])?.level ?? 'neutral', one.state), muted(one.note)],
       age(one.ageMs),
-      [one.superior, muted(one.note)],
+      one.state === 'in doubt' && one.superior || '–',
       one.branches.map(name => html('p', {}, name.replace(/^server /, ''))),
       waiting.length > 0 ? waiting : muted('unknown'),
     ];
@@ -101,5 +102,7 @@ const further = ({ title, error, columns, rows }) => card(title, '',
   error ? failure(error) : rows.length === 0 ? empty('None.')
     : table(title, columns, rows.map(({ level, cells }) => [...cells.slice(0, -1), badge(level, cells.at(-1))])));
 
-export const sections = state =>
-  [held(state), nodes(state), state.tables.map(further), databases(state), groups(state), capacity(state)];
+export const sections = state => [
+  failedTransactions(state), openTransactions(state), held(state), endedProblems(state), nodes(state),
+  state.tables.map(further), databases(state), hasGroups(state) && groups(state), capacity(state),
+];

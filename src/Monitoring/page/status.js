@@ -1,7 +1,9 @@
 // The top of the page: is anything wrong, and what should be run first?
 import { html, svg } from './dom.js';
 import { membersError, membersOf } from './nodes.js';
-import { age, badge, command, count, isComplete, muted, number, problemOf, reading, readings } from './parts.js';
+import {
+  age, badge, command, count, hasGroups, isComplete, muted, number, problemOf, reading, readings, titleOf,
+} from './parts.js';
 
 const NAMES_SHOWN = 8;
 
@@ -29,14 +31,13 @@ export function summaryOf({ level, problems, node }) {
   return [level, new Intl.ListFormat('en').format(parts), 'The worst comes first, with the first command to run.'];
 }
 
-const titleOf = kind => (kind[0].toUpperCase() + kind.slice(1)).replaceAll('-', ' ').replace('Artemis', 'ARTEMIS');
-
 const problem = one => html('div', { class: 'problem', 'data-key': one.subject },
   badge(one.level, one.level),
   html('h2', {}, titleOf(one.kind), one.subject && `: ${one.subject}`,
     one.ageMs >= 0 && html('span', { class: 'muted' }, ` for ${age(one.ageMs)}`)),
   html('p', {}, one.cause),
-  command(one.command));
+  command(one.command),
+  muted(`What to do, and what not: docs/TROUBLESHOOTING.md#${one.kind}`));
 
 /** Problems of one kind are folded, so that fifty peers do not hide a full disk. */
 export const problemList = ({ problems }) => [...Map.groupBy(problems, one => one.kind)].map(([kind, all]) => {
@@ -56,16 +57,18 @@ export function tiles(state) {
   const share = flags => flags.length > 0 ? `${flags.filter(Boolean).length} of ${flags.length}`
     : isComplete(state) ? '–' : undefined;
   const shareOf = name => share(readings(state, name).map(one => one.value));
-  const inDoubt = reading(state, 'inDoubt');
-  const oldest = inDoubt ? `the oldest for ${age(reading(state, 'inDoubtAgeMs'))}` : 'transactions';
+  // Problems include the other replicas, and leave out the moment for which every commit is in doubt.
+  const total = (name, kind) => reading(state, name) === undefined ? undefined
+    : state.problems.filter(one => one.kind === kind).reduce((sum, one) => sum + one.count, 0);
   return [
-    tile('Open', reading(state, 'open'), 'at the manager'),
-    tile('In doubt', inDoubt, oldest, 'in-doubt'),
-    tile('Heuristic damage', reading(state, 'damaged'), 'transactions', 'heuristic-damage'),
+    state.journal ? tile('Open', state.journal.openTotal, 'in this process')
+      : tile('Open', reading(state, 'open'), 'at the manager'),
+    tile('In doubt', total('inDoubt', 'in-doubt'), 'for 10 s or more', 'in-doubt'),
+    tile('Heuristic damage', total('damaged', 'heuristic-damage'), 'transactions', 'heuristic-damage'),
     tile(state.replicas.length > 0 ? 'Replicas and nodes' : 'Nodes',
       membersError(state) ? undefined : share(membersOf(state).map(one => one.level === 'ok')),
       'up', 'peer-unreachable'),
     tile('Databases', shareOf('databaseUp'), 'responding', 'database-unreachable'),
-    tile('ARTEMIS groups', shareOf('groupProtected'), 'protected', 'artemis-unprotected'),
+    hasGroups(state) && tile('ARTEMIS groups', shareOf('groupProtected'), 'protected', 'artemis-unprotected'),
   ];
 }

@@ -1,7 +1,9 @@
 using Ccr.CcrManager;
+using Ccr.CcrManager.Health;
 using Ccr.Client.Watching;
 using Ccr.Monitoring;
 using Ccr.Protocol.Messages;
+using Ccr.Resources.Databases;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr;
@@ -18,6 +20,10 @@ internal sealed class ApplicationConsole(CcrRuntime runtime) : IConsoleSource
     public IEnumerable<Replica> Replicas => runtime.Parts.Manager?.Runner.Store is { } store
         ? store.Seen.Where(slot => slot.Status != SlotStatus.Free).Select(slot => Describe(slot, store))
         : [];
+
+    public TransactionJournal Journal => runtime.Parts.Health.Journal;
+
+    public IEnumerable<PastProblem> EndedProblems => runtime.Health.History.Ended;
 
     public static IConsoleSite Create(IServiceProvider services) => new ConsoleSite(
         new ApplicationConsole(services.GetRequiredService<CcrRuntime>()), SectionsOf(services),
@@ -36,6 +42,7 @@ internal sealed class ApplicationConsole(CcrRuntime runtime) : IConsoleSource
             : slot.Status == SlotStatus.Unfinished ? (HealthLevel.Warning, "waits for recovery")
             : slot.Status == SlotStatus.Overdue ? (HealthLevel.Warning, "no heartbeat")
             : (HealthLevel.Ok, slot.Tag == runtime.Setup.Recovery.SessionTag ? "run by this replica" : "alive");
-        return new Replica(slot.Node, slot.Tag, level, state);
+        ReplicaReport? report = runtime.Parts.Health.ReportOf(slot);
+        return new Replica(slot.Node, slot.Tag, level, state, report?.Host, report?.Version);
     }
 }

@@ -1,4 +1,3 @@
-using System.Data.Common;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -45,7 +44,8 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         }
 
         XaDatabase[] databases = [.. runtime.Setup.Databases.Values];
-        Task<string?[]> connecting = Task.WhenAll(databases.Select(one => WhyNotConnectedAsync(one, cancellation)));
+        Task<string?[]> connecting =
+            Task.WhenAll(databases.Select(one => ConnectionProbe.WhyNotAsync(one, cancellation)));
         Task oldLogs = parts.Manager?.OldLogs is { } old
             ? new AdoptionHealth(old).CheckAsync(findings, cancellation)
             : Task.CompletedTask;
@@ -61,6 +61,11 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             {
                 DatabaseHealth.AddUnreachable(own, databases[i].Name, cause);
             }
+        }
+
+        if (!parts.IsEmbedded)
+        {
+            parts.Health.Journal.Check(findings); // an embedded manager has it in its own report
         }
 
         findings.Include(own.ToReport());
@@ -148,32 +153,5 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             }
         })).ConfigureAwait(false);
         return findings.ToReport();
-    }
-
-    private static async Task<string?> WhyNotConnectedAsync(XaDatabase database, CancellationToken cancellation)
-    {
-        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        enough.CancelAfter(DatabaseLimits.Patience);
-        try
-        {
-            await ConnectAsync(database, enough.Token).WaitAsync(enough.Token).ConfigureAwait(false);
-            return null;
-        }
-        catch (Exception e) when (!cancellation.IsCancellationRequested)
-        {
-            return enough.IsCancellationRequested
-                ? $"The database {database.Name} does not answer in time."
-                : DatabaseHealth.NoAnswer(database.Name, $"{e.Message.TrimEnd('.')}.");
-        }
-    }
-
-    private static async Task ConnectAsync(XaDatabase database, CancellationToken cancellation)
-    {
-        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        DbConnection connection = await database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
-        await using (connection.ConfigureAwait(false))
-        {
-            await database.Dialect.RequirePrimaryAsync(connection, cancellation).ConfigureAwait(false);
-        }
     }
 }

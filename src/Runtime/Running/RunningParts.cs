@@ -36,6 +36,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
 
     public ManagerQueries Questions { get; private set; } = null!;
 
+    public ReplicaHealth Health { get; private set; } = null!;
+
     /// <summary>Null where the program serves nobody.</summary>
     public IAsyncDisposable? Service { get; private set; }
 
@@ -48,11 +50,13 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         if (setup.Settings.NodeFolder is { } node)
         {
             Layout = new NodeLayout(Path.GetFileName(node) == "manager.sock" ? Path.GetDirectoryName(node)! : node);
+            Health = Keep(new ReplicaHealth(setup, null));
             HostingLog.Store(setup.Logger, setup.Program, $"the node at {Layout.Root}", choice.Reason);
         }
         else
         {
             Manager = new ManagerHost(setup, lifetime);
+            Manager.Runner.ProgramHealth = Health = Keep(new ReplicaHealth(setup, Manager.Runner));
             await Manager.StartAsync(cancellation).ConfigureAwait(false);
             reached = [.. setup.Databases.Values.Select(one => CheckAsync(survey, one, cancellation))];
             await Task.WhenAll(reached).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Net;
 using Ccr.CcrManager;
+using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Client.Watching;
 using Ccr.Monitoring;
@@ -41,6 +42,8 @@ internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider
     public string Directory => Layout.Root;
 
     public IEnumerable<Replica> Replicas => [];
+
+    public IEnumerable<PastProblem> EndedProblems => _manager.Runtime?.Health.History.Ended ?? [];
 
     private NodeLayout Layout => new(_node.Data);
 

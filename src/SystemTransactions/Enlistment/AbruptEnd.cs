@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Watching;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -71,6 +72,12 @@ internal static class AbruptEnd
             DateTime now = owner.Options.Time.GetUtcNow().UtcDateTime;
             why = ErrorMessages.TimeOver(now - scope.Transaction.TransactionInformation.CreationTime);
             owner.Log($"{scope.Action.Id}: {why}");
+            if (scope.Action.State.Watch is { } watch)
+            {
+                watch.Note(new FailureReason(
+                    watch.Executing ?? watch.Connecting ?? watch.Calling ?? "", "Timeout",
+                    $"The transaction timed out while it waited for {watch.WaitsFor}."));
+            }
         }
 
         foreach (XaDatabase database in owner.Databases)

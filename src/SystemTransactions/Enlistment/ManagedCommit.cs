@@ -1,5 +1,6 @@
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Watching;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -112,6 +113,7 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
 
     private async Task UndoAsync(string why)
     {
+        scope.Action.State.Watch?.Note(new FailureReason("", "Rejected", why));
         try
         {
             await scope.Action.RollbackAsync().ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Watching;
 using Ccr.Resources.Xa;
 using DataIsolation = System.Data.IsolationLevel;
 
@@ -18,6 +19,7 @@ internal sealed class TransactionRun(
 
     private readonly long _began = Backoff.Time.GetTimestamp();
     private RunAttempt? _attempt;
+    private TransactionWatch? _watch;
     private bool _wasVictim;
 
     private bool HasTimeLeft => options.RetryTimeout == Timeout.InfiniteTimeSpan
@@ -29,6 +31,7 @@ internal sealed class TransactionRun(
         await RetryLoop.RunAsync(NextAsync, Backoff, cancellation).ConfigureAwait(false);
         if (_attempt!.Failure is { } failure)
         {
+            _watch?.GiveUp();
             ExceptionDispatchInfo.Throw(failure);
         }
     }
@@ -110,6 +113,8 @@ internal sealed class TransactionRun(
         {
             scope = await owner.BeginAwaitedAsync(transaction, options.IsolationLevel, cancellation)
                 .ConfigureAwait(false);
+            _watch = scope.Action.State.Watch;
+            _watch?.IsRetried = true;
             await WorkAsync(transaction, scope).ConfigureAwait(false);
             await CommitAsync(transaction, scope).ConfigureAwait(false);
             return false;

@@ -110,18 +110,31 @@ public sealed class ApplicationCertificate
         return now.Pinned is { } own ? [own] : [.. now.Authorities.Select(TlsFolder.Fingerprint)];
     }
 
-    /// <summary>When the current certificate expires.</summary>
-    internal DateTimeOffset End => Current.Shown.TargetCertificate.NotAfter.ToUniversalTime();
-
-    /// <summary>Short-lived certificates are renewed when a third of their time is left, so it warns later.</summary>
-    internal IEnumerable<string> Warnings(DateTimeOffset now)
+    /// <summary>The own certificate, its intermediates, and the trusted authorities.</summary>
+    internal List<(string Name, DateTimeOffset End, string? Warning)> Expiries(DateTimeOffset now)
     {
-        X509Certificate2 own = Current.Shown.TargetCertificate;
-        TimeSpan left = own.NotAfter.ToUniversalTime() - now.UtcDateTime;
-        return left < TransportLimits.CertificateEndsSoon && left < (own.NotAfter - own.NotBefore) / 6
-            ? [$"The certificate in {Directory} is valid until {own.NotAfter.ToUniversalTime():u}. Renew it."]
-            : [];
+        Loaded loaded = Current;
+        return
+        [
+            Expiry(Directory, loaded.Shown.TargetCertificate, $"The certificate in {Directory}"),
+            .. loaded.Authorities.Concat(loaded.Shown.IntermediateCertificates)
+                .Where(one => !one.Equals(loaded.Shown.TargetCertificate)).GroupBy(one => one.Subject)
+                .Select(same => Expiry(
+                    same.Key, same.MaxBy(one => one.NotAfter)!, $"The authority {same.Key} in {Directory}")),
+        ];
+
+        // Short-lived certificates are renewed when a third of their time is left, so it warns later.
+        (string, DateTimeOffset, string?) Expiry(string name, X509Certificate2 one, string what)
+        {
+            DateTime end = one.NotAfter.ToUniversalTime();
+            TimeSpan left = end - now.UtcDateTime;
+            bool isSoon = left < TransportLimits.CertificateEndsSoon && left < (one.NotAfter - one.NotBefore) / 6;
+            return (name, end, isSoon ? $"{what} is valid until {end:u}. Renew it." : null);
+        }
     }
+
+    internal IEnumerable<string> Warnings(DateTimeOffset now) =>
+        Expiries(now).Select(one => one.Warning).OfType<string>();
 
     private Loaded Load(Loaded? before)
     {

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Protocol.Names;
 
@@ -35,6 +36,30 @@ public static class CertificateEnds
         }
 
         return all;
+    }
+
+    /// <summary>The clients of the HTTP port. That port itself reports a file that cannot be read.</summary>
+    internal static IEnumerable<(string Name, DateTimeOffset End, string? Warning)> OfMonitors(
+        TlsFolder folder, DateTimeOffset now)
+    {
+        X509Certificate2Collection all = [];
+        string path = Path.Combine(folder.Root, "monitors.crt");
+        try
+        {
+            all.ImportFromPem(File.Exists(path) ? NodeFiles.ReadText(path) : "");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            return [];
+        }
+
+        return
+            from one in all
+            group one by one.Subject into same
+            let end = (DateTimeOffset)same.Max(one => one.NotAfter).ToUniversalTime()
+            select (same.Key, end, end - now < TransportLimits.CertificateEndsSoon
+                ? $"The certificate {same.Key} in {path} is valid until {end:u}. Replace or remove it."
+                : null);
     }
 
     private static (string, DateTimeOffset, string?) Of(X509Certificate2 one, DateTimeOffset now, string advice)

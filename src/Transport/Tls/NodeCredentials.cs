@@ -52,9 +52,7 @@ public sealed class NodeCredentials
     /// <summary>When each certificate expires, with a sentence if that is soon.</summary>
     /// <exception cref="IOException">One cannot be read.</exception>
     public IReadOnlyList<(string Name, DateTimeOffset End, string? Warning)> Expiries(DateTimeOffset now) =>
-        _application is null
-            ? CertificateEnds.Of(Folder, now)
-            : [(Directory, _application.End, _application.Warnings(now).FirstOrDefault())];
+        _application?.Expiries(now) ?? [.. CertificateEnds.Of(Folder, now), .. CertificateEnds.OfMonitors(Folder, now)];
 
     /// <summary>Settings for one handshake with whoever connects.</summary>
     internal SslServerAuthenticationOptions Accepting(PeerValidator judge) => _application?.Accepting(judge) ?? new()

@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using System.Net;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Watching;
 using Ccr.Http;
 using Ccr.Protocol.Messages;
 using Microsoft.AspNetCore.Builder;
@@ -46,6 +48,42 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
                 scope.Complete();
             }
         }
+    }
+
+    [Fact]
+    public async Task One_trace_has_the_steps_of_every_database_also_behind_a_service()
+    {
+        Db orders = await DatabaseAsync("orders"), bills = await DatabaseAsync("bills");
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing", .. bills.Settings]);
+        using IHost shop = await CallAsync(billing, orders.Settings);
+        using HttpClient http = ClientOf(shop, billing);
+        using Activity request = new Activity("request").Start();
+
+        await SellAsync(shop, http);
+
+        Activity[] Steps() => [.. Seen.Spans.Where(
+            span => span.OperationName == "ccr.branch" && span.TraceId == request.TraceId)];
+        await Until.TrueAsync(() => Steps().Length == 4, "all steps are in the trace");
+        Assert.Equal(
+            ["Commit: bills", "Commit: orders", "Prepare", "Prepare: orders"],
+            Steps().Select(span => span.DisplayName).Order(StringComparer.Ordinal));
+        Activity commit = Seen.Spans.Single(span => span.OperationName == "ccr.commit");
+        Assert.Equal(2, Steps().Count(span => span.ParentSpanId == commit.SpanId));
+        Assert.Equal(2, Steps().Count(span => span.GetTagItem("ccr.action.id") is string));
+    }
+
+    [Fact]
+    public async Task A_service_that_is_gone_is_the_reason_of_the_callers_failure()
+    {
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing"]);
+        using IHost shop = await CallAsync(billing, (await DatabaseAsync("orders")).Settings);
+        using HttpClient http = ClientOf(shop, billing);
+        await billing.StopAsync();
+
+        await Assert.ThrowsAnyAsync<Exception>(() => SellAsync(shop, http));
+
+        TransactionJournal journal = shop.Services.GetRequiredService<CcrRuntime>().Parts.Health.Journal;
+        await Until.TrueAsync(() => journal.Failures is [{ Reason.Subject: "billing" }], "the failure is listed");
     }
 
     [Fact]
@@ -126,6 +164,14 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
             using HttpResponseMessage answer = await http.SendAsync(call);
             return await answer.Content.ReadAsStringAsync();
         }
+    }
+
+    private static async Task SellAsync(IHost shop, HttpClient http)
+    {
+        using TransactionScope scope = Scope();
+        await InsertAsync(await shop.Services.GetRequiredService<CcrRuntime>().OpenAsync("orders"), 1);
+        using HttpResponseMessage answer = await http.PostAsync("/api/bill/1", null);
+        scope.Complete();
     }
 
     private static HttpClient ClientOf(IHost caller, WebApplication service)

@@ -133,6 +133,7 @@ public sealed class ApplicationTests : IDisposable
         await browser.InspectAsync("application-chart");
         await browser.Page.Keyboard.PressAsync("Escape");
         await AssertExportsAsync(first);
+        await ShowFailuresAsync(first, browser);
 
         await server.ExecuteAsync($"BEGIN; INSERT INTO sales VALUES (0); PREPARE TRANSACTION '{Markup}'", "stock");
         await using NpgsqlDataSource reports = NpgsqlDataSource.Create(
@@ -156,10 +157,24 @@ public sealed class ApplicationTests : IDisposable
         await browser.InspectAsync("databases-down");
         Assert.DoesNotContain("s3cret", await TestNode.Http.GetStringAsync(first.Urls.Single() + "/ccr/api/state"));
         await server.StartAsync();
+        await browser.ShowsAsync(Browser.Section("Problems that have ended"), "Store unreachable");
         await first.StopAsync();
     }
 
     public void Dispose() => _scratch.Delete(recursive: true);
+
+    private static async Task ShowFailuresAsync(WebApplication app, Browser browser)
+    {
+        await using AtomicAction open = await app.Services.GetRequiredService<CcrRuntime>().BeginAsync();
+        Assert.Equal(HttpStatusCode.InternalServerError, await StatusAsync(app, "/sales/1"));
+
+        await browser.ShowsAsync(Browser.Section("Failed transactions"), "stock", Markup, "/sales/{id}");
+        await browser.ShowsAsync(Browser.Section("Open transactions"), $"{open.Id}", "the application");
+        await browser.ShowsAsync(".network tbody tr:nth-child(2)", "shop-r2", Environment.MachineName);
+        await browser.Page.SetViewportAsync(new() { Width = 375, Height = 740 });
+        await browser.InspectAsync("failures-narrow");
+        await browser.Page.SetViewportAsync(new() { Width = 1360, Height = 900 });
+    }
 
     /// <summary>OpenTelemetry's exporter must arrive at the names that a node serves, once for each replica.</summary>
     private static Task AssertExportsAsync(WebApplication app) => Eventually.PassesAsync(async () =>
@@ -178,6 +193,12 @@ public sealed class ApplicationTests : IDisposable
         WebApplication app = Build("Development", ccr => Array.ForEach(
             Databases, name => ccr.AddPostgreSql(name, server.ConnectionString(name) + ";Password=s3cret")));
         app.MapCcrConsole();
+        app.MapGet("/sales/{id}", (CcrRuntime ccr) => ccr.RunAsync(async stop =>
+        {
+            await using DbCommand wrong = (await ccr.OpenAsync("stock", stop)).CreateCommand();
+            wrong.CommandText = $"SELECT '{Markup}'::int";
+            await wrong.ExecuteNonQueryAsync(stop);
+        }));
         app.MapPrometheusScrapingEndpoint();
         await app.StartAsync();
         return app;

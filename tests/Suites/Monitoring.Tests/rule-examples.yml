@@ -31,3 +31,43 @@ tests:
           - { labels: '{alertname="CcrCheckFailed",instance="unchecked",severity="warning"}', value: 1 }
           - { labels: '{alertname="CcrManyRollbacks",instance="failing",severity="warning"}', value: 1 }
           - { labels: '{alertname="CcrManyRollbacks",instance="node",severity="warning"}', value: 1 }
+  # One cause is one alert, and the last replica is missed. A quiet hour and wanted rollbacks raise none.
+  - interval: 1m
+    input_series:
+      - series: >-
+          ccr_problems{job="a",instance="1",ccr_node="bills-r1",ccr_kind="in-doubt",ccr_severity="critical"}
+        values: 1x20
+      - series: >-
+          ccr_problems{job="a",instance="2",ccr_node="bills-r2",ccr_kind="in-doubt",ccr_severity="warning"}
+        values: 1x20
+      - series: >-
+          ccr_problems{job="a",instance="2",ccr_node="bills-r2",ccr_kind="prepared-branches",ccr_severity="critical"}
+        values: 1x20
+      - series: >-
+          ccr_problems{job="a",instance="3",ccr_node="shop-r1",ccr_kind="in-doubt",ccr_severity="critical"}
+        values: 0x5 stale
+      - series: >-
+          ccr_problems{job="a",instance="4",ccr_node="moved-r1",ccr_kind="in-doubt",ccr_severity="critical"}
+        values: 0x5 stale
+      - series: >-
+          ccr_problems{job="a",instance="5",ccr_node="moved-r2",ccr_kind="in-doubt",ccr_severity="critical"}
+        values: _x5 0x15
+      - series: >-
+          ccr_problems{job="a",instance="6",ccr_node="sales-r1",ccr_kind="transactions-failing",ccr_severity="warning"}
+        values: 1x20
+      - series: >-
+          ccr_problems{job="a",instance="7",ccr_node="sales-r2",ccr_kind="transactions-failing",ccr_severity="critical"}
+        values: 1x20
+      - series: >-
+          ccr_problems{job="a",instance="8",ccr_node="quotes-r1",ccr_kind="transactions-failing",ccr_severity="warning"}
+        values: 0x20
+      - { series: 'ccr_action_duration_seconds_count{job="a",instance="8",ccr_outcome="rolled_back"}', values: 0+9x20 }
+      - series: ccr_action_duration_seconds_count{instance="quiet",ccr_outcome="rolled_back"}
+        values: 0x2 1x3 2x3 3x3 4x3 5x2
+    promql_expr_test:
+      - expr: count by (alertname, ccr_node, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="CcrInDoubt",ccr_node="bills",severity="critical"}', value: 1 }
+          - { labels: '{alertname="CcrApplicationDown",ccr_node="shop",severity="critical"}', value: 1 }
+          - { labels: '{alertname="CcrTransactionsFailing",ccr_node="sales",severity="critical"}', value: 1 }

@@ -1,5 +1,6 @@
 using Ccr.CcrManager;
 using Ccr.Protocol;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -10,6 +11,9 @@ internal class LogGuard(ManagerSurroundings? manager) : IAsyncDisposable
 {
     /// <summary>True when it has stopped the manager for good.</summary>
     public virtual bool HasFoundCopy => false;
+
+    /// <inheritdoc cref="ILogHome.Owners"/>
+    public IEnumerable<ManagerIdentity> OtherOwners => manager?.Home.Owners ?? [];
 
     /// <summary>Checks all databases that can be reached. No transaction of this start may have begun.</summary>
     public virtual Task StartAsync(IReadOnlyList<DatabaseDefinition> all, CancellationToken cancel) =>

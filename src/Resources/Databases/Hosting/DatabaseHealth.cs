@@ -15,6 +15,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
     public const string NotServed = "The manager does not serve it.";
 
     private readonly ConditionalWeakTable<DatabaseServer, Probe<IReadOnlyList<PreparedBranch>>> _probes = [];
+    private readonly ConditionalWeakTable<DatabaseServer, ForeignBranchWatch> _foreign = [];
 
     /// <summary>Records a database that cannot be read.</summary>
     public static void AddUnreachable(HealthFindings findings, string name, string cause)
@@ -66,6 +67,11 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         }
 
         Report(findings, name, server.Worker.Ages.Look(shown, parts.NowMs));
+        if (!isAdopted && shown.Any(ForeignBranchWatch.IsOld))
+        {
+            IReadOnlyList<OrphanDetails> locks = await server.Database.OrphansAsync(cancel).ConfigureAwait(false);
+            _foreign.GetOrCreateValue(server).Report(findings, name, shown, locks, parts.NowMs);
+        }
     }
 
     private void Report(HealthFindings findings, string name, List<AgedBranch> all)
@@ -74,8 +80,16 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         List<AgedBranch> old = all.FindAll(one => one.AgeMs >= HealthLimits.PreparedMs && (one.IsOwn || !isAdopted));
         AddPrepared(
             findings, name, [.. all.Where(one => one.IsOwn).Select(one => one.AgeMs)],
-            old.ToLookup(one => one.IsOwn, one => (one.Branch.NativeName, one.AgeMs, Why(one.Branch, one.IsOwn))));
+            old.Select(one => (Aged: one, Replica: one.IsOwn ? null : ReplicaOf(one.Branch))).ToLookup(
+                one => one.Aged.IsOwn || one.Replica is not null,
+                one => (one.Aged.Branch.NativeName, one.Aged.AgeMs, one.Replica is { } replica
+                    ? $"It belongs to {replica}, whose replica is alive."
+                    : Why(one.Aged.Branch, one.Aged.IsOwn))));
     }
+
+    /// <summary>The other slot of this application that has the branch, if that slot has an owner.</summary>
+    private string? ReplicaOf(PreparedBranch branch) => databases.Guard.OtherOwners
+        .FirstOrDefault(owner => StoreBranches.EpochOf(branch, owner.Log) <= owner.Epoch)?.Node.Value;
 
     private static string Why(PreparedBranch branch, bool isOwn) =>
         !isOwn ? $"Only the manager of its own log{(branch.Managed is { } name ? $", {name.Manager}," : "")} ends it."

@@ -91,8 +91,11 @@ internal sealed class SlotTable(
     public bool TryConfirm(string node, long mark, CancellationToken cancel) =>
         Update($"mark = {mark}", Is(node, mark), cancel);
 
-    public void Release(string node, long mark, string status, CancellationToken cancel) =>
-        Update($"status = '{status}'", Is(node, mark), cancel);
+    /// <summary>A state that is not null replaces that of the slot.</summary>
+    public void Release(string node, long mark, string status, CancellationToken cancel, string? state = null) =>
+        Update(
+            $"status = '{status}'" + (state is null ? "" : $", state = {StoreSql.StateParameter}"), Is(node, mark),
+            cancel, state);
 
     /// <summary>Keeps everybody from recovering a slot. False when the row has another mark.</summary>
     public bool TryDistrust(string node, long mark, string why, CancellationToken cancel) =>

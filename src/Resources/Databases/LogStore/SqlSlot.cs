@@ -28,6 +28,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         (_store, _taken, _directory) = (store, taken, store.DirectoryOf(isOwn));
         (_position, _stored, _numbered, _beat) = (taken.Position, taken.Position, taken.Position, taken.Beat);
         _state = new ConcurrentDictionary<string, string>(taken.State, StringComparer.Ordinal);
+        _state[ReplicaReport.StateName] = Convert.ToBase64String(ReplicaReport.Own(store.Table.Tag, []).Encode());
     }
 
     public long Mark => _taken.Mark;
@@ -181,7 +182,10 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
                 _store.Heartbeat.SawOldCopy($"it knows nothing of the owner that prepared the branch {branch}");
             }
 
-            _store.Table.Release(Node, Mark, isFree ? SlotRow.Free : SlotRow.Unfinished, _closing.Token);
+            _state.TryRemove(ReplicaReport.StateName, out _); // a free slot has no owner to report on
+            _store.Table.Release(
+                Node, Mark, isFree ? SlotRow.Free : SlotRow.Unfinished, _closing.Token,
+                isFree ? SlotRow.TextOf(_state.ToArray()) : null);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

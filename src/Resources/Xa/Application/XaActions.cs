@@ -38,8 +38,23 @@ public static class XaActions
         return ((XaBranch)await action.FindOrAddAsync(database.Name, BeginAsync, cancellation).ConfigureAwait(false))
             .Connection;
 
-        async ValueTask<IApplicationBranch> BeginAsync(CancellationToken stop) =>
-            await XaActions.BeginAsync(action, database, options, stop).ConfigureAwait(false);
+        async ValueTask<IApplicationBranch> BeginAsync(CancellationToken stop)
+        {
+            action.State.Watch?.Connecting = database.Name;
+            try
+            {
+                return await XaActions.BeginAsync(action, database, options, stop).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                action.State.Watch?.Note(database.Name, e);
+                throw;
+            }
+            finally
+            {
+                action.State.Watch?.Connecting = null;
+            }
+        }
     }
 
     /// <summary>Returns a connection that takes part in a Server's branch of its caller's transaction.</summary>

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -12,6 +13,8 @@ public sealed partial class XaBranch
     private static readonly Refusal LostBefore = new(RefusalCode.AssociationLost,
         "The connection was lost or closed before the branch was prepared or committed, so nothing was committed: "
         + "retry as a new transaction.");
+
+    internal TransactionWatch? Watch => Action?.State.Watch;
 
     /// <inheritdoc/>
     public ValueTask AbandonAsync() => ReleaseAsync();
@@ -25,6 +28,7 @@ public sealed partial class XaBranch
     /// <summary>What is thrown in the place of a statement's error; null: that error.</summary>
     internal XaSessionEndedException? Explain(Exception error)
     {
+        Watch?.Note(Database, error);
         Action?.HadConflict |= TransientErrors.IsConflict(error);
         Context?.HadConflict |= TransientErrors.IsConflict(error);
         if (NeedsSerializationAdvice)

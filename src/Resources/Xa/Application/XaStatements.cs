@@ -217,6 +217,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     {
         _atWork = statement;
         _count++;
+        branch?.Watch?.Executing = database;
         Interlocked.MemoryBarrier(); // either the branch sees it here, or it sees the branch's end
         branch?.ThrowUnlessActive();
         if (HasOpenReader)
@@ -246,6 +247,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private void End()
     {
         _atWork = null;
+        branch?.Watch?.Executing = null;
         _free.Release();
     }
 

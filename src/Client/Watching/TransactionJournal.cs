@@ -1,0 +1,123 @@
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Client.Watching;
+
+/// <summary>A transaction that did not commit, although the program did not ask for that.</summary>
+internal sealed record FailedTransaction(
+    AtomicActionId? Id, DateTimeOffset At, long Second, string? Route, string? TraceId, FailureReason Reason);
+
+/// <summary>
+/// An application's open transactions, its last failures, and whether those are a problem. Its memory is bounded.
+/// </summary>
+internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route = null)
+{
+    public const int FailuresKept = 50;
+
+    private const int OpenMax = 10_000;
+
+    /// <summary>So many failures are a problem, if they are a quarter of the window's transactions.</summary>
+    private const int FailuresMin = 5, WindowSeconds = 20;
+
+    /// <summary>Slow traffic never fills the window. There they count if no commit came between them.</summary>
+    private const int RunSeconds = 180, QuietSeconds = 45;
+
+    private readonly Lock _lock = new();
+    private readonly long _startedAt = time.GetTimestamp();
+    private readonly HashSet<TransactionWatch> _open = [];
+    private readonly Queue<FailedTransaction> _failures = [];
+    private readonly (long Second, long Committed, long Failed)[] _seconds = new (long, long, long)[WindowSeconds];
+    private long _failedInRow;
+
+    public TimeProvider Time => time;
+
+    /// <summary>The latest first.</summary>
+    public FailedTransaction[] Failures
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return [.. _failures.Reverse()];
+            }
+        }
+    }
+
+    public TransactionWatch[] Open
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return [.. _open];
+            }
+        }
+    }
+
+    private long Now => (long)time.GetElapsedTime(_startedAt).TotalSeconds;
+
+    public TransactionWatch Begin(AtomicActionId? id)
+    {
+        TransactionWatch watch = new(this, id, route?.Invoke());
+        lock (_lock)
+        {
+            _ = _open.Count < OpenMax && _open.Add(watch); // a program may abandon transactions
+        }
+
+        return watch;
+    }
+
+    public void End(TransactionWatch watch, bool isCommitted, FailureReason? failure)
+    {
+        lock (_lock)
+        {
+            _open.Remove(watch);
+            long now = Now;
+            ref (long Second, long Committed, long Failed) second = ref _seconds[now % WindowSeconds];
+            second = second.Second == now ? second : (now, 0, 0);
+            if (isCommitted)
+            {
+                (second.Committed, _failedInRow) = (second.Committed + 1, 0);
+            }
+            else if (failure is not null)
+            {
+                (second.Failed, _failedInRow) = (second.Failed + 1, _failedInRow + 1);
+                _ = _failures.Count == FailuresKept && _failures.TryDequeue(out _);
+                _failures.Enqueue(new(watch.Id, time.GetUtcNow(), now, watch.Route, watch.TraceId, failure));
+            }
+        }
+    }
+
+    public void Check(HealthFindings findings)
+    {
+        lock (_lock)
+        {
+            long now = Now, since = now - WindowSeconds;
+            long failed = _seconds.Where(one => one.Second > since).Sum(one => one.Failed);
+            long all = failed + _seconds.Where(one => one.Second > since).Sum(one => one.Committed);
+            FailedTransaction[] run = [.. _failures.TakeLast((int)Math.Min(_failedInRow, FailuresKept))
+                .Where(one => one.Second > now - RunSeconds)];
+            if (failed >= FailuresMin && 4 * failed >= all)
+            {
+                Add(findings, _failures.Where(one => one.Second > since), run.Length >= FailuresMin,
+                    $"{failed} of {all} transactions have failed in the last {WindowSeconds} s.");
+            }
+            else if (run.Length >= FailuresMin && run[^1].Second > now - QuietSeconds)
+            {
+                Add(findings, run, isCritical: true, $"The last {_failedInRow} transactions have failed.");
+            }
+        }
+    }
+
+    private static void Add(
+        HealthFindings findings, IEnumerable<FailedTransaction> failures, bool isCritical, string howMany)
+    {
+        FailureReason reason = failures.Select(one => one.Reason).GroupBy(one => (one.Subject, one.Code))
+            .MaxBy(same => same.Count())!.Last();
+        findings.Add(new HealthProblem(
+            ProblemKinds.TransactionsFailing, isCritical ? HealthLevel.Critical : HealthLevel.Warning, reason.Subject,
+            $"{howMany} The most frequent reason{(reason.Subject.Length > 0 ? $" is at {reason.Subject}" : "")}: "
+            + $"{reason.Text.ReplaceLineEndings(" ").TrimEnd('.', ' ')}.",
+            ""));
+    }
+}

@@ -1,0 +1,115 @@
+using System.Data.Common;
+using System.Diagnostics;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Client.Watching;
+
+/// <summary>Why a transaction failed.</summary>
+/// <param name="Subject">The database or service, or empty.</param>
+/// <param name="Code">The same for failures of one kind, whose texts may differ.</param>
+/// <param name="Text">The message.</param>
+internal sealed record FailureReason(string Subject, string Code, string Text)
+{
+    private const int TextMax = 400;
+
+    public string Text { get; } = Text.Length <= TextMax ? Text : string.Concat(Text.AsSpan(0, TextMax), "...");
+
+    /// <summary>A database's refusal begins with its name and a colon.</summary>
+    public static FailureReason Of(Refusal why, string? subject = null) => new(
+        subject ?? (why.Text.Split(' ', 2)[0] is [.. var name, ':'] ? name : ""), $"{why.Code}", why.Text);
+}
+
+/// <summary>
+/// What the <see cref="TransactionJournal"/> knows of an open transaction. A scope that an exception leaves is rolled
+/// back as if the program had asked for it. So errors are noted where they pass through Ccr.
+/// </summary>
+internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionId? id, string? route)
+{
+    private readonly Activity? _trace = Activity.Current;
+    private FailureReason? _error;
+    private volatile FailureReason? _conflict;
+    private int _isEnded;
+
+    /// <summary>Null if it could not be begun.</summary>
+    public AtomicActionId? Id => id;
+
+    public string? Route => route;
+
+    public string? TraceId => _trace is { IdFormat: ActivityIdFormat.W3C } ? _trace.TraceId.ToHexString() : null;
+
+    public long BeganAt { get; } = journal.Time.GetTimestamp();
+
+    /// <summary>After a conflict the work is run again, so only <see cref="GiveUp"/> makes that a failure.</summary>
+    public bool IsRetried { get; set; }
+
+    /// <summary>The database that it is connecting to.</summary>
+    public string? Connecting { get; set; }
+
+    /// <summary>The database in which a statement runs.</summary>
+    public string? Executing { get; set; }
+
+    /// <summary>The service that it is calling.</summary>
+    public string? Calling { get; set; }
+
+    public bool IsCommitting { get; set; }
+
+    public string WaitsFor => IsCommitting ? "its commit"
+        : Executing is { } database ? $"a statement in {database}"
+        : Connecting is { } pool ? $"a connection to {pool}"
+        : Calling is { } service ? $"the service {service}"
+        : "the application";
+
+    /// <summary>The first error counts, because later ones are usually its consequences.</summary>
+    public void Note(FailureReason reason) => Interlocked.CompareExchange(ref _error, reason, null);
+
+    public void Note(string subject, Exception error)
+    {
+        if (error is not CcrManagerLostException) // that is a problem of its own
+        {
+            string code = TransientErrors.IsConflict(error) ? nameof(RefusalCode.Deadlock)
+                : (error as DbException)?.SqlState ?? (error as CcrRefusedException)?.Refusal.Code.ToString()
+                    ?? error.GetType().Name;
+            string text = error.InnerException is TimeoutException { Message: var late } && late != error.Message
+                ? $"{error.Message.TrimEnd('.')}: {late}"
+                : error.Message;
+            Note(new FailureReason(subject, code, text));
+        }
+    }
+
+    /// <summary>Only the first call counts.</summary>
+    /// <param name="outcome">Null if it is unknown.</param>
+    /// <param name="earlier">Why it could not commit before its end was asked for.</param>
+    public void End(CcrOutcome? outcome, Refusal? earlier = null)
+    {
+        if (Interlocked.Exchange(ref _isEnded, 1) != 0)
+        {
+            return;
+        }
+
+        FailureReason? failure = outcome?.Refusal switch
+        {
+            null when outcome is null => new FailureReason("", "Unknown", "The outcome of the commit is unknown."),
+            null => null,
+            { Code: not RefusalCode.Asked } why => _error?.Text == why.Text ? _error : FailureReason.Of(why),
+            _ when earlier is { Code: RefusalCode.Deadlock } => FailureReason.Of(earlier, _error?.Subject),
+            _ => _error ?? (earlier is { Code: not RefusalCode.Asked } ? FailureReason.Of(earlier) : null),
+        };
+        if (IsRetried && failure is not null && nameof(RefusalCode.Deadlock) is var conflict
+            && (failure.Code == conflict || _error?.Code == conflict))
+        {
+            (_conflict, failure) = (failure, null);
+        }
+
+        journal.End(this, outcome is { IsCommitted: true }, failure);
+    }
+
+    /// <summary>This was the last attempt.</summary>
+    public void GiveUp()
+    {
+        if (_conflict is { } conflict)
+        {
+            journal.End(this, isCommitted: false, conflict);
+        }
+    }
+}

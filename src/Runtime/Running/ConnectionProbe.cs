@@ -1,0 +1,65 @@
+using System.Data.Common;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr;
+
+/// <summary>Asks whether the application can connect to a database. A full pool is not the database's fault.</summary>
+internal static class ConnectionProbe
+{
+    private static readonly TimeSpan PoolWait = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Null when it can; otherwise the reason.</summary>
+    public static async Task<string?> WhyNotAsync(XaDatabase database, CancellationToken cancellation)
+    {
+        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        enough.CancelAfter(DatabaseLimits.Patience);
+        try
+        {
+            Task<string?> pooled = TryAsync(database, database.Pool.Driver.OpenAsync, enough.Token);
+            if (await Task.WhenAny(pooled, Task.Delay(PoolWait, enough.Token)).ConfigureAwait(false) != pooled)
+            {
+                // The pool may only be slow to connect, so its attempt goes on.
+                Task<string?> unpooled = TryAsync(database, database.Pool.Driver.OpenUnpooledAsync, enough.Token);
+                if (await Task.WhenAny(pooled, unpooled).Unwrap().ConfigureAwait(false) is null)
+                {
+                    return null;
+                }
+            }
+
+            string? why = await pooled.ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            return why;
+        }
+        finally
+        {
+            await enough.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
+    private static async Task<string?> TryAsync(
+        XaDatabase database, Func<CancellationToken, ValueTask<DbConnection>> open, CancellationToken enough)
+    {
+        try
+        {
+            await ConnectAsync().WaitAsync(enough).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception e)
+        {
+            return enough.IsCancellationRequested
+                ? $"The database {database.Name} does not answer in time."
+                : DatabaseHealth.NoAnswer(database.Name, $"{e.Message.TrimEnd('.')}.");
+        }
+
+        async Task ConnectAsync()
+        {
+            using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
+            DbConnection connection = await open(enough).ConfigureAwait(false);
+            await using (connection.ConfigureAwait(false))
+            {
+                await database.Dialect.RequirePrimaryAsync(connection, enough).ConfigureAwait(false);
+            }
+        }
+    }
+}

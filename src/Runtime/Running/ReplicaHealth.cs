@@ -1,0 +1,126 @@
+using Ccr.CcrManager;
+using Ccr.CcrManager.Health;
+using Ccr.Client;
+using Ccr.Client.Watching;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Databases;
+
+namespace Ccr;
+
+/// <summary>
+/// The problems of the application's transactions: those of this process, and those that the other replicas have
+/// written to the log store (ADR 0033). It looks at its own on a timer, and writes them when they change.
+/// </summary>
+internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealthSource, IAsyncDisposable
+{
+    private const int RewriteMs = 30_000;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Probe<Dictionary<string, ReplicaReport>> _probe =
+        new(DatabaseLimits.Patience, TimeProvider.System);
+
+    private volatile Dictionary<string, ReplicaReport> _others = [];
+    private long _writtenAtMs;
+
+    public TransactionJournal Journal { get; } = new(
+        TimeProvider.System, setup.Container is { } container ? OptionalHttp.Support?.RouteOf(container) : null);
+
+    public string Subject => "the other replicas";
+
+    /// <summary>What the owner of a slot had written at the last check, or null.</summary>
+    public ReplicaReport? ReportOf(SlotEntry slot) => slot.Tag == setup.Recovery.SessionTag
+        ? ReplicaReport.Own(slot.Tag, [])
+        : _others.Values.FirstOrDefault(one => one.Tag == slot.Tag);
+
+    public void Start(ProblemHistory history) => _ = WatchAsync(history, _stopping.Token);
+
+    public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
+    {
+        Journal.Check(findings);
+        if (runner is not { Own.Slot: SharedSlot own, Store: { Heartbeat.Failure: null } store })
+        {
+            return; // there is no store, or that is the problem
+        }
+
+        SlotEntry[] owners = [.. store.Seen.Where(one => one is { IsTrusted: true, Status: SlotStatus.Taken }
+            && one.Tag != setup.Recovery.SessionTag)];
+        _others = owners.Length == 0 ? [] : await _probe
+            .AskAsync(stop => Task.Run(() => Read(own, owners), stop), cancellation).ConfigureAwait(false);
+        string command = store is SqlSlotStore ? "ccrctl list --held --store CONNECTION-STRING" : "";
+        foreach (HealthProblem problem in _others.SelectMany(one => one.Value.ProblemsAt(one.Key)))
+        {
+            findings.Add(problem with { Command = problem.Kind == ProblemKinds.TransactionsFailing ? "" : command });
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        _stopping.Dispose();
+    }
+
+    private static Dictionary<string, ReplicaReport> Read(SharedSlot own, SlotEntry[] owners) => (
+        from slot in owners
+        let report = ReplicaReport.Decode(own.ReadStateOf(slot.Identity.Node, ReplicaReport.StateName), slot.Tag)
+        where report is not null
+        select KeyValuePair.Create(slot.Node, report)).ToDictionary();
+
+    private async Task WatchAsync(ProblemHistory history, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                await Task.Delay(Interval, stop).ConfigureAwait(false);
+                SlotManager? own = runner?.Own;
+                HealthProblem[] problems = await OwnProblemsAsync(own, stop).ConfigureAwait(false);
+                history.Observe(
+                    problems,
+                    one => ProblemKinds.IsOfTransactions(one.Kind) && one.Node == (own?.Slot.Node ?? setup.Program));
+                if (own?.Slot is SharedSlot slot && runner!.Store!.Heartbeat?.Failure is null)
+                {
+                    Publish(slot, problems);
+                }
+            }
+            catch (Exception)
+            {
+                // The manager has ended, or has lost its slot. The health report says that.
+            }
+        }
+    }
+
+    private async Task<HealthProblem[]> OwnProblemsAsync(SlotManager? own, CancellationToken stop)
+    {
+        HealthFindings all = new(own?.Slot.Node ?? setup.Program, null);
+        Journal.Check(all);
+        foreach (SlotManager manager in own is null ? [] : (SlotManager[])[own, .. runner!.Adoption?.Adopted ?? []])
+        {
+            HealthFindings findings = new(manager.Slot.Node, null);
+            await manager.Runtime.TransactionHealth.CheckAsync(findings, stop).ConfigureAwait(false);
+            all.Include(findings.ToReport());
+        }
+
+        // A manager that does not answer has not shown that its problems are over.
+        return all.ToReport().Problems is var problems && problems.All(one => ProblemKinds.IsOfTransactions(one.Kind))
+            ? [.. problems]
+            : throw new IOException("A manager does not answer.");
+    }
+
+    /// <summary>Each write is a snapshot of the log, so a mere change of wording can wait.</summary>
+    private void Publish(SharedSlot slot, HealthProblem[] problems)
+    {
+        ReplicaReport report = ReplicaReport.Own(setup.Recovery.SessionTag, problems);
+        IReadOnlyList<HealthProblem> written =
+            ReplicaReport.Decode(slot.Read(ReplicaReport.StateName), report.Tag)?.Problems ?? [];
+        bool isDue = Environment.TickCount64 - _writtenAtMs >= RewriteMs;
+        if (!written.Select(Key).SequenceEqual(problems.Select(Key)))
+        {
+            slot.Write(ReplicaReport.StateName, report.Encode());
+            _writtenAtMs = Environment.TickCount64;
+        }
+
+        (string, HealthLevel, string) Key(HealthProblem one) => (one.Kind, one.Level, isDue ? one.Cause : one.Node);
+    }
+}
