@@ -59,6 +59,7 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
     {
         RetryTracker.AddTo(services);
         services.AddScoped<ContextConnection>();
+        services.AddScoped<IResettableService>(static context => context.GetRequiredService<ContextConnection>());
         Wrap<IInterceptors>(services, static (context, interceptors) => new ContextInterceptors(context, interceptors));
         Wrap<IRelationalConnection>(services, static (context, connection) =>
             context.GetRequiredService<ContextConnection>().Attach(connection));

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using System.Reflection;
 using System.Transactions;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
@@ -14,12 +15,20 @@ namespace Ccr.EntityFrameworkCore;
 /// Chooses the connection of one context. The last choice wins, as in EF Core. If it names a database of Ccr, the
 /// context gets a joining connection. Otherwise it keeps the provider's (docs/adr/0018).
 /// </summary>
-internal sealed class ContextConnection(IServiceProvider context, IDbContextOptions options) : DbConnectionInterceptor
+internal sealed class ContextConnection(IServiceProvider context, IDbContextOptions options)
+    : DbConnectionInterceptor, IResettableService
 {
+    private const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
+
+    private static readonly FieldInfo? OpenedCount = typeof(RelationalConnection).GetField("_openedCount", Private);
+    private static readonly FieldInfo? IsOpenedByContext =
+        typeof(RelationalConnection).GetField("_openedInternally", Private);
+
     private readonly CcrOptionsExtension _ccr = options.FindExtension<CcrOptionsExtension>()!;
     private readonly RelationalOptionsExtension _provider = RelationalOptionsExtension.Extract(options);
     private IRelationalConnection? _connection;
     private DbDataSource? _laterSource;
+    private JoiningConnection? _joining;
 
     /// <summary>True if the provider was given a connection string, a connection or a source after UseCcr.</summary>
     public bool HasLaterChoice => _provider.Connection != _ccr.Placeholder || SourceIn(_provider) is not null;
@@ -113,6 +122,16 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         DbConnection connection, ConnectionEventData eventData, InterceptionResult result,
         CancellationToken cancellationToken = default) => new(ConnectionOpening(connection, eventData, result));
 
+    /// <summary>The context returns to its pool.</summary>
+    public void ResetState() => _joining?.ForgetSettings();
+
+    /// <inheritdoc/>
+    public Task ResetStateAsync(CancellationToken cancellationToken = default)
+    {
+        ResetState();
+        return Task.CompletedTask;
+    }
+
     private JoiningDataSource? ChosenBy(IRelationalConnection connection)
     {
         _laterSource = SourceIn(_provider);
@@ -124,7 +143,11 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     }
 
     private JoiningConnection Create() =>
-        JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OpensUnmanaged);
+        _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OpensUnmanaged, IsKeptOpen);
+
+    /// <summary>EF Core has no event for CloseConnection on a connection that its transaction has closed.</summary>
+    private bool IsKeptOpen() => _connection is RelationalConnection
+        && IsOpenedByContext?.GetValue(_connection) is true && OpenedCount?.GetValue(_connection) is > 0;
 
     private bool IsDrivers(DbConnection connection) => connection.GetType().Assembly == Home.Driver.GetType().Assembly;
 

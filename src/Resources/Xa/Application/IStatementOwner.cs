@@ -18,6 +18,14 @@ internal interface IStatementOwner
     /// <summary>Its settings in the branch that it has joined; null for the branch's own connection.</summary>
     ConnectionSettings? Settings => null;
 
+    /// <summary>The settings that follow it into another session; null if it has only one.</summary>
+    LastingSettings? Lasting => null;
+
+    /// <summary>A statement with these effects has succeeded.</summary>
+    void Executed(SettingEffects effects)
+    {
+    }
+
     /// <summary>Where a statement is executed now. Throws if that would be the wrong transaction.</summary>
     StatementRoute RouteFor(ManagedStatement statement);
 

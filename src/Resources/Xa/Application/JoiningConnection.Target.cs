@@ -1,6 +1,4 @@
-using System.Data;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 
 namespace Ccr.Resources.Xa;
 
@@ -21,10 +19,11 @@ internal partial class JoiningConnection
 
     /// <param name="source">The database that UseCcr was given.</param>
     /// <param name="opensUnmanaged">Called before it is opened to a database that is not Ccr's.</param>
-    public static JoiningConnection ForContext(JoiningDataSource source, Action opensUnmanaged)
+    /// <param name="isKeptOpen">True while the context has opened it, and has not closed it.</param>
+    public static JoiningConnection ForContext(JoiningDataSource source, Action opensUnmanaged, Func<bool> isKeptOpen)
     {
         JoiningConnection connection = To(source.Database, source.ConnectionString);
-        (connection._home, connection._opensUnmanaged) = (source, opensUnmanaged);
+        (connection._home, connection._opensUnmanaged, connection._isKeptOpen) = (source, opensUnmanaged, isKeptOpen);
         return connection;
     }
 
@@ -68,13 +67,5 @@ internal partial class JoiningConnection
         (_database, _otherString, _isUnmanaged) = (source.Database, other, found is null);
         _shownString = source.ConnectionString;
         Attach(CreateDriverConnection());
-    }
-
-    [MemberNotNull(nameof(_alone), nameof(_session))]
-    private void Attach(DbConnection alone)
-    {
-        _alone = alone;
-        _session = new OwnSession(alone);
-        alone.StateChange += (_, _) => ReportState(alone.State == ConnectionState.Open);
     }
 }

@@ -98,23 +98,12 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     }
 
     /// <inheritdoc/>
-    public override void Open()
-    {
-        if (BeginOpening())
-        {
-            Join(Blocking.Run(_database.OpenAsync()), Transaction.Current);
-        }
-        else
-        {
-            _session.Opens();
-            _alone.Open();
-        }
-    }
+    public override void Open() => OpenSession(isMoving: false);
 
     /// <inheritdoc/>
     public override async Task OpenAsync(CancellationToken cancellationToken)
     {
-        if (BeginOpening())
+        if (BeginOpening(isMoving: false))
         {
             Transaction? scope = Transaction.Current;
             Join(await _database.OpenAsync(cancellation: cancellationToken).ConfigureAwait(false), scope);
@@ -124,20 +113,24 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
             _session.Opens();
             await _alone.OpenAsync(cancellationToken).ConfigureAwait(false);
         }
+
+        if (_isRestoring)
+        {
+            await RestoreSettingsAsync(blocks: false, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Its work stays in the branch, but for a transaction that was begun on it and not committed.</summary>
     public override void Close()
     {
-        Interlocked.Exchange(ref _transaction, null)?.Dispose();
-        Leave();
-        _session.Closes();
-        _alone.Close();
+        ForgetUnlessReopened();
+        CloseSession();
     }
 
     /// <inheritdoc cref="Close"/>
     public override async Task CloseAsync()
     {
+        ForgetUnlessReopened();
         if (Interlocked.Exchange(ref _transaction, null) is { } transaction)
         {
             await transaction.DisposeAsync().ConfigureAwait(false);
@@ -259,6 +252,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         if (disposing)
         {
             Close();
+            ForgetSettings();
             _alone.Dispose();
         }
 
@@ -306,45 +300,51 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         return BranchForWork();
     }
 
-    private void Reopen(bool mayLoseState)
-    {
-        if (_transaction?.Pending is not null)
-        {
-            throw CannotJoin();
-        }
-
-        if (_statements.HasOpenReader)
-        {
-            throw new InvalidOperationException(
-                $"The connection to {_database.Name} has a reader that was opened before this transaction began: read "
-                + "its rows into a list first, or use another connection or DbContext in the transaction.");
-        }
-
-        if (!mayLoseState && (_session.HasState || _session.HasIndirectState(_database)))
-        {
-            throw new InvalidOperationException(
-                $"The connection to {_database.Name} was opened before this transaction began, and has settings, "
-                + "temporary tables or locks that the transaction's session would not have: open it within the "
-                + "transaction.");
-        }
-
-        Close();
-        Open();
-    }
-
     private InvalidOperationException CannotJoin() => new(
         $"The connection to {_database.Name} joins only Transaction.Current, and only while it has no transaction of "
         + "its own.");
 
+    private void OpenSession(bool isMoving)
+    {
+        if (BeginOpening(isMoving))
+        {
+            Join(Blocking.Run(_database.OpenAsync()), Transaction.Current);
+        }
+        else
+        {
+            _session.Opens();
+            _alone.Open();
+        }
+
+        if (_isRestoring)
+        {
+            Blocking.Run(RestoreSettingsAsync(blocks: true, CancellationToken.None));
+        }
+    }
+
+    private void CloseSession()
+    {
+        Interlocked.Exchange(ref _transaction, null)?.Dispose();
+        Leave();
+        _session.Closes();
+        _alone.Close();
+    }
+
     /// <summary>True when there is a transaction to join.</summary>
-    private bool BeginOpening()
+    private bool BeginOpening(bool isMoving)
     {
         if (IsOpen)
         {
             throw new InvalidOperationException($"The connection to {_database.Name} is already open.");
         }
 
-        Close();
+        if (!isMoving)
+        {
+            KeepOrForgetSettings();
+        }
+
+        _isRestoring = _lasting is { IsEmpty: false };
+        CloseSession();
         if (_isUnmanaged)
         {
             _opensUnmanaged!();
@@ -373,6 +373,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         _joined = _lastJoined = new JoinedBranch(branch, scope, _lastJoined);
         branch.Statements.Settings?.Open(_lastJoined.Settings);
         branch.Ending += OnBranchEnding;
+        _lasting?.JoinsBranch();
         ReportState(isOpen: true);
     }
 
@@ -390,6 +391,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         try
         {
+            NoteKeptOpen();
             ReportState(IsOpen);
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -9,23 +9,20 @@ namespace Ccr.Resources.Xa;
 /// <summary>
 /// What statements have left behind in the session that a <see cref="JoiningConnection"/> uses outside a transaction.
 /// </summary>
-internal sealed partial class OwnSession(DbConnection connection)
+/// <param name="connection">The driver's connection.</param>
+/// <param name="keepsSettings">True if <see cref="LastingSettings"/> takes care of the settings.</param>
+internal sealed partial class OwnSession(DbConnection connection, bool keepsSettings)
 {
     private bool _hasNewTypes;
     private bool _hasState;
     private string? _lastSql;
 
     /// <summary>Settings, temporary tables or locks, which the session of a branch would not have.</summary>
-    public bool HasState => _hasState || (_lastSql is { } sql && ChangesSession().IsMatch(sql));
+    public bool HasState => _hasState
+        || (_lastSql is { } sql && (TakesResource().IsMatch(sql) || (!keepsSettings && Sets().IsMatch(sql))));
 
     /// <summary>It was last opened to see whether the database exists, or could not be opened.</summary>
     public bool WasProbed { get; set; }
-
-    /// <summary>Asks the server what a function has set. What an initializer sets, all sessions have.</summary>
-    public bool HasIndirectState(XaDatabase database) =>
-        _lastSql is not null && connection.State == ConnectionState.Open
-        && database.Dialect.SessionSettings is { } sql && !ConnectionTarget.HasInitializer(database.Source)
-        && Blocking.Run(sql.HasIndirectChangesAsync(database, new(connection, Blocks: true, CancellationToken.None)));
 
     public void Opens() => WasProbed = true;
 
@@ -64,9 +61,12 @@ internal sealed partial class OwnSession(DbConnection connection)
     }
 
     [GeneratedRegex(
-        @"(^|;|\*/|--.*\n)\s*(SET\s+(?!AUTOCOMMIT\b|LOCAL\b|TRANSACTION\b|@\w)|USE\s|CREATE\s+TEMP)"
-        + @"|\b(set_config|pg_(try_)?advisory_lock\w*|GET_LOCK)\s*\(", RegexOptions.IgnoreCase)]
-    private static partial Regex ChangesSession();
+        @"(^|;|\*/|--.*\n)\s*CREATE\s+TEMP|\b(pg_(try_)?advisory_lock\w*|GET_LOCK)\s*\(", RegexOptions.IgnoreCase)]
+    private static partial Regex TakesResource();
+
+    [GeneratedRegex(
+        @"(^|;|\*/|--.*\n)\s*(SET\s+(?!AUTOCOMMIT\b|LOCAL\b|TRANSACTION\b)|USE\s)", RegexOptions.IgnoreCase)]
+    private static partial Regex Sets();
 
     [GeneratedRegex(@"\bCREATE\s+(TYPE|EXTENSION|DOMAIN)\s", RegexOptions.IgnoreCase)]
     private static partial Regex CreatesType();

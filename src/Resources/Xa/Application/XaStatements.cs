@@ -48,7 +48,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         {
             Blocking.Run(WaitForTransactionAsync(owner: null, CancellationToken.None));
             Savepoints.Lends(lent);
-            Settings?.Lend();
+            Settings?.Lend(lent);
         }
         finally
         {
@@ -77,8 +77,11 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             }
 
             Begin(statement, by);
-            Blocking.Run(ApplySettingsAsync(statement, owner, blocks: true, CancellationToken.None));
-            return Keep(execute(statement), by);
+            SettingEffects? effects = EffectsOf(by);
+            Blocking.Run(ApplySettingsAsync(statement, effects, owner, blocks: true, CancellationToken.None));
+            T result = Keep(execute(statement), by);
+            Blocking.Run(RecordSettingsAsync(effects, owner, blocks: true, CancellationToken.None));
+            return result;
         }
         catch (Exception e) when (branch?.Explain(e) is { } ended)
         {
@@ -105,8 +108,11 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             }
 
             Begin(statement, by);
-            await ApplySettingsAsync(statement, owner, blocks: false, cancellation).ConfigureAwait(false);
-            return Keep(await execute(statement, cancellation).ConfigureAwait(false), by);
+            SettingEffects? effects = EffectsOf(by);
+            await ApplySettingsAsync(statement, effects, owner, blocks: false, cancellation).ConfigureAwait(false);
+            T result = Keep(await execute(statement, cancellation).ConfigureAwait(false), by);
+            await RecordSettingsAsync(effects, owner, blocks: false, CancellationToken.None).ConfigureAwait(false);
+            return result;
         }
         catch (Exception e) when (branch?.Explain(e) is { } ended)
         {
@@ -234,9 +240,33 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         }
     }
 
-    private ValueTask<bool> ApplySettingsAsync(
-        object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancellation) =>
-        Settings is null ? default : Settings.ApplyAsync(statement, owner, blocks, cancellation);
+    private SettingEffects? EffectsOf(ManagedStatement? by) =>
+        (Settings?.Sql ?? by?.Owner?.Lasting?.Sql)?.EffectsOf(by?.Driver);
+
+    private async ValueTask<bool> ApplySettingsAsync(
+        object? statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
+    {
+        if (owner?.Lasting is { HasLost: true } lasting)
+        {
+            await lasting.ThrowIfLostAsync(statement, effects, Settings?.SessionOf(blocks, cancellation))
+                .ConfigureAwait(false);
+        }
+
+        return Settings is not null
+            && await Settings.ApplyAsync(statement, effects, owner, blocks, cancellation).ConfigureAwait(false);
+    }
+
+    private ValueTask<bool> RecordSettingsAsync(
+        SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
+    {
+        if (effects is null)
+        {
+            return default;
+        }
+
+        owner?.Executed(effects);
+        return Settings is null || _reader is not null ? default : Settings.ExecutedAsync(blocks, cancellation);
+    }
 
     private T Keep<T>(T result, ManagedStatement? by)
     {

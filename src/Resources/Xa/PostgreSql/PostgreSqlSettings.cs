@@ -1,43 +1,52 @@
-using System.Data.Common;
-using System.Runtime.CompilerServices;
-using System.Text.RegularExpressions;
-
 namespace Ccr.Resources.Xa;
 
 /// <summary>PostgreSQL's run-time parameters, including the role and custom ones such as app.tenant.</summary>
 internal sealed partial class PostgreSqlSettings : SettingsSql
 {
     private const string Role = "role", User = "session_authorization", Path = "search_path";
+    private const int PairedWordsMax = 48;
 
     /// <summary>
     /// No catalog lists custom settings. Those that matter are named in functions, policies, views and defaults, after
     /// SET or as a call's first argument. The function IDs are those of current_setting and of the user's functions.
+    /// A body in BEGIN ATOMIC or RETURN has no source text. The setters are the routines that may change a setting,
+    /// and their callers.
     /// </summary>
-    private const string Literals = """
-        SELECT DISTINCT lower((regexp_matches(code,
+    private const string Catalog = """
+        WITH RECURSIVE routines (name, code) AS (
+            SELECT lower(proname), lower(CASE prosrc WHEN '' THEN pg_catalog.pg_get_functiondef(oid) ELSE prosrc END)
+            FROM pg_catalog.pg_proc WHERE oid >= 16384 AND probin IS NULL),
+        calls (name, called) AS MATERIALIZED (
+            SELECT DISTINCT name, (regexp_matches(code, '([[:alnum:]_$]+)"?[[:space:]]*[(]', 'g'))[1] FROM routines),
+        setters (name) AS (
+            SELECT name FROM routines WHERE code ~ ('set_config|(^|[;''$]|[*]/|--[[:print:]]*|begin|then|else|loop)'
+                '[[:space:]]*(re)?set[[:space:]]')
+            UNION SELECT c.name FROM calls c JOIN setters s ON c.called = s.name)
+        SELECT DISTINCT 'word', lower((regexp_matches(code,
             '(?:[(][[:space:]]*''+|set[[:space:]]+(?:local |session )?"?(?=[[:alnum:]_]+[.]))'
-            '([[:alpha:]_][[:alnum:]_.]*)', 'gi'))[1])
+            '([[:alpha:]_][[:alnum:]_.]*)', 'gi'))[1]), ''
         FROM (
-            SELECT prosrc FROM pg_catalog.pg_proc WHERE oid >= 16384
+            SELECT code FROM routines
             UNION SELECT concat(pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid))
                 FROM pg_catalog.pg_policy
             UNION SELECT pg_get_ruledef(oid) FROM pg_catalog.pg_rewrite
                 WHERE oid >= 16384 AND ev_action::text ~ ':funcid (2077|3294|[0-9]{5,}) '
             UNION SELECT pg_get_expr(adbin, adrelid) FROM pg_catalog.pg_attrdef
                 WHERE adbin::text ~ ':funcid (2077|3294|[0-9]{5,}) ') AS found (code)
+        UNION ALL SELECT 'setting', lower(name), '' FROM pg_catalog.pg_settings
+            WHERE context = 'user' AND name NOT LIKE 'transaction%'
+        UNION ALL SELECT 'routine', name, code FROM routines WHERE name IN (SELECT name FROM setters)
         """;
 
-    /// <summary>The local reset returns the default, and ends with the statement.</summary>
+    /// <summary>The local reset returns the default. The value is put back at once.</summary>
     private const string Changed = """
-        SELECT 1 FROM unnest(string_to_array(@ccr_0, ',')) AS name
-        WHERE CASE WHEN current_setting(name, true) <> ''
-            AND name NOT IN (SELECT s.name FROM pg_catalog.pg_settings s WHERE source <> 'session')
-            THEN current_setting(name) <> set_config(name, NULL, true) END
-        LIMIT 1
+        SELECT name FROM (
+            SELECT name, current_setting(name, true) AS value FROM unnest(string_to_array(@ccr_0, ',')) AS name
+            OFFSET 0) AS now
+        WHERE CASE WHEN value <> '' AND name NOT IN (SELECT s.name FROM pg_catalog.pg_settings s
+                WHERE source <> 'session')
+            THEN set_config(name, NULL, true) <> set_config(name, value, true) END
         """;
-
-    private static readonly TimeSpan CacheLifetime = TimeSpan.FromSeconds(10);
-    private static readonly ConditionalWeakTable<XaDatabase, CachedNames> Cache = [];
 
     public static PostgreSqlSettings Instance { get; } = new();
 
@@ -45,48 +54,34 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
     public override bool CanReset => true;
 
     /// <inheritdoc/>
-    public override void FindChanges(string sql, DbParameterCollection parameters, ref List<string>? names)
+    public override bool IsTransactional => true;
+
+    /// <summary>A custom setting exists once it has been set, so the session confirms a guess.</summary>
+    public override async Task<string[]?> FindComputedAsync(
+        SettingsSession session, SettingsCatalog catalog, HashSet<string> words)
     {
-        for (Match match = Change().Match(sql); match.Success; match = match.NextMatch())
-        {
-            IEnumerable<string> found = match.Groups["name"] is { Success: true } name
-                ? [name.Value]
-                : parameters.Cast<DbParameter>().Select(parameter => parameter.Value).OfType<string>()
-                    .Where(text => Name().IsMatch(text));
-            (names ??= []).AddRange(found.Select(Canonical));
-        }
+        string[] parts = [.. words.Take(PairedWordsMax)];
+        string[] guesses =
+        [
+            .. parts.SelectMany(_ => parts, (first, second) => (string[])[first + second, $"{first}.{second}"])
+                .SelectMany(both => both).Where(IsCustom).Union(words.Where(word => AffectsAll(catalog, word))),
+        ];
+        object?[] values = guesses is [] ? [] : await ReadAsync(session, guesses).ConfigureAwait(false);
+        return guesses.Where((_, i) => values[i] is not null).ToArray() is [_, ..] found ? found : null;
     }
 
     /// <inheritdoc/>
-    public override async ValueTask<string[]> IndirectAsync(XaDatabase database, SettingsSession session)
-    {
-        if (!Cache.TryGetValue(database, out CachedNames? known)
-            || database.Time.GetElapsedTime(known.At) > CacheLifetime)
-        {
-            ILookup<bool, string> hasDot = (await session.QueryAsync(Literals).ConfigureAwait(false)).OfType<string>()
-                .ToLookup(text => text.Contains('.', StringComparison.Ordinal));
+    public override Task<object?[]> FindChangedAsync(SettingsSession session, IEnumerable<string> names) =>
+        session.QueryAsync(Changed, string.Join(',', names.Where(name => name is Path or Role || IsCustom(name))));
 
-            // A prefix, as in current_setting('app.' || key), may be completed by any of the words.
-            IEnumerable<string> custom = hasDot[true].SelectMany(text =>
-                text is [.., '.' or '_'] ? hasDot[false].Select(word => text + word) : [text]);
-            known = new CachedNames([Path, Role, .. custom], database.Time.GetTimestamp());
-            Cache.AddOrUpdate(database, known);
-        }
-
-        return known.Names;
-    }
+    /// <inheritdoc/>
+    public override bool AffectsAll(SettingsCatalog catalog, string name) =>
+        name is Role or User || IsCustom(name) || catalog.Known.Contains(name);
 
     /// <inheritdoc/>
     public override Task<object?[]> ReadAsync(SettingsSession session, string[] names) => session.QueryAsync(
         "SELECT pg_catalog.current_setting(name, true) FROM unnest(string_to_array(@ccr_0, ',')) AS name",
         string.Join(',', names));
-
-    /// <inheritdoc/>
-    public override async ValueTask<bool> HasIndirectChangesAsync(XaDatabase database, SettingsSession session)
-    {
-        string[] names = await IndirectAsync(database, session).ConfigureAwait(false);
-        return await session.QueryAsync(Changed, string.Join(',', names)).ConfigureAwait(false) is [_, ..];
-    }
 
     /// <summary>The role is set last: it may lack the right to set the others, and a new user resets it.</summary>
     public override Task WriteAsync(SettingsSession session, string[] names, Dictionary<string, object?> wanted)
@@ -103,28 +98,20 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
             [.. steps.SelectMany(step => (object?[])[step.Name, step.Value])]);
     }
 
-    private static string Canonical(string name) =>
-        string.Concat(name.Where(c => c != '"').Select(char.ToLowerInvariant)) switch
-        {
-            "schema" => Path,
-            "time" => "timezone",
-            "authorization" => User,
-            string other => other,
-        };
+    /// <inheritdoc/>
+    protected override async Task<SettingsCatalog> ReadCatalogAsync(SettingsSession session)
+    {
+        ILookup<string, (string Name, string Code)> rows = (await session.QueryAsync(Catalog).ConfigureAwait(false))
+            .Chunk(3).ToLookup(row => $"{row[0]}", row => ($"{row[1]}", $"{row[2]}"));
+        ILookup<bool, string> hasDot =
+            rows["word"].Select(row => row.Name).ToLookup(text => text.Contains('.', StringComparison.Ordinal));
 
-    /// <summary>SET or RESET at the start of a statement, or set_config. Transaction modes belong to all.</summary>
-    [GeneratedRegex(
-        """
-        SET(?<=(^|[;']|\*/|--.*\n|\b(BEGIN|THEN|ELSE))\s*(RE)?SET)\s+(?>((SESSION|LOCAL)\s+)*)
-            (?!TRANSACTION|CHARACTERISTICS|CONSTRAINTS)(?<name>[\w."]+)
-        |SET_CONFIG\s*\(\s*(?!'TRANSACTION_)('(?<name>[\w.]+)')?
-        """,
-        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture
-        | RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex Change();
-
-    [GeneratedRegex(@"^[A-Za-z_][\w.]{0,127}\z")]
-    private static partial Regex Name();
-
-    private sealed record CachedNames(string[] Names, long At);
+        // A prefix, as in current_setting('app.' || key), may be completed by any of the words.
+        IEnumerable<string> custom = hasDot[true].SelectMany(text =>
+            text is [.., '.' or '_'] ? hasDot[false].Select(word => text + word) : [text]);
+        return new SettingsCatalog(
+            [Path, Role, .. custom], [.. rows["setting"].Select(row => row.Name)],
+            rows["routine"].ToLookup(
+                row => row.Name, row => EffectsOfRoutine(row.Code), StringComparer.OrdinalIgnoreCase));
+    }
 }

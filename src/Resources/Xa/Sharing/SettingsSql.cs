@@ -1,64 +1,153 @@
+using System.Collections.Frozen;
+using System.Data;
 using System.Data.Common;
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
 
 namespace Ccr.Resources.Xa;
 
 /// <summary>How one database product changes, reads and restores the settings of a session.</summary>
-internal abstract class SettingsSql
+internal abstract partial class SettingsSql
 {
+    protected const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
+        | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
+
+    private const int NameLengthMax = 127;
+
+    private static readonly TimeSpan CacheLifetime = TimeSpan.FromSeconds(10);
+    private static readonly ConditionalWeakTable<XaDatabase, CachedCatalog> Cache = [];
+
+    /// <summary>Frequent words before a parenthesis that name no routine, so that the catalog is not needed.</summary>
+    private static readonly FrozenSet<string>.AlternateLookup<ReadOnlySpan<char>> Keywords = (
+        "all and any array as avg by cast coalesce concat count current_setting else exists found_rows from having in "
+        + "join last_insert_id lateral lower max min not now nullif on or over row_count row_number select set_config "
+        + "sum then union unnest upper using values when where")
+        .Split(' ').ToFrozenSet(StringComparer.OrdinalIgnoreCase).GetAlternateLookup<ReadOnlySpan<char>>();
+
     /// <summary>True if writing null restores a setting's default, so that it need not be read beforehand.</summary>
     public virtual bool CanReset => false;
 
-    /// <summary>Adds the settings that a statement may change. A name too many costs only time.</summary>
-    public abstract void FindChanges(string sql, DbParameterCollection parameters, ref List<string>? names);
+    /// <summary>True if a rollback undoes a change.</summary>
+    public virtual bool IsTransactional => false;
 
-    /// <summary>The settings that may change without being named in a statement, for example in a function.</summary>
-    public virtual ValueTask<string[]> IndirectAsync(XaDatabase database, SettingsSession session) => new([]);
+    /// <summary>Null for a command or batch that has nothing to do with settings, as most have.</summary>
+    public SettingEffects? EffectsOf(object? statement)
+    {
+        SettingEffects? effects = null;
+        if (statement is DbCommand command)
+        {
+            Parse(command.CommandText, command.CommandType, command.Parameters, ref effects);
+        }
+        else if (statement is DbBatch batch)
+        {
+            foreach (DbBatchCommand part in batch.BatchCommands)
+            {
+                Parse(part.CommandText, part.CommandType, part.Parameters, ref effects);
+            }
+        }
 
-    /// <summary>True if one of those differs from its default, in a session that has no transaction.</summary>
-    public virtual ValueTask<bool> HasIndirectChangesAsync(XaDatabase database, SettingsSession session) => default;
+        return effects;
+    }
+
+    public async ValueTask<SettingsCatalog> CatalogAsync(XaDatabase database, SettingsSession session)
+    {
+        if (!Cache.TryGetValue(database, out CachedCatalog? known)
+            || database.Time.GetElapsedTime(known.At) > CacheLifetime)
+        {
+            known = new(await ReadCatalogAsync(session).ConfigureAwait(false), database.Time.GetTimestamp());
+            Cache.AddOrUpdate(database, known);
+        }
+
+        return known.Catalog;
+    }
+
+    /// <summary>The settings whose names may have been computed from these words. Null if none is found.</summary>
+    public abstract Task<string[]?> FindComputedAsync(
+        SettingsSession session, SettingsCatalog catalog, HashSet<string> words);
+
+    /// <summary>Those of the settings that differ from their defaults. Needed only for OpenNpgsql.</summary>
+    public virtual Task<object?[]> FindChangedAsync(SettingsSession session, IEnumerable<string> names) =>
+        Task.FromResult<object?[]>([]);
+
+    /// <summary>True for a setting that may affect a statement that does not mention it.</summary>
+    public abstract bool AffectsAll(SettingsCatalog catalog, string name);
+
+    /// <summary>False for a name that was taken for a setting, such as a column's in a routine's UPDATE.</summary>
+    public bool IsSetting(SettingsCatalog catalog, string name) => name is ['@', ..] || AffectsAll(catalog, name);
 
     /// <summary>The current values, in the order of the names.</summary>
     public abstract Task<object?[]> ReadAsync(SettingsSession session, string[] names);
 
     /// <summary>Gives the named settings the values that they have in <paramref name="wanted"/>.</summary>
     public abstract Task WriteAsync(SettingsSession session, string[] names, Dictionary<string, object?> wanted);
-}
 
-/// <summary>A branch's session during a statement's turn.</summary>
-/// <param name="Connection">The driver's connection.</param>
-/// <param name="Blocks">True for a synchronous caller, which must not depend on the thread pool.</param>
-/// <param name="Cancellation">That of the statement.</param>
-internal readonly record struct SettingsSession(DbConnection Connection, bool Blocks, CancellationToken Cancellation)
-{
-    /// <summary>Returns the values of all rows. The parameters are @ccr_0, @ccr_1 and so on.</summary>
-    public async Task<object?[]> QueryAsync(string sql, params object?[] parameters)
+    /// <param name="sql">A command's text, or a routine's body.</param>
+    /// <param name="parameters">Null for a routine's body.</param>
+    /// <param name="effects">Made when the first effect is found.</param>
+    protected abstract void FindChanges(string sql, DbParameterCollection? parameters, ref SettingEffects? effects);
+
+    protected abstract Task<SettingsCatalog> ReadCatalogAsync(SettingsSession session);
+
+    protected SettingEffects EffectsOfRoutine(string body)
     {
-        using DbCommand command = XaConnection.CreateCommandOn(Connection);
-        command.CommandText = sql;
-        foreach (object? value in parameters)
-        {
-            DbParameter parameter = command.CreateParameter();
-            (parameter.ParameterName, parameter.Value) = ($"@ccr_{command.Parameters.Count}", value ?? DBNull.Value);
-            command.Parameters.Add(parameter);
-        }
-
-        return Blocks ? Read(command) : Read(await command.ExecuteReaderAsync(Cancellation).ConfigureAwait(false));
+        SettingEffects? effects = null;
+        FindChanges(body, null, ref effects);
+        FindCalls(body, 0, null, ref effects);
+        return effects ?? new();
     }
 
-    private static object?[] Read(DbCommand command) => Read(command.ExecuteReader());
+    /// <summary>The words in literals and parameters. Placeholders such as %s separate words.</summary>
+    protected static IEnumerable<string> WordsOf(string sql, DbParameterCollection? parameters) =>
+        (parameters?.Cast<DbParameter>().Select(parameter => parameter.Value).OfType<string>() ?? [])
+            .Concat(Literal().Matches(sql).Select(literal => literal.Value))
+            .SelectMany(text => Word().Matches(text.Length > 4 * NameLengthMax ? "" : text))
+            .Select(word => word.Value.ToLowerInvariant()).Where(word => word.Length <= NameLengthMax);
 
-    private static object?[] Read(DbDataReader reader)
+    protected static DbParameter? ParameterOf(DbParameterCollection? parameters, string name) =>
+        parameters?.Cast<DbParameter>().FirstOrDefault(parameter =>
+            name.Equals(parameter.ParameterName.TrimStart('@', ':', '?'), StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Replaces a match with spaces, so that all positions stay.</summary>
+    protected static string Blank(Match match) => new(' ', match.Length);
+
+    private void Parse(string? text, CommandType type, DbParameterCollection parameters, ref SettingEffects? effects)
     {
-        using (reader)
+        string sql = type == CommandType.StoredProcedure ? $"CALL {text}()" : text ?? "";
+        FindChanges(sql, parameters, ref effects);
+        foreach (ValueMatch first in MayCall().EnumerateMatches(sql))
         {
-            List<object?> values = [];
-            while (reader.Read())
+            FindCalls(sql, first.Index, parameters, ref effects);
+            break;
+        }
+    }
+
+    private static void FindCalls(string sql, int from, DbParameterCollection? parameters, ref SettingEffects? effects)
+    {
+        string[]? words = null;
+        for (int at = sql.IndexOf('(', from); at >= 0; at = sql.IndexOf('(', at + 1))
+        {
+            ReadOnlySpan<char> before = sql.AsSpan(0, at).TrimEnd().TrimEnd("\"`");
+            int start = before.Length;
+            while (start > 0 && (char.IsLetterOrDigit(before[start - 1]) || before[start - 1] is '_' or '$'))
             {
-                values.AddRange(
-                    Enumerable.Range(0, reader.FieldCount).Select(i => reader.IsDBNull(i) ? null : reader[i]));
+                start--;
             }
 
-            return [.. values];
+            if (start < before.Length && !Keywords.Contains(before[start..]))
+            {
+                (effects ??= new()).AddCall(before[start..].ToString(), words ??= [.. WordsOf(sql, parameters)]);
+            }
         }
     }
+
+    [GeneratedRegex(@"(^|;|\*/|--.*\n)\s*(SELECT|CALL|DO|WITH)\b", Options)]
+    private static partial Regex MayCall();
+
+    [GeneratedRegex("'(?>[^']+|'')*'", Options)]
+    private static partial Regex Literal();
+
+    [GeneratedRegex(@"(?<!%)[\w.]+", Options)]
+    private static partial Regex Word();
+
+    private sealed record CachedCatalog(SettingsCatalog Catalog, long At);
 }

@@ -8,44 +8,48 @@ namespace Ccr.Resources.Xa;
 /// passes to another connection, the settings of the last one are read, and those of the next one are restored. Nothing
 /// is sent while connections are open one at a time and name no setting.
 /// </summary>
-internal sealed class SharedSettings(XaBranch branch, SettingsSql sql)
+internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
 {
     /// <summary>The branch's own connection. It takes the session as it is, and sets defaults for all.</summary>
     private readonly ConnectionSettings _managed = new();
     private readonly List<Values> _idle = [];
     private readonly List<Values> _sessions = [];
 
+    private LentSettings? _lent;
     private Values? _current;
     private Values? _applied;
     private ConnectionSettings? _last;
-    private HashSet<string>? _changedByLast;
+    private SettingEffects? _byLast;
     private bool _isUsedDirectly;
+
+    public SettingsSql Sql => sql;
 
     /// <summary>What a new session begins with, for all settings that are tracked.</summary>
     private Values Initial => field ??= [];
 
-    /// <summary>True if the session may have begun with other values than the server's defaults.</summary>
-    private bool HasOtherDefaults =>
-        _isUsedDirectly || !sql.CanReset || ConnectionTarget.HasInitializer(branch.Where.Source);
+    /// <summary>True if the application may have given the session other values than the server's defaults.</summary>
+    private bool HasOwnDefaults => _isUsedDirectly || ConnectionTarget.HasInitializer(branch.Where.Source);
+
+    private bool HasOtherDefaults => !sql.CanReset || HasOwnDefaults;
 
     /// <summary>Like the driver, it reuses the session of a connection that was closed in this transaction.</summary>
     public void Open(ConnectionSettings connection)
     {
         lock (_idle)
         {
-            if (connection.Session is { } own && _idle.Remove(own))
+            if (connection.Session is not { } own || !_idle.Remove(own))
             {
-                return;
+                if (_idle is [.., Values latest])
+                {
+                    _idle.Remove(connection.Session = latest);
+                }
+                else
+                {
+                    _sessions.Add(connection.Session = []);
+                }
             }
 
-            if (_idle is [.., Values latest])
-            {
-                _idle.Remove(connection.Session = latest);
-            }
-            else
-            {
-                _sessions.Add(connection.Session = []);
-            }
+            _lent?.Opens(connection.Session!);
         }
     }
 
@@ -57,122 +61,69 @@ internal sealed class SharedSettings(XaBranch branch, SettingsSql sql)
         }
     }
 
-    /// <summary>A library gets the session, and its statements are not seen.</summary>
-    public void Lend() => _isUsedDirectly = true;
+    /// <summary>A library gets the session. What has been set before is read now, or it would count as its.</summary>
+    public void Lend(DbConnection copy)
+    {
+        _lent ??= new();
+        bool mustRead = _byLast is { Names.Count: > 0 } || _lent.Settings.Own.Count > 0
+            || (_lent.Heir is not null && !_lent.IsInUse)
+            || (_applied is null && ConnectionTarget.HasInitializer(branch.Where.Source));
+        if ((mustRead || _byLast is not null) && DriverTraits.IsExecuting(branch.Connection.Inner) != true)
+        {
+            Blocking.Run(SwitchAsync(_lent.Settings, null, mustRead, SessionOf(blocks: true, default)));
+        }
+
+        _lent.Add(copy);
+    }
 
     /// <summary>Called in a statement's turn, before it is executed.</summary>
-    public ValueTask<bool> ApplyAsync(object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancel)
+    public ValueTask<bool> ApplyAsync(
+        object? statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancel)
     {
         ConnectionSettings next = owner?.Settings ?? _managed;
-        List<string>? changes = ChangesOf(statement);
         _current ??= next.Session;
-        if ((next != _managed && next.Session != _current)
-            || (next != _last && (_changedByLast is not null || _applied is not null))
-            || (next != _managed && changes is not null && HasOtherDefaults && !changes.All(Initial.ContainsKey)))
+        bool isTracking = _byLast is { Names.Count: > 0 } || _applied is not null;
+        bool isCertain = (next != _managed && next.Session != _current)
+            || (next != _last && isTracking)
+            || (_lent is { } lent && (lent.MayHaveChanged || lent.Heir is not null) && (next != _managed || isTracking))
+            || (next != _managed && effects is { Names.Count: > 0 } && HasOtherDefaults
+                && !effects.Names.All(Initial.ContainsKey));
+        if (!isCertain && (next == _last || _byLast is null)
+            && !(next != _managed && effects is { Calls.Count: > 0 } && HasOwnDefaults))
         {
-            return SwitchAsync(next, changes, statement, new SettingsSession(branch.Connection.Inner, blocks, cancel));
+            Executes(next, effects);
+            return default;
         }
 
-        Executes(next, changes);
-        return default;
+        if (IsRollback(statement))
+        {
+            _last = _applied is null ? _last : null; // it may bring back the values of any connection
+            return default; // after an error, the session accepts no other statement
+        }
+
+        return SwitchAsync(next, effects, isCertain, SessionOf(blocks, cancel));
     }
 
-    private List<string>? ChangesOf(object? statement)
-    {
-        List<string>? changes = null;
-        if (statement is DbCommand command)
-        {
-            sql.FindChanges(command.CommandText ?? "", command.Parameters, ref changes);
-        }
-        else if (statement is DbBatch batch)
-        {
-            foreach (DbBatchCommand part in batch.BatchCommands)
-            {
-                sql.FindChanges(part.CommandText ?? "", part.Parameters, ref changes);
-            }
-        }
+    /// <summary>After a statement that may have set something: a lent connection may set the same next.</summary>
+    public ValueTask<bool> ExecutedAsync(bool blocks, CancellationToken cancel) =>
+        _byLast is not null && _lent is { IsInUse: true }
+            ? SwitchAsync(_lent.Settings, null, _byLast.Names.Count > 0, SessionOf(blocks, cancel))
+            : default;
 
-        return changes;
-    }
+    public SettingsSession SessionOf(bool blocks, CancellationToken cancel) =>
+        new(branch.Connection.Inner, blocks, cancel);
 
-    private void Executes(ConnectionSettings connection, List<string>? changes)
+    private static bool IsRollback(object? statement) => statement is DbCommand { CommandText: { } text }
+        && text.TrimStart().StartsWith("ROLLBACK", StringComparison.OrdinalIgnoreCase)
+        && !text.TrimEnd().TrimEnd(';').Contains(';', StringComparison.Ordinal);
+
+    private void Executes(ConnectionSettings connection, SettingEffects? effects)
     {
         _last = connection;
         _isUsedDirectly |= connection == _managed;
-        if (changes is not null)
+        if (effects is not null && effects.Names.Count + effects.Calls.Count > 0)
         {
-            (_changedByLast ??= []).UnionWith(changes);
-        }
-    }
-
-    private async ValueTask<bool> SwitchAsync(
-        ConnectionSettings next, List<string>? changes, object? statement, SettingsSession session)
-    {
-        if (statement is DbCommand { CommandText: { } text }
-            && text.TrimStart().StartsWith("ROLLBACK", StringComparison.OrdinalIgnoreCase)
-            && !text.TrimEnd().TrimEnd(';').Contains(';', StringComparison.Ordinal))
-        {
-            _last = _applied is null ? _last : null; // it may bring back the values of any connection
-            return false; // after an error, the session accepts no other statement
-        }
-
-        string[] indirect = await sql.IndirectAsync(branch.Where, session).ConfigureAwait(false);
-        string[] names = [.. Initial.Keys.Union(indirect).Union(_changedByLast ?? []).Union(changes ?? [])];
-        Values actual = await ReadAsync(session, names).ConfigureAwait(false);
-        Record(actual);
-
-        Values values = next.Session ?? actual;
-        Values wanted = names.ToDictionary(name => name, name =>
-            next.Own.TryGetValue(name, out object? value) || values.TryGetValue(name, out value)
-                ? value
-                : Initial[name]);
-        (_last, _changedByLast, _applied) = (null, null, actual); // after a failure, the values are nobody's
-        if (Array.FindAll(names, name => !Equals(wanted[name], actual[name])) is [_, ..] different)
-        {
-            await sql.WriteAsync(session, different, wanted).ConfigureAwait(false);
-            _applied = different.Any(name => wanted[name] is null)
-                ? await ReadAsync(session, names).ConfigureAwait(false)
-                : wanted;
-        }
-
-        _current = next.Session ?? _current;
-        Executes(next, changes);
-        return true;
-    }
-
-    private async Task<Values> ReadAsync(SettingsSession session, string[] names) =>
-        names is [] ? [] : names.Zip(await sql.ReadAsync(session, names).ConfigureAwait(false)).ToDictionary();
-
-    /// <summary>Stores the values that the last connection has left in the session.</summary>
-    private void Record(Values actual)
-    {
-        foreach ((string name, object? value) in actual)
-        {
-            bool isChanged = _changedByLast?.Contains(name) == true
-                || (_applied is not null && _applied.TryGetValue(name, out object? before) && !Equals(before, value));
-            bool isNew = Initial.TryAdd(name, HasOtherDefaults && !isChanged ? value : null);
-            if (_last is null)
-            {
-                continue;
-            }
-
-            if (isChanged)
-            {
-                _last.Own[name] = value;
-            }
-
-            if (_last == _managed && isChanged)
-            {
-                Initial[name] = value;
-                lock (_idle)
-                {
-                    _sessions.ForEach(other => other.Remove(name));
-                }
-            }
-            else if (_last != _managed || isNew)
-            {
-                _current?[name] = value;
-            }
+            (_byLast ??= new()).Add(effects);
         }
     }
 }

@@ -40,6 +40,21 @@ internal static class AllowedDifferences
         await shop.SellInBothAsync();
     }
 
+    [Scenario("orders(sales=) other(sales=1) stock(sales=1)")]
+    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "INTEGRATION-TESTS.md",
+        "both a replaced context and one of Ccr")]
+    public static async Task RunAsync_with_a_replaced_context_and_one_of_Ccr(Shop shop)
+    {
+        shop.Names = ["orders", "stock"];
+        await shop.CreateAsync("other");
+        await shop.StartAsync(options => options.UseNpgsql(shop.At("other")));
+        await shop.TransactAsync(async () =>
+        {
+            await shop.Orders().SellAsync();
+            await shop.Get<StockContext>().SellAsync();
+        });
+    }
+
     [Scenario("Closed orders(sales=)")]
     [Differs("InvalidCastException orders(sales=)", "DATABASES.md", "Unable to cast object of type")]
     public static async Task A_cast_to_NpgsqlConnection(Shop shop)
@@ -60,17 +75,17 @@ internal static class AllowedDifferences
 
     [Scenario("orders(sales=1)")]
     [Differs(Rejected, "DATABASES.md", "A connection that was opened before the scope")]
-    public static async Task A_setting_from_before_the_scope(Shop shop)
+    public static async Task A_lock_from_before_the_scope(Shop shop)
     {
         await shop.StartAsync();
         OrdersContext context = shop.Orders();
         await context.Database.OpenConnectionAsync();
-        await context.RunAsync("SET app.tenant = north");
+        await context.RunAsync("SELECT pg_advisory_lock(1)");
         await Shop.CommitAsync(() => context.SellAsync());
     }
 
     [Scenario("orders(sales=1,2)")]
-    [Differs("InvalidOperationException orders(sales=1)", "DATABASES.md", "opened before the scope")]
+    [Differs("DbUpdateException orders(sales=1)", "TENANTS.md", "until you make the setting again")]
     public static async Task A_functions_setting_from_before_the_scope(Shop shop)
     {
         await shop.StartAsync();
@@ -82,20 +97,6 @@ internal static class AllowedDifferences
             await context.RunAsync(sql);
             await Shop.CommitAsync(() => context.SellAsync(id));
         }
-    }
-
-    [Scenario("True orders(sales=)")]
-    [Differs("False orders(sales=)", "TENANTS.md", "The end of a transaction closes its connections")]
-    public static async Task A_setting_after_its_scope(Shop shop)
-    {
-        await shop.StartAsync();
-        OrdersContext context = shop.Orders();
-        await Shop.CommitAsync(async () =>
-        {
-            await context.Database.OpenConnectionAsync();
-            await context.RunAsync("SET search_path = north");
-        });
-        shop.Note(await context.AskAsync("current_setting('search_path')") == "north");
     }
 
     [Scenario("0 1 orders(sales=)")]

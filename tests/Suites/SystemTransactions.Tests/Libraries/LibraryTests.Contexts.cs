@@ -170,13 +170,12 @@ public sealed partial class LibraryTests
 
     [Theory]
     [MemberData(nameof(DatabasesAndRegistrations))]
-    public async Task A_context_whose_session_has_settings_is_rejected_in_a_later_scope(
+    public async Task A_context_whose_session_has_a_temporary_table_is_rejected_in_a_later_scope(
         string database, Registration registration)
     {
         await using Rows context = ContextOf(database, registration);
         await context.Database.OpenConnectionAsync();
-        await context.Database.ExecuteSqlRawAsync(
-            database == "orders" ? "SET search_path = tenant, public" : "SET time_zone = '+02:00'");
+        await context.Database.ExecuteSqlRawAsync("CREATE TEMPORARY TABLE basket (id int)");
         using TransactionScope scope = Scope();
         Assert.Contains("has settings", await RejectedAsync(() => context.InsertAsync(_rows[0])));
     }

@@ -1,0 +1,132 @@
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using System.Transactions;
+
+namespace Ccr.Resources.Xa;
+
+/// <content>An open connection gets another session when a transaction begins or ends. Its settings follow.</content>
+internal partial class JoiningConnection
+{
+    private LastingSettings? _lasting;
+
+    /// <summary>It was opened again without a Close, as EF Core and Dapper do when they find it closed.</summary>
+    private bool _isReopened;
+
+    /// <summary>True while its DbContext keeps it open. EF Core does not close a connection that is closed.</summary>
+    private Func<bool>? _isKeptOpen;
+    private bool _wasKeptOpen;
+    private bool _isRestoring;
+
+    LastingSettings? IStatementOwner.Lasting => _lasting;
+
+    /// <summary>For its next user.</summary>
+    public void ForgetSettings()
+    {
+        _lasting?.Forget();
+        _isReopened = _wasKeptOpen = false;
+    }
+
+    void IStatementOwner.Executed(SettingEffects effects)
+    {
+        _lasting?.Executed(effects);
+        NoteKeptOpen();
+    }
+
+    /// <summary>Also called at a branch's end, because an interceptor runs before EF Core counts the Open.</summary>
+    private void NoteKeptOpen()
+    {
+        if (_lasting is { IsEmpty: false } && !_isReopened && _isKeptOpen?.Invoke() == true)
+        {
+            _wasKeptOpen = true;
+        }
+    }
+
+    /// <summary>Moves an open connection into the current transaction.</summary>
+    private void Reopen(bool mayLoseState)
+    {
+        if (_transaction?.Pending is not null)
+        {
+            throw CannotJoin();
+        }
+
+        if (_statements.HasOpenReader)
+        {
+            throw new InvalidOperationException(
+                $"The connection to {_database.Name} has a reader that was opened before this transaction began: read "
+                + "its rows into a list first, or use another connection or DbContext in the transaction.");
+        }
+
+        if (!mayLoseState && _session.HasState)
+        {
+            throw new InvalidOperationException(
+                $"The connection to {_database.Name} was opened before this transaction began, and has settings, "
+                + "temporary tables or locks that the transaction's session would not have: open it within the "
+                + "transaction.");
+        }
+
+        bool isMoving = IsOpen, wasReopened = _isReopened;
+        if (isMoving)
+        {
+            _lasting?.LeavesSession(isRolledBack: false);
+            CloseSession();
+            _isReopened = true; // if it cannot join, the next Open still has the settings
+        }
+
+        OpenSession(isMoving);
+        _isReopened = isMoving ? wasReopened : _isReopened;
+    }
+
+    /// <summary>Keeps the settings only if the application has not closed the connection since it made them.</summary>
+    private void KeepOrForgetSettings()
+    {
+        if (_lasting is null || (_lasting.IsEmpty && !_isReopened))
+        {
+            return;
+        }
+
+        if ((_joined is null && !_isReopened) || (_wasKeptOpen && !_isKeptOpen!()))
+        {
+            ForgetSettings();
+        }
+        else
+        {
+            _isReopened = true;
+            _lasting.LeavesSession(_joined?.Status == TransactionStatus.Aborted);
+        }
+    }
+
+    /// <summary>The Close that belongs to a repeated Open leaves the first Open in force.</summary>
+    private void ForgetUnlessReopened()
+    {
+        if (!_isReopened || !IsOpen)
+        {
+            ForgetSettings();
+        }
+    }
+
+    private async ValueTask<bool> RestoreSettingsAsync(bool blocks, CancellationToken cancellation)
+    {
+        try
+        {
+            await _lasting!.RepeatAsync(new SettingsSession(this, blocks, cancellation)).ConfigureAwait(false);
+            return _joined is not null
+                || await _lasting.ClassifyAsync(new(_alone, blocks, cancellation)).ConfigureAwait(false);
+        }
+        catch
+        {
+            _isReopened = true; // the next Open tries again
+            CloseSession();
+            throw;
+        }
+    }
+
+    [MemberNotNull(nameof(_alone), nameof(_session))]
+    private void Attach(DbConnection alone)
+    {
+        _alone = alone;
+        _lasting = !_isUnmanaged && _database.Dialect.SessionSettings is { } sql ? new(_database, sql) : null;
+        _session = new OwnSession(alone, keepsSettings: _lasting is not null);
+        alone.StateChange += (_, _) => ReportState(alone.State == ConnectionState.Open);
+    }
+}

@@ -1,0 +1,151 @@
+using System.Data.Common;
+using System.Text.RegularExpressions;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// The settings that an open connection has made for its whole session. It gets another session when a transaction
+/// begins or ends. The changes are then repeated. If one cannot be, statements are rejected until it is made again.
+/// </summary>
+internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
+{
+    private List<Entry> _entries = [];
+    private Entry[] _beforeBranch = [];
+    private bool _isRepeating;
+
+    public SettingsSql Sql => sql;
+
+    public bool IsEmpty => _entries.Count == 0;
+
+    public bool HasLost => !_isRepeating && _entries.Exists(static entry => entry.IsLost);
+
+    public void Forget()
+    {
+        _entries.Clear();
+        _beforeBranch = [];
+    }
+
+    public void JoinsBranch() => _beforeBranch = [.. _entries];
+
+    /// <summary>The connection is about to get another session.</summary>
+    public void LeavesSession(bool isRolledBack) => _entries =
+    [
+        .. (isRolledBack && sql.IsTransactional ? _beforeBranch : [.. _entries])
+            .Select(entry => entry with { IsLost = entry.Change.Sql is null }),
+    ];
+
+    /// <summary>Executes the changes through the connection, in its new session.</summary>
+    public async Task RepeatAsync(SettingsSession session)
+    {
+        _isRepeating = true;
+        try
+        {
+            foreach (LastingChange change in _entries.Select(entry => entry.Change).Where(one => one.Sql is not null))
+            {
+                await session.QueryAsync(change.Sql!, change.Parameters).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            _isRepeating = false;
+        }
+    }
+
+    public void Executed(SettingEffects effects)
+    {
+        if (_isRepeating)
+        {
+            return;
+        }
+
+        foreach (LastingChange change in effects.Lasting)
+        {
+            _entries = [.. _entries.Select(entry => entry.After(change)).OfType<Entry>(), new(change)];
+        }
+
+        foreach (string routine in effects.Calls.Keys.Where(name => name != SettingEffects.Computed))
+        {
+            _entries.RemoveAll(entry => routine.Equals(entry.Routine, StringComparison.OrdinalIgnoreCase));
+            _entries.Add(new(new([]), routine));
+        }
+    }
+
+    /// <summary>Asks the catalog which of the lost changes and calls matter.</summary>
+    public async Task<bool> ClassifyAsync(SettingsSession session)
+    {
+        if (_entries.Exists(static entry => entry is { IsLost: true, AffectsAll: null }))
+        {
+            SettingsCatalog catalog = await sql.CatalogAsync(database, session).ConfigureAwait(false);
+            _entries = [.. _entries.Select(entry => Classified(entry, catalog)).OfType<Entry>()];
+        }
+
+        return true;
+    }
+
+    /// <summary>Called in a statement's turn. A statement that makes a setting may always run.</summary>
+    /// <param name="statement">A command or a batch.</param>
+    /// <param name="effects">Its effects.</param>
+    /// <param name="session">A branch's session. Null outside a transaction, where opening has classified.</param>
+    public async Task ThrowIfLostAsync(object? statement, SettingEffects? effects, SettingsSession? session)
+    {
+        string text = (statement as IDriverStatement)?.Text.TrimStart() ?? "";
+        if (text.Length == 0 || effects is { Lasting: [_, ..] } || (statement is DbCommand && RunsFirst(text)))
+        {
+            return;
+        }
+
+        await (session is { } branch ? ClassifyAsync(branch) : Task.CompletedTask).ConfigureAwait(false);
+        Entry[] lost = [.. _entries.Where(entry => entry.IsLost)];
+        if (!lost.Any(entry => entry.Routine is { } routine && effects?.Calls.ContainsKey(routine) == true)
+            && Array.Find(lost, entry => entry.AffectsAll == true || entry.Change.Names.Any(IsMentioned)) is { } one)
+        {
+            string what = one.Routine is not null ? $"what {one.Routine} has set"
+                : one.Change.Names is [SettingEffects.Computed] ? "a setting with a computed name"
+                : string.Join(", ", one.Change.Names);
+            throw new InvalidOperationException(
+                $"The connection to {database.Name} got another session when a transaction began or ended, and Ccr "
+                + $"cannot restore {what} there. Nothing was executed. Set it again, or close the connection first.");
+        }
+
+        bool IsMentioned(string name) => Regex.IsMatch(text, $@"{Regex.Escape(name)}\b", RegexOptions.IgnoreCase);
+    }
+
+    /// <summary>These must precede every query of their transaction, also that of the catalog.</summary>
+    private static bool RunsFirst(string text) => !text.TrimEnd().TrimEnd(';').Contains(';', StringComparison.Ordinal)
+        && ((string[])["SET ", "LOCK "]).Any(verb => text.StartsWith(verb, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Null for a call that leaves no setting behind.</summary>
+    private Entry? Classified(Entry entry, SettingsCatalog catalog)
+    {
+        if (entry is not { IsLost: true, AffectsAll: null })
+        {
+            return entry;
+        }
+
+        IEnumerable<string> names = entry.Routine is null
+            ? entry.Change.Names
+            : catalog.Follow([new(entry.Routine, [])])?.Lasting.SelectMany(change => change.Names).Distinct() ?? [];
+        string[] real = [.. names.Where(name => name == SettingEffects.Computed || sql.IsSetting(catalog, name))];
+        bool affectsAll = real.Any(name => name == SettingEffects.Computed || sql.AffectsAll(catalog, name));
+        return real is [] ? null : entry with { Change = new(real), AffectsAll = affectsAll };
+    }
+
+    /// <summary>A change, or the call of a routine that may have made changes.</summary>
+    private sealed record Entry(LastingChange Change, string? Routine = null)
+    {
+        /// <summary>It was made in an earlier session, and cannot be repeated.</summary>
+        public bool IsLost { get; init; }
+
+        /// <summary>False if it matters only to statements that mention it. Null until the catalog is asked.</summary>
+        public bool? AffectsAll { get; init; }
+
+        /// <summary>What is left of it after a later change; null if nothing is.</summary>
+        public Entry? After(LastingChange later)
+        {
+            string[] left = [.. Change.Names.Except(later.Names)];
+            return left.Length == Change.Names.Length ? this
+                : left is [] ? null
+                : this with { Change = Change with { Names = left } };
+        }
+    }
+}

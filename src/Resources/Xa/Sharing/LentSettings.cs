@@ -1,0 +1,76 @@
+using System.Data.Common;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// The connections from OpenNpgsql in one branch, which count as one. Their statements are not seen. So a change that
+/// no other connection has made is theirs, and it must stay in the session until they are disposed of.
+/// </summary>
+internal sealed class LentSettings
+{
+    private readonly List<DbConnection> _copies = [];
+
+    public ConnectionSettings Settings { get; } = new();
+
+    /// <summary>They may have changed the session since it was last read.</summary>
+    public bool MayHaveChanged { get; set; }
+
+    /// <summary>The session of the first connection that was opened after them. It gets their settings.</summary>
+    public Dictionary<string, object?>? Heir { get; private set; }
+
+    public bool IsInUse
+    {
+        get
+        {
+            lock (_copies)
+            {
+                _copies.RemoveAll(LentConnection.IsDisposed);
+                return _copies.Count > 0;
+            }
+        }
+    }
+
+    public void Add(DbConnection copy)
+    {
+        lock (_copies)
+        {
+            _copies.Add(copy);
+        }
+
+        MayHaveChanged = true;
+    }
+
+    public void Opens(Dictionary<string, object?> session)
+    {
+        if ((MayHaveChanged || Settings.Own.Count > 0) && !IsInUse)
+        {
+            Heir ??= session;
+        }
+    }
+
+    /// <summary>Like the driver, passes the settings of a closed connection on to the next one.</summary>
+    public void PassOn()
+    {
+        if (Heir is { } heir)
+        {
+            foreach ((string name, object? value) in Settings.Own)
+            {
+                heir[name] = value;
+            }
+
+            Settings.Own.Clear();
+            Heir = null;
+        }
+    }
+
+    public void ThrowIfOverwritten(string[] names, string database)
+    {
+        if (Array.Find(names, Settings.Own.ContainsKey) is { } name && IsInUse)
+        {
+            throw new InvalidOperationException(
+                $"A connection from OpenNpgsql has set {name} in the session that all connections to {database} share, "
+                + "and this connection needs another value. Nothing was executed. Dispose of that connection first. To "
+                + "set a value for all connections, use the one from OpenAsync.");
+        }
+    }
+}

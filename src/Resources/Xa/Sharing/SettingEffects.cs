@@ -1,0 +1,47 @@
+namespace Ccr.Resources.Xa;
+
+/// <summary>What the text of statements, or of a routine, says about changes to the session's settings.</summary>
+internal sealed class SettingEffects
+{
+    /// <summary>Stands in <see cref="Calls"/> for a change of a setting whose name is computed.</summary>
+    public const string Computed = "";
+
+    private const int WordsMax = 256;
+
+    /// <summary>The settings that may change. A name too many costs only time.</summary>
+    public HashSet<string> Names { get; } = [];
+
+    /// <summary>The custom settings that are read.</summary>
+    public HashSet<string> Reads { get; } = [];
+
+    /// <summary>The routines that may be called, each with the words from which it may compute a name.</summary>
+    public Dictionary<string, HashSet<string>> Calls { get; } = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The changes that outlast the transaction, in their order. <see cref="Add"/> leaves them out.</summary>
+    public List<LastingChange> Lasting { get; } = [];
+
+    public void Add(SettingEffects later)
+    {
+        Names.UnionWith(later.Names);
+        foreach ((string routine, HashSet<string> words) in later.Calls)
+        {
+            AddCall(routine, words);
+        }
+    }
+
+    public void AddCall(string routine, IEnumerable<string> words)
+    {
+        if (!Calls.TryGetValue(routine, out HashSet<string>? known))
+        {
+            Calls[routine] = known = [];
+        }
+
+        known.UnionWith(words.Take(WordsMax - known.Count));
+    }
+}
+
+/// <summary>A change that stays in a session after its transaction.</summary>
+/// <param name="Names">The settings.</param>
+/// <param name="Sql">Repeats it in another session. Null if that could give another value, or do other work.</param>
+/// <param name="Parameters">The values of @ccr_0, @ccr_1 and so on.</param>
+internal sealed record LastingChange(string[] Names, string? Sql = null, params object?[] Parameters);

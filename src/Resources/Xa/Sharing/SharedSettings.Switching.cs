@@ -1,0 +1,156 @@
+using Values = System.Collections.Generic.Dictionary<string, object?>;
+
+namespace Ccr.Resources.Xa;
+
+/// <content>Reads the settings of the last connection, and restores those of the next.</content>
+internal sealed partial class SharedSettings
+{
+    /// <summary>The session that has a setting whose name Ccr could not find. No other one can be restored.</summary>
+    private Values? _withUnknown;
+
+    /// <param name="next">The connection that gets the session.</param>
+    /// <param name="effects">Those of its statement.</param>
+    /// <param name="isCertain">False if only the call of a routine that changes settings makes this necessary.</param>
+    /// <param name="session">The branch's session.</param>
+    private async ValueTask<bool> SwitchAsync(
+        ConnectionSettings next, SettingEffects? effects, bool isCertain, SettingsSession session)
+    {
+        SettingsCatalog catalog = await sql.CatalogAsync(branch.Where, session).ConfigureAwait(false);
+        SettingEffects? called = catalog.Follow(_byLast?.Calls ?? []);
+        SettingEffects? calling = HasOwnDefaults ? catalog.Follow(effects?.Calls ?? []) : null;
+        if (!isCertain && calling is null && (called is null || next == _last))
+        {
+            _byLast = next == _last ? _byLast : null;
+            Executes(next, effects);
+            return false;
+        }
+
+        (string[] byCalls, bool isComplete) = await NamesOfAsync(called, catalog, session).ConfigureAwait(false);
+        (string[] byNextCalls, _) = await NamesOfAsync(calling, catalog, session).ConfigureAwait(false);
+        string[] changed = [.. _byLast?.Names ?? [], .. byCalls];
+        string[] names =
+        [
+            .. Initial.Keys.Union(catalog.Names).Union(changed).Union(byNextCalls)
+                .Union(effects?.Names ?? []).Union(effects?.Reads ?? []),
+        ];
+        Values actual = await RecordAsync(names, changed, session).ConfigureAwait(false);
+        if (!isComplete && _last?.Session is not null && !actual.Any(IsCustomValue))
+        {
+            _withUnknown = _current;
+        }
+
+        (_last, _byLast, _applied) = (null, null, actual); // after a failure, the values are nobody's
+        await RestoreAsync(next, actual, session).ConfigureAwait(false);
+        _current = next.Session ?? _current;
+        Executes(next, effects);
+        return true;
+
+        // The name may also be one that the schema reads.
+        bool IsCustomValue(KeyValuePair<string, object?> one) => one.Value is not (null or "")
+            && one.Key.Contains('.', StringComparison.Ordinal) && !changed.Contains(one.Key);
+    }
+
+    /// <summary>The settings that routines may change, and whether all computed names were found.</summary>
+    private async Task<(string[] Names, bool IsComplete)> NamesOfAsync(
+        SettingEffects? routines, SettingsCatalog catalog, SettingsSession session)
+    {
+        string[]? computed = routines?.Calls.GetValueOrDefault(SettingEffects.Computed) is { } words
+            ? await sql.FindComputedAsync(session, catalog, words).ConfigureAwait(false)
+            : [];
+        IEnumerable<string> named = routines?.Names.Where(name => sql.IsSetting(catalog, name)) ?? [];
+        return ([.. named, .. computed ?? []], computed is not null);
+    }
+
+    private async Task RestoreAsync(ConnectionSettings next, Values actual, SettingsSession session)
+    {
+        if (next.Session is not null && _withUnknown is not null && next.Session != _withUnknown)
+        {
+            throw new InvalidOperationException(
+                $"Another connection to {branch.Database} has changed a setting with a computed name, in the session "
+                + "that both share. Ccr cannot tell which, so nothing was executed. Pass the name as a literal or a "
+                + "parameter, or set it for all connections with the one from OpenAsync.");
+        }
+
+        string[] names = [.. actual.Keys];
+        Values values = next.Session ?? actual;
+        Values wanted = names.ToDictionary(name => name, name =>
+            next.Own.TryGetValue(name, out object? value) || values.TryGetValue(name, out value)
+                ? value
+                : Initial[name]);
+        if (Array.FindAll(names, name => !Equals(wanted[name], actual[name])) is [_, ..] different)
+        {
+            if (next != _lent?.Settings)
+            {
+                _lent?.ThrowIfOverwritten(different, branch.Database);
+            }
+
+            await sql.WriteAsync(session, different, wanted).ConfigureAwait(false);
+            _applied = different.Any(name => wanted[name] is null)
+                ? await ReadAsync(session, names).ConfigureAwait(false)
+                : wanted;
+        }
+    }
+
+    private async Task<Values> ReadAsync(SettingsSession session, string[] names) =>
+        names is [] ? [] : names.Zip(await sql.ReadAsync(session, names).ConfigureAwait(false)).ToDictionary();
+
+    /// <summary>Reads the session, and stores each value with the connection that has set it.</summary>
+    private async Task<Values> RecordAsync(string[] names, string[] changed, SettingsSession session)
+    {
+        LentSettings? lent = _lent is { MayHaveChanged: true } ? _lent : null;
+        lent?.MayHaveChanged = lent.IsInUse;
+        Values actual = await ReadAsync(session, names).ConfigureAwait(false);
+        string[] unseen = [.. names.Except(Initial.Keys).Except(changed)];
+        object?[] nonDefault = lent is not null && unseen is [_, ..]
+            ? await sql.FindChangedAsync(session, unseen).ConfigureAwait(false)
+            : [];
+        foreach ((string name, object? value) in actual)
+        {
+            bool differs =
+                _applied is not null && _applied.TryGetValue(name, out object? before) && !Equals(before, value);
+            if (lent is not null && !changed.Contains(name) && (differs || nonDefault.Contains(name)))
+            {
+                Initial.TryAdd(name, null);
+                lent.Settings.Own[name] = value;
+            }
+            else
+            {
+                // A routine need not have set what it names, and another connection's value must not become a default.
+                bool isNamed = _last == _managed && _applied?.ContainsKey(name) == true
+                    ? _byLast?.Names.Contains(name) == true
+                    : changed.Contains(name);
+                Record(name, value, differs || isNamed);
+            }
+        }
+
+        _lent?.PassOn();
+        return actual;
+    }
+
+    private void Record(string name, object? value, bool isChanged)
+    {
+        bool isNew = Initial.TryAdd(name, HasOtherDefaults && !isChanged ? value : null);
+        if (_last is null)
+        {
+            return;
+        }
+
+        if (isChanged)
+        {
+            _last.Own[name] = value;
+        }
+
+        if (_last == _managed && isChanged)
+        {
+            Initial[name] = value;
+            lock (_idle)
+            {
+                _sessions.ForEach(other => other.Remove(name));
+            }
+        }
+        else if (_last.Session is not null || isNew)
+        {
+            _current?[name] = value;
+        }
+    }
+}
