@@ -60,7 +60,7 @@ internal sealed class BeforeBenchmark : IBenchmark
         }
     }
 
-    private static Figure Against(string name, double[] now, double[] before)
+    internal static Figure Against(string name, double[] now, double[] before, double least = Least)
     {
         double[] ratios = [.. now.Zip(before, (one, other) => one / other).Order()];
         double middle = Math.Round(LoadResult.Middle(ratios), 2);
@@ -69,7 +69,7 @@ internal sealed class BeforeBenchmark : IBenchmark
             $"before: {LoadResult.Middle(before):F0}; half of {ratios.Length} pairs: {ratios[ratios.Length / 4]:F2} to "
             + $"{ratios[^(1 + (ratios.Length / 4))]:F2}");
         return new Figure(
-            name, Math.Round(LoadResult.Middle(now)), "a second", against, middle, $"{DbFigures.Text(Least)} or more",
-            middle >= Least);
+            name, Math.Round(LoadResult.Middle(now)), "a second", against, middle, $"{DbFigures.Text(least)} or more",
+            middle >= least);
     }
 }
