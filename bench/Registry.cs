@@ -27,6 +27,8 @@ internal static class Registry
         new LoadBenchmark(delayMs: 0),
         new LoadBenchmark(delayMs: 2),
         new DeadlockBenchmark(),
+        new WatchedBenchmark(),
+        new FailuresBenchmark(),
         new ModesBenchmark(),
         new BeforeBenchmark(),
         new StepsBenchmark(),

@@ -30,8 +30,10 @@ internal sealed class LoadBenchmark(int delayMs) : IBenchmark
         return server;
     }
 
-    internal static Task<LoadApplication> StartAsync(int orders, int stock, bool usesCcr) => LoadApplication.StartAsync(
+    internal static Task<LoadApplication> StartAsync(
+        int orders, int stock, bool usesCcr, params string[] settings) => LoadApplication.StartAsync(
     [
+        .. settings,
         $"ConnectionStrings:orders=Host=127.0.0.1;Port={orders};Username=ccr;Database=postgres",
         $"ConnectionStrings:stock=Host=127.0.0.1;Port={stock};Username=ccr;Database=postgres",
         .. usesCcr ? ["Ccr:Databases:orders:Kind=postgresql", "Ccr:Databases:stock:Kind=postgresql"] : (string[])[],
