@@ -18,7 +18,7 @@ internal sealed class ActionAtManager(
     public ManagerSession Session => session;
 
     /// <summary>What it hears of enlisted branches.</summary>
-    public EnlistedReport Enlisted { get; } = new(session, action.Id, of: null);
+    public EnlistedReport Enlisted { get; } = new(session, action.Id, of: null, action);
 
     /// <summary>True once the action was extended to a Server.</summary>
     public bool IsExtended { get; private set; }

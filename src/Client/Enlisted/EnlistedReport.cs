@@ -1,3 +1,4 @@
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -7,7 +8,8 @@ namespace Ccr.Client;
 /// What the manager hears of the enlisted branches of one action, or of one Server's branch of it (SEM-9). All messages
 /// go one way; the order in which the manager reads them is the order in which they are written here.
 /// </summary>
-internal sealed class EnlistedReport(ManagerSession session, AtomicActionId action, BranchId? of)
+internal sealed class EnlistedReport(
+    ManagerSession session, AtomicActionId action, BranchId? of, AtomicAction? own = null)
 {
     private readonly List<BranchId> _told = [];
     private readonly List<(ApplicationBranch Branch, BranchEnd End)> _unsaid = [];
@@ -86,6 +88,12 @@ internal sealed class EnlistedReport(ManagerSession session, AtomicActionId acti
             // then.
             BranchEnd end = said.Outcome == DoneOutcome.Hazard && session.IsLost ? BranchEnd.HandedOver : said;
             bool isDamage = end.Outcome != wanted && end.Outcome != DoneOutcome.HandedOver;
+            if (end.Outcome != wanted)
+            {
+                DamageOrigins.Add(session.Identity.Log, own?.State.Watch);
+                end = isDamage ? end with { Text = end.Text + DamageOrigins.Of(session.Identity.Log, action) } : end;
+            }
+
             Tell(branch, end, isDamage);
             othersWait |= end.Outcome != wanted;
             if (isDamage)

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using Polly;
@@ -296,7 +297,10 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
 
         if (!order.Link.IsLost)
         {
-            order.Link.Send(new Done(name, order.Branch.Action, order.Branch.Id, ending.Outcome, ending.Text));
+            string text = ending.Outcome == (order.Commits ? DoneOutcome.Committed : DoneOutcome.RolledBack)
+                ? ending.Text
+                : ending.Text + DamageOrigins.Of(parts.Self.Log, order.Branch.Action);
+            order.Link.Send(new Done(name, order.Branch.Action, order.Branch.Id, ending.Outcome, text));
         }
     }
 }

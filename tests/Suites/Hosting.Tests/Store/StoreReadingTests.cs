@@ -1,3 +1,5 @@
+using System.Data.Common;
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Ccr.Ccrctl;
 using Ccr.Protocol.Ber;
@@ -79,6 +81,36 @@ public sealed class StoreReadingTests(Servers servers, ITestOutputHelper output)
 
         Assert.Empty((await JsonAsync(0, ["list", "--held", .. store]))["actions"]!.AsArray());
         await BecomesAsync(replica, HealthStatus.Healthy);
+    }
+
+    [Fact]
+    public async Task Damage_that_recovery_finds_later_names_the_trace_of_its_request()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        string[] store = ["--store", orders.Text];
+        CcrRuntime ccr = CcrOf(await StartReplicaAsync([.. SettingsOf(orders, stock), InLog]));
+        using Activity request = new("request");
+        request.Start();
+        Task swallowed = stock.Gate.SwallowAsync(stock.SecondPhase);
+
+        await ccr.RunAsync(async cancel =>
+        {
+            foreach (Db one in (Db[])[orders, stock])
+            {
+                await using DbCommand insert = (await ccr.OpenAsync(one.Name, cancel)).CreateCommand();
+                insert.CommandText = "INSERT INTO t (id) VALUES (1)";
+                await insert.ExecuteNonQueryAsync(cancel);
+            }
+
+            _ = swallowed.ContinueWith(_ => stock.Gate.Shut(), TaskScheduler.Default);
+        });
+        string name = await stock.AskAsync("SELECT gid FROM pg_prepared_xacts WHERE database = current_database()");
+        await stock.AskAsync($"ROLLBACK PREPARED '{name}'");
+        stock.Gate.Open();
+
+        string id = await HeldAsync(store, "DAMAGE");
+        Assert.Contains(
+            $"Trace: {request.TraceId}.", (await RunAsync(5, ["show", id, .. store])).Output, StringComparison.Ordinal);
     }
 
     [Theory]

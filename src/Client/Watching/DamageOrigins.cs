@@ -1,0 +1,37 @@
+using Ccr.Protocol.Names;
+
+namespace Ccr.Client.Watching;
+
+/// <summary>
+/// The route and trace of the last transactions whose branches did not end as decided. Recovery may find damage long
+/// after the request, and an operator has to find the data to repair.
+/// </summary>
+internal static class DamageOrigins
+{
+    private const int Kept = 256, RouteMax = 100;
+
+    private static readonly Queue<(LogIdentity Log, AtomicActionId Action, string Words)> Origins = [];
+
+    public static void Add(LogIdentity log, TransactionWatch? watch)
+    {
+        string words = (watch?.Route is { } route ? $" Route: {route[..Math.Min(route.Length, RouteMax)]}." : "")
+            + (watch?.TraceId is { } trace ? $" Trace: {trace}." : "");
+        if (words.Length > 0 && watch!.Id is { } action)
+        {
+            lock (Origins)
+            {
+                _ = Origins.Count == Kept && Origins.TryDequeue(out _);
+                Origins.Enqueue((log, action, words));
+            }
+        }
+    }
+
+    /// <summary>Sentences to append to the text of damage. Empty where nothing is known.</summary>
+    public static string Of(LogIdentity log, AtomicActionId action)
+    {
+        lock (Origins)
+        {
+            return Origins.LastOrDefault(one => one.Log == log && one.Action.Equals(action)).Words ?? "";
+        }
+    }
+}
