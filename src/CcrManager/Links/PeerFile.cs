@@ -9,7 +9,7 @@ namespace Ccr.CcrManager.Links;
 /// </summary>
 internal sealed class PeerFile(INodeState state)
 {
-    private const string Name = "peers";
+    public const string Name = "peers";
 
     /// <summary>Reads what was saved; empty when there is no file yet.</summary>
     /// <exception cref="IOException">It cannot be read; the message says what to do.</exception>

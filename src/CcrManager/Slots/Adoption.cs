@@ -143,6 +143,10 @@ internal sealed class Adoption(
         {
             await GiveUpAsync(adopted, _stopping.Token).ConfigureAwait(false);
         }
+        else if (adopted.IsOverdue)
+        {
+            await GiveUpAsync(adopted, new CancellationToken(canceled: true)).ConfigureAwait(false);
+        }
     }
 
     private async Task GiveUpAsync(SlotManager adopted, CancellationToken hurry)

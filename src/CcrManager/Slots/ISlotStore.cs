@@ -103,6 +103,9 @@ internal interface ISlot : IDisposable
     /// <summary>Null where the log is only opened by its manager.</summary>
     BatchLog? Log => null;
 
+    /// <summary>This process can recover only a part of the slot, so it does not keep it for long.</summary>
+    bool LacksDatabases => false;
+
     /// <summary>It has a log that is only checked when its manager starts.</summary>
     bool HasUncheckedLog { get; }
 

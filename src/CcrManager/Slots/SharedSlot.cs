@@ -32,6 +32,8 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public bool HasUncheckedLog => false;
 
+    public virtual bool LacksDatabases => false;
+
     public bool IsLost => _whyLost is not null;
 
     public string Failure => _whyLost ?? WriteFailure?.Message ?? $"The slot {Node} is released.";

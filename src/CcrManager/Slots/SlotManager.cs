@@ -4,6 +4,8 @@ namespace Ccr.CcrManager;
 internal sealed class SlotManager(
     ISlot slot, HostedManager hosted, EmbeddedCcrManagerOptions options, TimeProvider time) : IAsyncDisposable
 {
+    private static readonly TimeSpan PartialLimit = TimeSpan.FromSeconds(8);
+
     private readonly long _started = time.GetTimestamp();
     private long? _quietSince;
 
@@ -14,6 +16,9 @@ internal sealed class SlotManager(
     public ManagerRuntime Runtime => hosted.Runtime;
 
     public IEnumerable<IManagerCompanion> Companions => hosted.Companions;
+
+    /// <summary>Another process may be able to finish what this one cannot.</summary>
+    public bool IsOverdue => slot.LacksDatabases && time.GetElapsedTime(_started) >= PartialLimit;
 
     /// <summary>True when nothing was live for some seconds; asked again and again.</summary>
     public async Task<bool> MayBeGivenUpAsync()

@@ -40,9 +40,6 @@ internal abstract class StoreHeartbeat(TimeProvider time, TimeSpan interval, Tim
 
     public TimeSpan Silence => Status.AnsweredAt is { } at ? time.GetElapsedTime(at) : TimeSpan.MaxValue;
 
-    /// <summary>True until the program begins its first transaction, where it says so.</summary>
-    public bool IsUnused { get; set; }
-
     public bool IsClosing => _isClosing;
 
     protected bool IsStopping => _isStopping;

@@ -155,7 +155,7 @@ internal sealed partial class ManagerHost
         SharedOptions.Application, _setup.Logger, TimeProvider.System)
     {
         DirectoryOf = isOwn => isOwn ? _sockets!.Borrow() : SocketDirectory.Create(),
-        Heartbeat = { IsUnused = true },
+        Heartbeat = { Failover = { LosesNothing = _setup.Settings.FailoversLoseNothing } },
     }.Start();
 
     private async Task RunAsync(ISlotStore store, StoreChoice choice, CancellationToken cancel)

@@ -110,7 +110,6 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
         try
         {
-            Runner.Store!.Heartbeat?.IsUnused = false;
             await _recovery.BeforeUseAsync(database, Outage).WaitAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e)

@@ -29,6 +29,9 @@ internal sealed class CcrSettings
 
     public Dictionary<string, string> Services { get; } = new(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>Declares that a server that takes the place of the log's database has all confirmed writes.</summary>
+    public bool FailoversLoseNothing { get; set; }
+
     /// <summary>How long a start or a stop waits for prepared branches to be ended.</summary>
     public int RecoveryTimeoutMs { get; set; } = 20_000;
 

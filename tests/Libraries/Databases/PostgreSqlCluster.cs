@@ -137,6 +137,23 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
         await _process.ExitedAsync();
     }
 
+    /// <summary>Runs pg_upgrade to the same version, which gives the cluster a new identity.</summary>
+    public async Task UpgradeAsync()
+    {
+        string upgrade = PostgreSqlPrograms.Find("pg_upgrade"), programs = Path.GetDirectoryName(upgrade)!;
+        string next = Path.Combine(_folder, "next");
+        await StopAsync();
+        await ServerProcess.RunAsync(
+            true, PostgreSqlPrograms.Find("initdb"), "-D", next, "-U", "ccr", "-A", "trust", "-N", "-E", "UTF8",
+            "--locale=C");
+        await ServerProcess.RunAsync(
+            true, "env", "-C", _folder, upgrade, "-b", programs, "-B", programs, "-d", DataFolder, "-D", next,
+            "-U", "ccr", "-N", "-o", "--fsync=off");
+        Directory.Delete(DataFolder, recursive: true);
+        Directory.Move(next, DataFolder);
+        await StartAsync();
+    }
+
     /// <summary>SIGSTOP to every process of the server.</summary>
     public void Pause() => _process!.SignalAll(19);
 

@@ -30,7 +30,10 @@ internal sealed class Deciders(DatabaseSet databases)
 
     private async Task<(bool? Commits, string WhyNot)> AskAllAsync(DecisionPlace place, CancellationToken cancel)
     {
-        List<string> notAsked = [];
+        // A short number may also be that of a database which this process cannot ask.
+        List<string> notAsked = [.. databases.NotServed
+            .Where(name => place.IsShort && (databases.NumberOf(name) is not { } number || place.MayBe(number)))
+            .Select(name => $"{name}: {DatabaseHealth.NotServed}")];
         bool isRolledBack = false;
         foreach (DatabaseServer server in databases.All.OrderByDescending(s => IsKnownAs(s, place)))
         {

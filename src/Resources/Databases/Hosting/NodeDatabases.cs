@@ -100,8 +100,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _orphans = new OrphanHandler(_databases, parts, _questions);
         _health = new DatabaseHealth(_databases, parts, surroundings.IsAdopted);
 
-        IReadOnlyList<DatabaseDefinition> configured = slot.IsOfOtherNode ? [] : options.Definitions;
-        if (options.AreOfProgram)
+        DatabaseDefinition[] configured = slot.IsOfOtherNode || slot.IsOfOtherProgram ? [] : options.Definitions;
+        if (options.AreOfProgram && !slot.IsOfOtherProgram)
         {
             ProgramDatabases.Take(configured, registry, options);
         }
@@ -123,7 +123,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
 
         if (registry.All.Count > 0)
         {
-            await ServeAllAsync(registry, cancellation).ConfigureAwait(false);
+            await ServeAllAsync(registry, slot, cancellation).ConfigureAwait(false);
         }
 
         _sweep = new DecisionSweep(_databases, parts);
@@ -196,11 +196,14 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _stopping.Dispose();
     }
 
-    private async Task ServeAllAsync(DatabaseRegistry registry, CancellationToken cancellation)
+    private async Task ServeAllAsync(DatabaseRegistry registry, IDatabaseSlot slot, CancellationToken cancellation)
     {
         long incarnation = registry.RaiseIncarnation();
         List<Task> registered = [];
-        foreach (DatabaseDefinition definition in registry.All)
+
+        // The slot of another program stays unfinished by itself if this one lacks a database.
+        foreach (DatabaseDefinition definition
+            in registry.All.Where(one => !slot.IsOfOtherProgram || one.Connection.Length > 0))
         {
             try
             {

@@ -1,16 +1,32 @@
+using System.Data.Common;
+
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// What a process that has run through a failover of the store can say for the slots of others (ADR 0021). If the new
-/// server has this process's last heartbeat, it was receiving from the old one then. If the old one waited for all its
-/// standbys then, the new one has every confirmed write. It is no clone: this process's own connection has led to it.
+/// What a process that has run through a change of the store's origin can say for the slots of others (ADR 0030). If
+/// the new server has this process's last heartbeat, it was receiving from the old one then. It is no clone: this
+/// process's own connection has led to it. One more proof has to show that it also has all later writes.
 /// </summary>
-internal sealed class FailoverCheck(SlotTable table, StoreReports reports)
+internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports reports)
 {
-    private (string Origin, bool IsSynchronous, SlotRow[] Own)? _last;
+    private volatile Look? _last;
+    private long? _timeline;
+    private bool _wasInterrupted;
+
+    /// <summary>The operator has declared that a promoted server has all confirmed writes.</summary>
+    public bool LosesNothing { get; set; }
+
+    /// <summary>Called when the origin has changed. The identities of the databases may have changed too.</summary>
+    public Action? Moved { get; set; }
+
+    /// <summary>True until a heartbeat has looked at a change to this origin.</summary>
+    public bool IsPending(string origin) => _last is { } last && !Fingerprint.AreSame(last.Origin, origin);
 
     /// <summary>The store has lost something.</summary>
     public void Forget() => _last = null;
+
+    /// <summary>The heartbeat's session has ended.</summary>
+    public void Interrupted() => _wasInterrupted = true;
 
     /// <summary>Takes a heartbeat that has shown no loss.</summary>
     /// <param name="rows">All rows, before the heartbeat.</param>
@@ -18,24 +34,62 @@ internal sealed class FailoverCheck(SlotTable table, StoreReports reports)
     /// <param name="cancel">Ends the wait.</param>
     public void Saw(IReadOnlyList<SlotRow> rows, SlotRow[] own, CancellationToken cancel)
     {
-        string origin = table.Origin;
-        if (_last is (string before, bool isSynchronous, SlotRow[] ownBefore) && !Fingerprint.AreSame(before, origin)
-            && ownBefore.Any(old => own.Any(now => HasLastBeat(old, now))))
+        (string origin, bool wasInterrupted) = (table.Origin, _wasInterrupted);
+        _wasInterrupted = false;
+        if (_last is { } last && !Fingerprint.AreSame(last.Origin, origin))
         {
-            // After any other failover a free slot gets a new log, which needs no report.
-            foreach (SlotRow row in rows.Where(row => row.IsUsable && (isSynchronous || row.Status == SlotRow.Free)
-                && Fingerprint.AreSame(row.Origin, before) && row.Origin.All(c => char.IsAsciiHexDigit(c) || c == '-')))
+            if (last.Own.Any(old => own.Any(now => HasLastBeat(old, now))))
             {
-                table.SetOrigin(row, isSynchronous ? origin : "", cancel);
+                string? proof = ProofOf(last, origin, wasInterrupted, cancel);
+                foreach (SlotRow row in rows.Where(row => proof is not null && IsOf(row, last.Origin)))
+                {
+                    table.SetOrigin(row, origin, cancel);
+                }
+
+                reports.FailedOver(proof);
             }
 
-            reports.FailedOver(isSynchronous);
+            _timeline = null;
+            Moved?.Invoke();
+        }
+        else if (own.Length > 0)
+        {
+            _timeline ??= sql.TimelineOf(query => Ask(query, cancel));
         }
 
-        _last = (origin, table.Server.IsSynchronous, own);
+        _last = new Look(origin, table.Server.IsSynchronous, own);
     }
 
     /// <summary>Each write of the log raises both numbers, and must not hide a heartbeat that is lost.</summary>
     private static bool HasLastBeat(SlotRow old, SlotRow now) =>
         old.Mark == now.Mark && now.Beat - now.Position > old.Beat - old.Position;
+
+    private static bool IsOf(SlotRow row, string origin) => row.IsUsable && Fingerprint.AreSame(row.Origin, origin)
+        && row.Origin.All(c => char.IsAsciiHexDigit(c) || c == '-');
+
+    private string? ProofOf(Look last, string origin, bool wasInterrupted, CancellationToken cancel) =>
+        last.IsSynchronous ? "The standby was synchronous"
+        : LosesNothing ? "The setting FailoversLoseNothing is on"
+        : table.ReadOrigin(isHeartbeat: true, cancel) != origin ? null // the two connections lead to two servers
+        : !wasInterrupted && table.IsDirect && Fingerprint.HaveOneMachine(last.Origin, origin)
+            ? "It is the same server, and only its tables were rebuilt"
+        : _timeline is > 0 and long timeline && sql.FollowsShutdown(timeline, query => Ask(query, cancel))
+            ? "The standby had replayed the clean shutdown of the old primary"
+        : null;
+
+    /// <summary>A server that rejects the query has no proof, and must not fail every heartbeat.</summary>
+    private string Ask(string query, CancellationToken cancel)
+    {
+        try
+        {
+            return table.Ask(query, cancel);
+        }
+        catch (IOException e) when (e.InnerException is DbException { IsTransient: false })
+        {
+            Interrupted();
+            return "";
+        }
+    }
+
+    private sealed record Look(string Origin, bool IsSynchronous, SlotRow[] Own);
 }

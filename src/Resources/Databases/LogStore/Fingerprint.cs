@@ -33,6 +33,14 @@ internal static class Fingerprint
                 && (address == address2 || machine == machine2 || machine.Length == 0 || machine2.Length == 0);
     }
 
+    public static bool HaveOneAddress(string one, string other) => HaveOnePart(one, other, 2);
+
+    public static bool HaveOneMachine(string one, string other) => HaveOnePart(one, other, 1);
+
+    private static bool HaveOnePart(string one, string other, int part) =>
+        one.Split('-') is [_, _, _] first && other.Split('-') is [_, _, _] second
+            && first[part].Length > 0 && first[part] == second[part];
+
     private static string HashOf(string text) =>
         text.Length == 0 ? "" : $"{StableHash.Of64(Encoding.UTF8.GetBytes(text)):x16}";
 }

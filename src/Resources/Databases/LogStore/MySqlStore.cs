@@ -55,6 +55,10 @@ internal sealed class MySqlStore : StoreSql
 
     public override string DatabasePlace => "SELECT HEX(DATABASE()), CONCAT(@@hostname, ':', @@port) LIMIT 1";
 
+    public override string ServerPlaces =>
+        "SELECT HEX(schema_name), CONCAT(@@hostname, ':', @@port), schema_name FROM information_schema.schemata "
+        + "LIMIT 100000";
+
     public override async Task<StoreSession> OpenAsync(
         DbConnection connection, string tag, bool isHeartbeat, CancellationToken cancel)
     {

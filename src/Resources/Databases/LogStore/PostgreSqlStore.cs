@@ -29,7 +29,8 @@ internal sealed class PostgreSqlStore : StoreSql
                 AND has_table_privilege(c.oid, 'INSERT') AND has_table_privilege(c.oid, 'UPDATE')
                 AND has_table_privilege(c.oid, 'DELETE')), false),
             current_setting('transaction_isolation') = 'read committed'
-                AND current_setting('transaction_read_only') = 'off'
+                AND current_setting('transaction_read_only') = 'off',
+            coalesce(bool_and(EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique)), false)
         FROM (SELECT) one LEFT JOIN pg_namespace n ON n.nspname = 'ccr'
             LEFT JOIN pg_class c ON c.relnamespace = n.oid AND c.relname IN ('slots', 'log')
         GROUP BY n.oid
@@ -43,6 +44,10 @@ internal sealed class PostgreSqlStore : StoreSql
             current_setting('transaction_read_only') = 'on', EXISTS (SELECT FROM pg_publication WHERE puballtables),
             to_regclass('pg_catalog.pg_publication_namespace') IS NOT NULL
         """;
+
+    private const string NoKeys =
+        "The table ccr.slots or ccr.log has no primary key. A restore adds the keys at its end. If none is running, "
+        + "delete any duplicate rows, and add the missing key: (node) for ccr.slots, (node, position) for ccr.log.";
 
     private const string PublishesSchema =
         "SELECT EXISTS (SELECT FROM pg_publication_namespace WHERE pnnspid = 'ccr'::regnamespace)";
@@ -64,7 +69,8 @@ internal sealed class PostgreSqlStore : StoreSql
 
     public override string Log => "ccr.log";
 
-    public override string UnlessPresent => "ON CONFLICT DO NOTHING";
+    /// <summary>It fails while a restore has not added the primary key yet.</summary>
+    public override string UnlessPresent => "ON CONFLICT (node) DO NOTHING";
 
     public override string HasSession =>
         $"('ccr-manager {SessionName} ' || owner IN (SELECT application_name FROM pg_catalog.pg_stat_activity "
@@ -74,6 +80,10 @@ internal sealed class PostgreSqlStore : StoreSql
     public override string DatabasePlace =>
         "SELECT concat_ws('/', system_identifier, current_database()), current_setting('port') "
         + "FROM pg_control_system()";
+
+    public override string ServerPlaces =>
+        "SELECT concat_ws('/', system_identifier, datname), current_setting('port'), datname::text "
+        + "FROM pg_control_system(), pg_catalog.pg_database";
 
     // Without the right pg_read_all_stats only the number of standbys can be seen. The locks are listed only while a
     // session of another database may be at such a statement: that stops all others for a moment. The functions take
@@ -93,6 +103,11 @@ internal sealed class PostgreSqlStore : StoreSql
                 ELSE false END)
         FROM pg_catalog.pg_database d WHERE datname = current_database())
         """;
+
+    public override long TimelineOf(Func<string, string> ask) => PostgreSqlSwitchover.TimelineOf(ask);
+
+    public override bool FollowsShutdown(long timeline, Func<string, string> ask) =>
+        PostgreSqlSwitchover.FollowsShutdown(timeline, ask);
 
     public override bool IsMissing(Exception error) => error is DbException { SqlState: "3D000" };
 
@@ -176,10 +191,17 @@ internal sealed class PostgreSqlStore : StoreSql
     /// <exception cref="StoreDeniedException">The tables can be neither used nor created.</exception>
     private static async Task<Catalog> CatalogAsync(DbConnection connection, CancellationToken cancel)
     {
-        (string role, bool hasSchema, bool hasTables, bool mayCreate, bool mayUse, bool isPlain) = (await Sql.RowsAsync(
-            connection, Facts,
-            r => (r.Text(0), r.GetBoolean(1), r.GetBoolean(2), r.GetBoolean(3), r.GetBoolean(4), r.GetBoolean(5)),
-            cancel).ConfigureAwait(false))[0];
+        (string role, bool hasSchema, bool hasTables, bool mayCreate, bool mayUse, bool isPlain, bool hasKeys) =
+            (await Sql.RowsAsync(
+                connection, Facts,
+                r => (r.Text(0), r.GetBoolean(1), r.GetBoolean(2), r.GetBoolean(3), r.GetBoolean(4), r.GetBoolean(5),
+                    r.GetBoolean(6)),
+                cancel).ConfigureAwait(false))[0];
+        if (hasTables && mayUse && !hasKeys)
+        {
+            throw new StoreMissingException(NoKeys);
+        }
+
         role = SqlText.Name(role);
         return (hasTables ? mayUse : mayCreate)
             ? new Catalog(hasSchema, hasTables, isPlain)

@@ -1,5 +1,7 @@
+using System.Buffers.Binary;
 using System.Data.Common;
 using System.Globalization;
+using System.Security.Cryptography;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -72,6 +74,15 @@ internal sealed record SlotRow(
             State = PairsOf(row.Text(15)),
         };
     }
+
+    public static long NewMark() =>
+        (BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1;
+
+    /// <exception cref="InvalidDataException">Some are missing.</exception>
+    public IEnumerable<byte[]> BatchesOf(List<(long Position, byte[] Batch)> read) =>
+        FirstPosition == 0 || (read.Count == Position - FirstPosition + 1 && read[^1].Position == Position)
+            ? read.Select(one => one.Batch)
+            : throw new InvalidDataException("its batches are not those that the slot names");
 
     /// <summary>"NAME=VALUE NAME=VALUE", both percent-encoded, so the text needs no quoting in SQL.</summary>
     public static string TextOf(IEnumerable<KeyValuePair<string, string>> pairs) => string.Join(

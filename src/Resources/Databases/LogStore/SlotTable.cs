@@ -17,9 +17,6 @@ internal sealed class SlotTable(
     /// <summary>The store's <see cref="Fingerprint"/> when it was last read.</summary>
     public string Origin => _origin;
 
-    /// <inheritdoc cref="StoreDatabases.Tag"/>
-    public string Tag => databases.Tag;
-
     /// <summary>No connection pooler is in between.</summary>
     public bool IsDirect => _heartbeat.IsDirect;
 
@@ -78,10 +75,11 @@ internal sealed class SlotTable(
         + $"OR mark = {seen.Mark} AND beat = {seen.Beat} AND position = {seen.Position})", cancel,
         SlotRow.TextOf(taken.State));
 
-    /// <summary>The batches of a slot from a number on, in order.</summary>
-    public List<(long Position, byte[] Batch)> ReadLog(string node, long first, CancellationToken cancel) =>
-        _writer.Run(
-            $"SELECT position, batch FROM {_sql.Log} WHERE node = '{node}' AND position >= {first} ORDER BY position",
+    /// <summary>The batches of a slot since its last snapshot, in order.</summary>
+    public List<(long Position, byte[] Batch)> ReadLog(SlotRow slot, CancellationToken cancel) =>
+        slot.FirstPosition == 0 ? [] : _writer.Run(
+            $"SELECT position, batch FROM {_sql.Log} WHERE node = '{slot.Node}' AND position >= {slot.FirstPosition} "
+            + "ORDER BY position",
             row => (row.Number(0), (byte[])row.GetValue(1)), cancel);
 
     /// <summary>False when the row has another mark or another position.</summary>
@@ -96,6 +94,15 @@ internal sealed class SlotTable(
         Update(
             $"status = '{status}'" + (state is null ? "" : $", state = {StoreSql.StateParameter}"), Is(node, mark),
             cancel, state);
+
+    /// <summary>Fences the owner and frees the slot, unless the row has changed since it was read.</summary>
+    public bool TryFree(SlotRow seen, long mark, CancellationToken cancel) => Update(
+        $"status = '{SlotRow.Free}', epoch = {seen.Epoch + 1}, mark = {mark}",
+        $"{Is(seen.Node, seen.Mark)} AND beat = {seen.Beat} AND position = {seen.Position}", cancel);
+
+    /// <summary>The text that a query returns, by the heartbeat's connection.</summary>
+    public string Ask(string query, CancellationToken cancel) =>
+        _heartbeat.Run(query, row => row.Text(0), cancel).FirstOrDefault("");
 
     /// <summary>Keeps everybody from recovering a slot. False when the row has another mark.</summary>
     public bool TryDistrust(string node, long mark, string why, CancellationToken cancel) =>

@@ -21,16 +21,17 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
 
     private readonly ConcurrentDictionary<SqlSlot, bool> _held = [];
     private readonly CancellationTokenSource _stopping = new();
-    private readonly FailoverCheck _failover = new(table, reports);
     private volatile Suspicion _seen = Suspicion.AtStart;
-    private volatile bool _isAlone;
+    private volatile bool _hasSeenNoOrphan;
     private int _beats, _signs;
 
     /// <summary>What the latest heartbeats have shown.</summary>
     public Suspicion Seen => _seen;
 
-    /// <summary>True when neither this process nor another one can have had a transaction in the store.</summary>
-    public bool HasSeenNoWork => IsUnused && _isAlone;
+    public FailoverCheck Failover { get; } = new(table, databases.StoreSql, reports);
+
+    /// <summary>True when each slot was free at the last heartbeat, or had a living owner.</summary>
+    public bool HasSeenNoOrphan => _hasSeenNoOrphan;
 
     /// <summary>True from a sign of an old copy until all slots are marked. Nothing may be taken meanwhile.</summary>
     public bool HasPendingOldCopyMark => Volatile.Read(ref _signs) > 0;
@@ -46,7 +47,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
     public void SawOldCopy(string? evidence)
     {
         Interlocked.Increment(ref _signs);
-        _failover.Forget();
+        Failover.Forget();
         if (evidence is not null)
         {
             reports.OldCopy(evidence);
@@ -131,6 +132,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
 
     private StoreStatus Interrupted()
     {
+        Failover.Interrupted();
         (_seen, _beats) = (Suspicion.AfterFailure, 0);
         return Status with { NeedsRecheck = true };
     }
@@ -168,7 +170,6 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
         }
 
         SlotRow[] raised = [.. rows.Where(row => own.Any(one => one.Slot.Mark == row.Mark && !one.Slot.IsLost))];
-        _isAlone = rows.TrueForAll(row => row.Status == SlotRow.Free || row.Owner == table.Tag);
         Answered();
         if (MarkSlotsAsOldCopy(stop))
         {
@@ -177,6 +178,8 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
         }
 
         _seen = _seen.With(rows);
-        _failover.Saw(rows, raised, stop);
+        _hasSeenNoOrphan = rows.TrueForAll(
+            row => row.Status == SlotRow.Free || (row.Status == SlotRow.Taken && !_seen.IsOverdue(row)));
+        Failover.Saw(rows, raised, stop);
     }
 }

@@ -28,7 +28,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         (_store, _taken, _directory) = (store, taken, store.DirectoryOf(isOwn));
         (_position, _stored, _numbered, _beat) = (taken.Position, taken.Position, taken.Position, taken.Beat);
         _state = new ConcurrentDictionary<string, string>(taken.State, StringComparer.Ordinal);
-        _state[ReplicaReport.StateName] = Convert.ToBase64String(ReplicaReport.Own(store.Table.Tag, []).Encode());
+        _state[ReplicaReport.StateName] = Convert.ToBase64String(ReplicaReport.Own(store.Databases.Tag, []).Encode());
     }
 
     public long Mark => _taken.Mark;
@@ -37,6 +37,16 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     public long Position => Volatile.Read(ref _position);
 
     public bool IsClosing => Volatile.Read(ref _isClosing) != 0;
+
+    /// <summary>The program's databases by their names in the slot. Null where it has all, under those names.</summary>
+    public IReadOnlyDictionary<string, DatabaseDefinition>? Found { get; init; }
+
+    /// <summary>Nothing was left in the databases that this program lacks.</summary>
+    public bool WasFree { get; init; }
+
+    public bool IsOfOtherProgram => Found is not null;
+
+    public override bool LacksDatabases => Found?.Count < _taken.Resources.Count;
 
     public override NodeLayout Layout => _directory.Layout;
 
@@ -81,7 +91,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
         _beat = row.Beat + 1;
         if (hasLostWrites || !Fingerprint.AreSame(row.Origin, _store.Table.Origin)
-            || _resources != SlotRow.TextOf(ResourcesOf(_store.Databases, _taken)))
+            || _resources != Resources)
         {
             RewriteLater(_store.RunLater);
         }
@@ -95,7 +105,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         }
 
         long number = ++_numbered;
-        string resources = replaces ? SlotRow.TextOf(ResourcesOf(_store.Databases, _taken)) : _resources;
+        string resources = replaces ? Resources : _resources;
         BatchWrite write = new(
             Node, Mark, _stored, number, Convert.ToHexString(batch.Span),
             !replaces ? null : $"first_position = {number}, origin = '{_store.Table.Origin}', "
@@ -152,7 +162,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
     public bool TakesOrders => true;
 
-    public DatabaseRegistry OpenRegistry(DatabasesOptions options) => DatabaseRegistry.Open(this, options);
+    public DatabaseRegistry OpenRegistry(DatabasesOptions options) =>
+        Found is null ? DatabaseRegistry.Open(this, options) : DatabaseRegistry.Open(this, Found);
 
     public override string PlaceOf(string name) => $"'{name}' of the slot {Node}";
 
@@ -175,6 +186,12 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
     protected override void Release(bool isFree)
     {
+        if (LacksDatabases)
+        {
+            isFree &= WasFree;
+            _store.HeldPartly(Node);
+        }
+
         try
         {
             if (_otherOwner is { } branch && _store.Table.TryDistrust(Node, Mark, SlotRow.OldCopy, _closing.Token))
@@ -196,6 +213,9 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         _directory.Dispose();
         _closing.Cancel();
     }
+
+    private string Resources =>
+        SlotRow.TextOf(Found is null ? ResourcesOf(_store.Databases, _taken) : _taken.Resources);
 
     private string TakenOver =>
         $"Another replica has taken over the slot {Node}: this process was paused, or could not reach the store.";
@@ -231,8 +251,9 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     {
         if (!IsLost && (row is null || row.Epoch <= _taken.Epoch))
         {
-            // A program that recreates its database before its first transaction has lost nothing.
-            _store.Heartbeat.SawOldCopy(row is null && _store.Heartbeat.HasSeenNoWork
+            // Tests empty or recreate their database. A scan still reports any branch of a log that is gone.
+            bool isGone = row?.Log != _taken.Log;
+            _store.Heartbeat.SawOldCopy(isGone && !Log.HasUnfinished && _store.Heartbeat.HasSeenNoOrphan
                 ? null
                 : $"it does not know that this process had taken the slot {Node}");
             Lose($"The store has lost the slot {Node}.");

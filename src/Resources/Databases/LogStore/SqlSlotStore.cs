@@ -18,8 +18,12 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     private readonly TakeoverWatch _watch;
     private readonly ConcurrentDictionary<string, Attempt> _tried = new(StringComparer.Ordinal);
 
-    /// <summary>Free slots that are needed for recovery, as they were then.</summary>
+    /// <summary>Slots without an owner that are needed for recovery, as they were then.</summary>
     private readonly ConcurrentDictionary<string, SlotRow> _wanted = new(StringComparer.Ordinal);
+
+    /// <summary>The versions of free slots that this process can neither use nor renew.</summary>
+    private readonly ConcurrentDictionary<string, string> _kept = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, long> _heldPartlyAt = new(StringComparer.Ordinal);
 
     /// <summary>It does nothing by itself before <see cref="Start"/>. The simulator passes its connections.</summary>
     public SqlSlotStore(
@@ -36,6 +40,8 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         Reports = new StoreReports(Info.Name, databases.StoreSql.Slots, logger);
         Heartbeat = new SqlHeartbeat(databases, Table, Reports, time);
         _watch = new(this, databases, logger) { Reports = Reports, Sweep = new FreeSlotSweep(this).RunAsync };
+        Heartbeat.Failover.Moved = _watch.ScanNow;
+        Retirement = new SlotRetirement(this, time);
     }
 
     public StoreInfo Info { get; }
@@ -47,6 +53,8 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     public StoreReports Reports { get; }
 
     public SqlHeartbeat Heartbeat { get; }
+
+    public SlotRetirement Retirement { get; }
 
     /// <summary>Makes the directory of a manager's socket. The flag is true for the process's own slot.</summary>
     public Func<bool, SocketDirectory> DirectoryOf { get; init; } = static _ => SocketDirectory.Create();
@@ -119,7 +127,8 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
         Heartbeat.MarkSlotsAsOldCopy(cancel);
         return Table.List(cancel).ToDictionary(row => row.Node, row => IsDue(row) ? SlotStatus.Unfinished
-            : row is { IsUsable: true, Status: SlotRow.Free } && !_watch.HasBranches(row.Identity) ? SlotStatus.Free
+            : row is { IsUsable: true, Status: SlotRow.Free } && !_watch.HasBranches(row.Identity)
+                && _kept.GetValueOrDefault(row.Node) != row.Version ? SlotStatus.Free
             : SlotStatus.Taken);
     }
 
@@ -147,11 +156,22 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
     public void AskForOwner(string node)
     {
-        if (Heartbeat.Seen.Rows.FirstOrDefault(row => row.Node == node) is { Status: SlotRow.Free } free)
+        if (Heartbeat.Seen.Rows.FirstOrDefault(row => row.Node == node) is { Status: not SlotRow.Taken } idle)
         {
-            _wanted[node] = free;
+            _wanted[node] = idle;
         }
     }
+
+    public bool IsWanted(SlotRow row) => _wanted.GetValueOrDefault(row.Node)?.Mark == row.Mark;
+
+    /// <summary>Claims pass over this free slot until it changes.</summary>
+    public void KeepForPeers(SlotRow row) => _kept[row.Node] = row.Version;
+
+    /// <summary>This process has released a slot that it could not finish. Others get time to take it.</summary>
+    public void HeldPartly(string node) => _heldPartlyAt[node] = _time.GetTimestamp();
+
+    public bool WasHeldPartly(SlotRow row) =>
+        _heldPartlyAt.TryGetValue(row.Node, out long at) && _time.GetElapsedTime(at) < RejectedRetry;
 
     /// <summary>All slots have to be released before.</summary>
     public async ValueTask DisposeAsync()
@@ -164,12 +184,11 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     private bool IsAbandoned(SlotRow row) => !Heartbeat.Holds(row.Node) && row.Status switch
     {
         SlotRow.Taken => Heartbeat.Seen.IsOverdue(row),
-        SlotRow.Free => (row.IsUsable && _watch.HasBranches(row.Identity))
-            || _wanted.GetValueOrDefault(row.Node)?.Mark == row.Mark,
+        SlotRow.Free => (row.IsUsable && _watch.HasBranches(row.Identity)) || IsWanted(row),
         _ => true,
     };
 
-    private bool IsDue(SlotRow row) => row.IsUsable && IsAbandoned(row)
+    private bool IsDue(SlotRow row) => row.IsUsable && IsAbandoned(row) && !Retirement.IsWaiting(row)
         && (_tried.GetValueOrDefault(row.Node) is not { } last || last.Version != row.Version
             || _time.GetElapsedTime(last.At) >= (Reports.HasRejected(row) ? RejectedRetry : Retry));
 

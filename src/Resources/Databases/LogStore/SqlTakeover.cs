@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Ccr.CcrManager;
+using Ccr.CcrManager.Links;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Resources.Databases;
@@ -11,6 +11,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
 {
     private readonly TakeoverWatch _watch = watch;
     private SlotRow _taken = null!;
+    private Dictionary<string, DatabaseDefinition>? _found;
     private List<(long Position, byte[] Batch)> _batches = [];
 
     public bool IsOwn { get; init; }
@@ -18,13 +19,36 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
     protected override IEnumerable<string> EarlierOwners =>
         row.Status == SlotRow.Free ? [] : _taken.Takeovers.Select(one => one.Owner);
 
+    /// <summary>A peer can be in doubt about a transaction that has left no record, and ask this log.</summary>
+    private bool HasPeers => row.State.ContainsKey(PeerFile.Name) && row.Origin != SlotRow.Damaged;
+
+    /// <summary>That owner may wake up and prepare a branch, so the log must not forget any database.</summary>
+    private bool HasFencedOwner => row.Takeovers.Any(one => one.Owner.Length > 0);
+
+    /// <summary>A database that this program has at another place. The store may be an undetected clone.</summary>
+    private string? Moved =>
+        row.Resources.Keys.Except(store.Databases.Match(row).Keys).Intersect(store.Databases.Places.Keys)
+            .FirstOrDefault();
+
     /// <summary>Null when the row has changed, or must not be taken. The latter is reported.</summary>
     public async Task<SqlSlot?> TryAsync()
     {
         string origin = store.Table.ReadOrigin(isHeartbeat: false, cancel);
         store.Databases.Recall(row);
         bool isTrusted = row.Origin == SlotRow.Accepted || Fingerprint.AreSame(row.Origin, origin);
-        if (await store.Databases.HasLaterEpochAsync(row, cancel).ConfigureAwait(false) && isTrusted)
+        if (!isTrusted && row.Epoch > 0 && store.Heartbeat.Failover.IsPending(origin))
+        {
+            return null; // the next heartbeat may prove that nothing was lost
+        }
+
+        if (IsOwn && row.Status == SlotRow.Free && HasPeers
+            && (!isTrusted || (HasFencedOwner && row.Resources.Keys.Except(store.Databases.Places.Keys).Any())))
+        {
+            return Keep(); // without a scan, because each start passes such slots
+        }
+
+        bool hasLaterEpoch = await store.Databases.HasLaterEpochAsync(row, cancel).ConfigureAwait(false);
+        if (hasLaterEpoch && isTrusted)
         {
             // If the row still has its mark, nobody has raised the epoch in this store.
             if (store.Table.TryDistrust(row.Node, row.Mark, SlotRow.OldCopy, cancel))
@@ -35,25 +59,32 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
             return null;
         }
 
-        StoreProblem? objection = row.Origin == SlotRow.Damaged ? new(StoreProblemKind.SlotDamaged, row.Node)
-            : !isTrusted ? new(StoreProblemKind.SlotInOldCopy, row.Node)
-            : store.Databases.MissingOf(row) is { } missing ? new(StoreProblemKind.DatabaseMissing, row.Node, missing)
-            : null;
-        if (objection is not null && !(IsOwn && row.Status == SlotRow.Free && !_watch.HasBranches(row.Identity)))
+        if (isTrusted && store.Databases.MissingOf(row) is null)
         {
-            store.Reports.Reject(row, objection);
-            return null;
+            return Take(row, origin);
         }
 
-        _taken = Next(objection is null ? row : Renewed(row, isTrusted), origin);
-        SqlSlot? slot = store.Heartbeat.HasPendingOldCopyMark ? null : TryTake(IsOwn, cancel);
-        if (slot is not null && !isTrusted && row.Origin.Length > 0)
+        if (IsOwn && row.Status == SlotRow.Free && !_watch.HasBranches(row.Identity))
         {
-            store.Reports.OldCopy(
-                $"the slot {row.Node} was last written in another copy, and gets a new log", showsLoss: false);
+            return Renew(isTrusted, origin);
         }
 
-        return slot;
+        if (isTrusted)
+        {
+            return IsOwn ? null : await TakePartlyAsync(origin).ConfigureAwait(false);
+        }
+
+        if (row.Origin == SlotRow.Damaged)
+        {
+            store.Reports.Reject(row, new(StoreProblemKind.SlotDamaged, row.Node));
+        }
+        else if (hasLaterEpoch || row.Status == SlotRow.Free || !store.Retirement.TryRetire(
+            row, isTrusted, await store.Databases.ScanAsync(row, cancel).ConfigureAwait(false), cancel))
+        {
+            store.Reports.Reject(row, new(StoreProblemKind.SlotInOldCopy, row.Node));
+        }
+
+        return null;
     }
 
     protected override bool TryFence()
@@ -71,18 +102,18 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
 
     protected override bool TryReadLog()
     {
-        _batches = _taken.FirstPosition == 0 ? [] : store.Table.ReadLog(row.Node, _taken.FirstPosition, cancel);
+        _batches = store.Table.ReadLog(_taken, cancel);
         return Fingerprint.AreSame(_taken.Origin, store.Table.ReadOrigin(isHeartbeat: false, cancel))
             && store.Table.TryConfirm(row.Node, _taken.Mark, cancel);
     }
 
     protected override SqlSlot Open()
     {
-        bool isComplete = _taken.FirstPosition == 0 || (_batches.Count == row.Position - row.FirstPosition + 1
-            && _batches[^1].Position == row.Position);
-        SqlSlot slot = isComplete
-            ? new SqlSlot(store, _taken, _batches.Select(one => one.Batch), IsOwn)
-            : throw new InvalidDataException("its batches are not those that the slot names");
+        SqlSlot slot = new(store, _taken, _taken.BatchesOf(_batches), IsOwn)
+        {
+            Found = _found,
+            WasFree = row.Status == SlotRow.Free,
+        };
         store.Heartbeat.Add(slot);
         return slot;
     }
@@ -92,6 +123,73 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         store.Reports.Lost($"The log of {row.Node} is damaged: {why}.");
         store.Table.TryDistrust(row.Node, _taken.Mark, SlotRow.Damaged, cancel);
         store.Table.Release(row.Node, _taken.Mark, SlotRow.Unfinished, cancel);
+    }
+
+    private SqlSlot? Take(SlotRow kept, string origin)
+    {
+        _taken = Next(kept, origin);
+        return store.Heartbeat.HasPendingOldCopyMark ? null : TryTake(IsOwn, cancel);
+    }
+
+    private SqlSlot? Keep()
+    {
+        store.KeepForPeers(row);
+        return null;
+    }
+
+    /// <summary>Makes a free slot usable for a program with another store or other databases.</summary>
+    private SqlSlot? Renew(bool isTrusted, string origin)
+    {
+        if (HasPeers)
+        {
+            bool isUsable = isTrusted && !HasFencedOwner && Moved is null && store.Retirement.HasNoRecords(row, cancel);
+            return !isUsable ? Keep() : Take(
+                row with
+                {
+                    Resources = new Dictionary<string, string>(),
+                    State = row.State.Where(one => one.Key != DatabaseRegistry.StateName).ToDictionary(),
+                },
+                origin);
+        }
+
+        SqlSlot? slot = Take(Renewed(row, isTrusted), origin);
+        if (slot is not null && row.Epoch > 0)
+        {
+            store.Reports.Renewed(row.Node);
+        }
+
+        return slot;
+    }
+
+    /// <summary>Takes the slot of a program with other databases, while this one can do something for it.</summary>
+    private async Task<SqlSlot?> TakePartlyAsync(string origin)
+    {
+        if (Moved is { } moved)
+        {
+            store.Reports.Reject(row, new(StoreProblemKind.DatabaseMoved, row.Node, moved));
+            return null;
+        }
+
+        _found = store.Databases.Match(row);
+        if (row.Status != SlotRow.Unfinished
+            || row.Resources.Keys.FirstOrDefault(name => !_found.ContainsKey(name)) is not { } missing)
+        {
+            return Take(row, origin);
+        }
+
+        SlotScan scan = await store.Databases.ScanAsync(row, cancel).ConfigureAwait(false);
+        if (store.Retirement.TryRetire(row, isTrusted: true, scan, cancel))
+        {
+            return null;
+        }
+
+        if ((scan.HasBranches || store.IsWanted(row)) && !store.WasHeldPartly(row))
+        {
+            return Take(row, origin);
+        }
+
+        store.Reports.Reject(row, new(StoreProblemKind.DatabaseMissing, row.Node, missing));
+        return null;
     }
 
     /// <summary>The original of a cloned store may go on with the old log, so the two must not share one.</summary>
@@ -104,6 +202,14 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         Takeovers = isTrusted ? row.Takeovers : [],
     };
 
+    /// <summary>The list of another program stays. Only the places of its databases may have changed.</summary>
+    private Dictionary<string, string> PlacesOf(Dictionary<string, DatabaseDefinition> found)
+    {
+        IReadOnlyDictionary<string, string> own = store.Databases.Places;
+        return row.Resources.ToDictionary(one => one.Key, one => found.GetValueOrDefault(one.Key) is { } database
+            && own.GetValueOrDefault(database.Name) is { } now && Fingerprint.IsKnown(now) ? now : one.Value);
+    }
+
     private SlotRow Next(SlotRow row, string origin)
     {
         // What a copy says of an owner's last batch may not be what the original said.
@@ -112,12 +218,12 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         return row with
         {
             Epoch = row.Epoch + 1,
-            Mark = (BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1,
+            Mark = SlotRow.NewMark(),
             Beat = row.Beat + 1,
             Origin = origin,
             Owner = store.Databases.Tag,
             IsDirect = store.Table.IsDirect,
-            Resources = SqlSlot.ResourcesOf(store.Databases, row),
+            Resources = _found is null ? SqlSlot.ResourcesOf(store.Databases, row) : PlacesOf(_found),
             Takeovers =
             [
                 .. isCopy ? [] : row.Takeovers.TakeLast(SharedSlot.TakeoversKept - 1),

@@ -6,7 +6,7 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>The program's databases, as the store uses them. One of them holds the store.</summary>
-internal sealed class StoreDatabases : IAsyncDisposable
+internal sealed partial class StoreDatabases : IAsyncDisposable
 {
     private static readonly NodeName SessionName = NodeName.Parse(StoreSql.SessionName);
 
@@ -40,8 +40,7 @@ internal sealed class StoreDatabases : IAsyncDisposable
     public XaDialect StoreDialect => _options.Kinds.Find(_store.Kind)!.Dialect;
 
     /// <summary>The <see cref="Fingerprint"/> of each database, when it was last reached.</summary>
-    public IReadOnlyDictionary<string, string> Places => All.ToDictionary(
-        one => one.Name, one => _places.GetOrAdd(one, database => Fingerprint.Of("", "", AddressOf(database))));
+    public IReadOnlyDictionary<string, string> Places => All.ToDictionary(one => one.Name, PlaceOf);
 
     /// <summary>True when the program has named the store's database: its tables are then created at once.</summary>
     public bool IsNamed { get; init; } = true;
@@ -80,15 +79,6 @@ internal sealed class StoreDatabases : IAsyncDisposable
 
     public Task<DbConnection> ConnectToStoreAsync(CancellationToken cancel) =>
         _drivers.ConnectAsync(_store, SessionName, null, cancel);
-
-    /// <summary>A database of the slot that this program does not have, or null.</summary>
-    /// <remarks>For a slot that an administrator has accepted, the names are enough.</remarks>
-    public string? MissingOf(SlotRow slot)
-    {
-        IReadOnlyDictionary<string, string> places = Places;
-        return slot.Resources.FirstOrDefault(one => !places.TryGetValue(one.Key, out string? own)
-            || !(Fingerprint.AreSame(own, one.Value) || slot.Origin == SlotRow.Accepted)).Key;
-    }
 
     /// <summary>The prepared branches of Ccr in all databases that answer.</summary>
     public async Task<IReadOnlyList<(string Database, PreparedBranch Branch)>> ScanAsync(CancellationToken cancel)
@@ -134,9 +124,10 @@ internal sealed class StoreDatabases : IAsyncDisposable
     private async Task<PreparedBranch[]> ScanAsync(
         DatabaseDefinition database, DatabaseKind kind, DbConnection connection, CancellationToken cancel)
     {
-        _places[database] = (await Sql.RowsAsync(
+        string place = _places[database] = (await Sql.RowsAsync(
             connection, kind.Store!.DatabasePlace, row => Fingerprint.Of(row.Text(0), row.Text(1), AddressOf(database)),
             cancel).ConfigureAwait(false))[0];
+        _seenAt[(database, place)] = true;
         IReadOnlyList<PreparedBranch> shown = await kind.Dialect.ScanAsync(connection, cancel).ConfigureAwait(false);
         return [.. shown.Where(one => one is { IsHere: true, IsForeign: false })];
     }
@@ -165,11 +156,16 @@ internal sealed class StoreDatabases : IAsyncDisposable
         return [.. errors.OfType<string>()];
     }
 
-    private string AddressOf(DatabaseDefinition database)
+    private string PlaceOf(DatabaseDefinition database) =>
+        _places.GetOrAdd(database, one => Fingerprint.Of("", "", AddressOf(one)));
+
+    /// <summary>That of the database, or of a neighbor on its server.</summary>
+    private string AddressOf(DatabaseDefinition database, string? neighbor = null)
     {
         try
         {
-            return string.Join('/', ProgramDatabases.AddressOf(database, _options.Drivers[database.Kind]));
+            string[] parts = ProgramDatabases.AddressOf(database, _options.Drivers[database.Kind]);
+            return string.Join('/', neighbor is null ? parts : [parts[0], parts[1], neighbor]);
         }
         catch (Exception e) when (e is ArgumentException or KeyNotFoundException)
         {

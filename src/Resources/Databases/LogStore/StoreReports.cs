@@ -7,12 +7,10 @@ internal enum StoreProblemKind
 {
     /// <summary>The store has lost something.</summary>
     OldCopy,
-
-    /// <summary>The store is a copy that shows no loss.</summary>
-    OtherCopy,
     SlotInOldCopy,
     SlotDamaged,
     DatabaseMissing,
+    DatabaseMoved,
     UnknownBranch,
     LaterFormat,
 }
@@ -23,11 +21,11 @@ internal sealed record StoreProblem(StoreProblemKind Kind, string Subject, strin
 /// <summary>What the store tells the operator, in the log and in the health check.</summary>
 internal sealed partial class StoreReports(string database, string table, ILogger logger)
 {
-    /// <summary>How long the health check reports a loss, and a copy that shows no loss.</summary>
-    private const long LossLastsMs = 3_600_000, CopyLastsMs = 60_000;
+    /// <summary>How long the health check reports a loss.</summary>
+    private const long LossLastsMs = 3_600_000;
 
     private readonly ConcurrentDictionary<string, StoreProblem> _rejected = new(StringComparer.Ordinal);
-    private volatile Tuple<StoreProblem, long>? _loss, _copy;
+    private volatile Tuple<StoreProblem, long>? _loss;
 
     /// <summary>A prepared branch whose log is not in the store, or null.</summary>
     public StoreProblem? Unknown { get; set => field = LogIfNew(field, value); }
@@ -41,7 +39,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
             _rejected.TryRemove(version, out _);
         }
 
-        return new[] { _loss, _copy }.Select(one => one?.Item2 > Environment.TickCount64 ? one.Item1 : null)
+        return new[] { _loss }.Select(one => one?.Item2 > Environment.TickCount64 ? one.Item1 : null)
             .Concat(_rejected.Values.OrderBy(one => one.Subject, StringComparer.Ordinal)).Append(Unknown)
             .OfType<StoreProblem>().Concat((abandoned ?? []).Where(row => !row.IsUsable)
                 .Select(row => new StoreProblem(StoreProblemKind.LaterFormat, row.Node, $"{row.Format}")));
@@ -54,13 +52,10 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     public bool HasRejected(SlotRow row) => _rejected.ContainsKey(row.Version);
 
     /// <summary>Reports a sign that the store is an old copy (SEM-6).</summary>
-    public void OldCopy(string evidence, bool showsLoss = true)
+    public void OldCopy(string evidence)
     {
-        StoreProblem problem = new(
-            showsLoss ? StoreProblemKind.OldCopy : StoreProblemKind.OtherCopy, database, evidence);
-        _ = showsLoss
-            ? _loss = new(problem, Environment.TickCount64 + LossLastsMs)
-            : _copy = new(problem, Environment.TickCount64 + CopyLastsMs);
+        StoreProblem problem = new(StoreProblemKind.OldCopy, database, evidence);
+        _loss = new(problem, Environment.TickCount64 + LossLastsMs);
         LogIfNew(null, problem);
     }
 
@@ -78,6 +73,9 @@ internal sealed partial class StoreReports(string database, string table, ILogge
                 + "failed over, and commit records may be missing. If it has lost nothing and is no clone, run: "
                 + $"{accept}. Otherwise {delete}",
             StoreProblemKind.DatabaseMissing =>
+                $"The slot {subject} may have unfinished transactions in the database {detail}, which this program "
+                + $"does not have. Start a replica that has it. If that database is no longer used, {delete}",
+            StoreProblemKind.DatabaseMoved =>
                 $"The slot {subject} may have unfinished transactions in the database {detail}, and this program has "
                 + "none of that name at the same place. Start a replica that has it. If it has only moved, "
                 + $"run: {accept}",
@@ -91,11 +89,15 @@ internal sealed partial class StoreReports(string database, string table, ILogge
         };
     }
 
-    public void FailedOver(bool isSynchronous) => StoreNotice(
+    public void FailedOver(string? proof) => StoreNotice(
         logger, $"The log store in the database {database} has failed over, and has lost no write of this process. "
-        + (isSynchronous
-            ? "The standby was synchronous, so all slots are recovered as usual."
+        + (proof is not null
+            ? $"{proof}, so all slots are recovered as usual."
             : "It is not known to have all writes of the others, so the slot of a dead replica will be reported."));
+
+    public void Retired(string node) => SlotRetired(logger, node);
+
+    public void Renewed(string node) => SlotRenewed(logger, node);
 
     public void Down(string why) => StoreUnreachable(logger, database, why);
 
@@ -127,4 +129,11 @@ internal sealed partial class StoreReports(string database, string table, ILogge
 
     [LoggerMessage(53, LogLevel.Warning, "{Text}")]
     private static partial void StoreNotice(ILogger logger, string text);
+
+    [LoggerMessage(1410, LogLevel.Information, "The slot {Node} has nothing unfinished, and is free again.")]
+    private static partial void SlotRetired(ILogger logger, string node);
+
+    [LoggerMessage(
+        1411, LogLevel.Information, "The free slot {Node} starts a new log, as its store or its databases differ.")]
+    private static partial void SlotRenewed(ILogger logger, string node);
 }

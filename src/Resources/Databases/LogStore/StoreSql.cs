@@ -30,8 +30,17 @@ internal abstract class StoreSql
     /// <summary>Queries the identity and the machine of a database of this kind (<see cref="Fingerprint"/>).</summary>
     public abstract string DatabasePlace { get; }
 
+    /// <summary>The same for each database of the server, followed by its name.</summary>
+    public abstract string ServerPlaces { get; }
+
     /// <summary>An expression for <see cref="ServerState.Parse"/>; null where the server is not asked.</summary>
     public virtual string? ServerState => null;
+
+    /// <summary>The server's timeline; 0 where <see cref="FollowsShutdown"/> cannot be asked.</summary>
+    public virtual long TimelineOf(Func<string, string> ask) => 0;
+
+    /// <summary>True when the server was promoted right after it had replayed a shutdown on that timeline.</summary>
+    public virtual bool FollowsShutdown(long timeline, Func<string, string> ask) => false;
 
     /// <summary>True for the server's answer that the database does not exist.</summary>
     public abstract bool IsMissing(Exception error);
@@ -111,7 +120,7 @@ internal sealed record ServerState(string Started, bool IsSynchronous, bool IsEx
         : Unknown;
 }
 
-/// <summary>The store's database is being dropped, or was created again and has no tables yet.</summary>
+/// <summary>The store's database is being dropped or restored, or was created again and has no tables yet.</summary>
 internal sealed class StoreMissingException(string message) : Exception(message);
 
 /// <summary>What was found out about a new connection.</summary>

@@ -60,6 +60,8 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
         _scan.Set();
     }
 
+    public void ScanNow() => _scan.Set();
+
     /// <summary>Ends the open transactions of these processes, unless they have a slot again.</summary>
     public void EndSessions(IEnumerable<string> tags)
     {

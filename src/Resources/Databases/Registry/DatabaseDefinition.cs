@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Ccr.Resources.Databases;
 
 /// <summary>What was registered of a database.</summary>
@@ -8,6 +10,10 @@ namespace Ccr.Resources.Databases;
 /// <param name="Path">Empty, or the file of that assembly.</param>
 internal sealed record DatabaseDefinition(string Name, string Kind, string Connection, string Driver, string Path)
 {
+    /// <summary>What this program calls a database that a dead replica knew under another name; else null.</summary>
+    [JsonIgnore]
+    public string? OwnName { get; init; }
+
     /// <summary>Without the connection string, which may hold a password.</summary>
     public override string ToString() => $"{Name} ({Kind})";
 }

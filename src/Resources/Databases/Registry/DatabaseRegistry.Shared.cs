@@ -6,11 +6,11 @@ namespace Ccr.Resources.Databases;
 /// <content>The registry of a log in a shared store (ADR 0021). It holds no connection strings.</content>
 internal sealed partial class DatabaseRegistry
 {
-    private const string StateName = "databases";
+    public const string StateName = "databases";
 
     private Action<Content>? _saveShared;
 
-    /// <summary>Reads it. The store gives a slot only to a program that has all of its databases.</summary>
+    /// <summary>Reads it, for a program that has all of its databases.</summary>
     /// <exception cref="IOException">It cannot be read.</exception>
     public static DatabaseRegistry Open(INodeState state, DatabasesOptions options)
     {
@@ -30,9 +30,7 @@ internal sealed partial class DatabaseRegistry
                 Admit(database, configured, options);
             }
 
-            state.Write(StateName, JsonSerializer.SerializeToUtf8Bytes(
-                changed with { Databases = [.. changed.Databases.Select(one => one with { Connection = "" })] },
-                DatabaseRegistryForm.Default.Content));
+            Write(state, changed);
             foreach (string name in content.Databases.Select(one => one.Name)
                 .Except(changed.Databases.Select(one => one.Name)))
             {
@@ -42,6 +40,26 @@ internal sealed partial class DatabaseRegistry
             content = changed;
         }
     }
+
+    /// <summary>Reads it for a program with other databases. One that it lacks gets no connection string.</summary>
+    /// <param name="state">The slot.</param>
+    /// <param name="found">The program's databases, by their names in the slot.</param>
+    /// <exception cref="IOException">It cannot be read.</exception>
+    public static DatabaseRegistry Open(INodeState state, IReadOnlyDictionary<string, DatabaseDefinition> found)
+    {
+        Content content = Stored(state.Read, $"The value {state.PlaceOf(StateName)}") ?? new Content(0, [], []);
+        DatabaseDefinition[] known = [.. content.Databases.Select(stored => found.GetValueOrDefault(stored.Name)
+            is { } own ? own with { Name = stored.Name, OwnName = own.Name } : stored with { Connection = "" })];
+        return new DatabaseRegistry(state.PlaceOf(StateName), content with { Databases = known })
+        {
+            _saveShared = changed => Write(state, changed),
+        };
+    }
+
+    private static void Write(INodeState state, Content content) => state.Write(
+        StateName, JsonSerializer.SerializeToUtf8Bytes(
+            content with { Databases = [.. content.Databases.Select(one => one with { Connection = "" })] },
+            DatabaseRegistryForm.Default.Content));
 
     private static Content? Stored(Func<string, byte[]?> state, string subject)
     {

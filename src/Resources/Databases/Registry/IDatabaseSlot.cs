@@ -11,6 +11,9 @@ internal interface IDatabaseSlot
     /// <summary>ccrctl can leave a <see cref="StoredOrder"/> in its state.</summary>
     bool TakesOrders => false;
 
+    /// <summary>The log is that of a program with other databases. This one leaves their list as it is.</summary>
+    bool IsOfOtherProgram => false;
+
     /// <summary>Directories are implemented in a project that knows no databases, so they are adapted here.</summary>
     static IDatabaseSlot Of(ManagerSurroundings manager) => manager.Home as IDatabaseSlot ?? new InDirectory(manager);
 

@@ -94,7 +94,8 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
         DatabaseKind kind = KindOf(definition);
         DbProviderFactory factory = FactoryOf(definition, kind);
         string connection = Tuned(factory, definition, node, database);
-        if (options.Sources.GetValueOrDefault(definition.Name) is { } maker && maker.Kind == kind.Name)
+        if (options.Sources.GetValueOrDefault(definition.OwnName ?? definition.Name) is { } maker
+            && maker.Kind == kind.Name)
         {
             try
             {

@@ -78,7 +78,9 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
         IHost staging = await StartReplicaAsync(SettingsOf(clone, orders, stock));
 
         await BecomesAsync(staging, HealthStatus.Degraded, "shop-r1 is not recovered, because the store " + OldCopy);
-        await ReportsAsync(staging, StoreProblemKind.SlotInOldCopy, "shop-r2");
+        await Until.TrueAsync(
+            async () => await clone.AskAsync("SELECT status FROM ccr.slots WHERE node = 'shop-r2'") == "free",
+            "the copy of the slot without a prepared branch is retired", 60_000);
         await staging.StopAsync();
         await prepared.SignalAsync("CONT");
         await working.SignalAsync("CONT");

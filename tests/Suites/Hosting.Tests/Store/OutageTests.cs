@@ -121,27 +121,26 @@ public sealed class OutageTests(Servers servers, ITestOutputHelper output) : Rep
     }
 
     [Fact]
-    public async Task After_a_failover_to_an_asynchronous_standby_the_survivors_vouch_only_for_free_slots()
+    public async Task After_a_failover_to_an_asynchronous_standby_idle_slots_need_nobody()
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
         Db logs = await DatabaseAsync("logs", cluster: primary);
         await using PostgreSqlStandby standby = await PostgreSqlStandby.StartAsync(primary, isSynchronous: false);
         await using Worker killed = await StartProcessAsync(SettingsOf(logs));
-        IHost survivor = await StartReplicaAsync(SettingsOf(logs));
-        await (await StartReplicaAsync(SettingsOf(logs))).StopAsync();
         await BeatsAsync(logs);
 
-        await primary.StopAsync(); // in order, so the standby has everything, but nobody can know that
         await killed.KillAsync();
+        await primary.StopAsync();
         await standby.DisconnectAsync();
         await standby.FailOverAsync();
 
-        await ReportsAsync(survivor, StoreProblemKind.SlotInOldCopy, "shop-r1");
-        await logs.AskAsync("DELETE FROM ccr.slots WHERE node = 'shop-r1'");
-        await BecomesAsync(survivor, HealthStatus.Healthy);
         IHost next = await StartReplicaAsync(SettingsOf(logs));
-        Assert.Empty(Seen.Lines("gets a new log"));
-        await Task.WhenAll(next.StopAsync(), survivor.StopAsync());
+        await Until.TrueAsync(
+            async () => await logs.AskAsync("SELECT status FROM ccr.slots WHERE node = 'shop-r1'") == "free",
+            "the slot is retired", 60_000);
+        await BecomesAsync(next, HealthStatus.Healthy);
+        Assert.Empty(Seen.Values(50, "Text"));
+        await next.StopAsync();
     }
 
     /// <summary>Waits until every replica has had a whole heartbeat.</summary>

@@ -1,4 +1,3 @@
-using Ccr.Resources.Databases;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Xunit.Abstractions;
@@ -36,7 +35,7 @@ public sealed class RecreatedDatabaseTests(Servers servers, ITestOutputHelper ou
             Assert.Equal("1", await orders.AskAsync($"SELECT count(*) FROM {StoreTest.Slots(orders)}"));
         }
 
-        await ReportsAsync(host, StoreProblemKind.OldCopy, "orders");
+        await BecomesAsync(host, HealthStatus.Healthy);
     }
 
     [Theory]
@@ -52,6 +51,62 @@ public sealed class RecreatedDatabaseTests(Servers servers, ITestOutputHelper ou
 
         await AssertEndedAsync(1, isThere: true, orders, stock);
         await BecomesAsync(host, HealthStatus.Healthy);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Tests_may_empty_all_tables_between_their_transactions(bool isMariaDb)
+    {
+        Db orders = await DatabaseAsync("orders", isMariaDb), stock = await DatabaseAsync("stock");
+        IHost host = await StartReplicaAsync(DefaultsOf(orders, stock));
+
+        for (int row = 1; row <= 2; row++)
+        {
+            await WriteAsync(CcrOf(host), row, orders, stock);
+            await AssertEndedAsync(row, isThere: true, orders, stock);
+            await orders.AskAsync($"TRUNCATE {StoreTest.Log(orders)}; TRUNCATE {StoreTest.Slots(orders)}");
+            await Until.TrueAsync(
+                async () => await orders.AskAsync($"SELECT count(*) FROM {StoreTest.Slots(orders)}") == "1",
+                "it has a new slot", 60_000);
+        }
+
+        await BecomesAsync(host, HealthStatus.Healthy);
+    }
+
+    [Fact]
+    public async Task A_copy_of_a_template_is_healthy()
+    {
+        Db template = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        IHost first = await StartReplicaAsync(DefaultsOf(template, stock));
+        await WriteAsync(CcrOf(first), 1, template, stock);
+        await first.StopAsync();
+        await DropAsync(stock, $"CREATE DATABASE {template.Own}_copy TEMPLATE {template.Own}");
+
+        IHost host = await StartReplicaAsync(DefaultsOf(template with { Own = $"{template.Own}_copy" }, stock));
+
+        await Until.TrueAsync(() => Seen.Values(1411, "Node").Length == 1, "the slot is renewed", 60_000);
+        await BecomesAsync(host, HealthStatus.Healthy);
+        Assert.Empty(Seen.Values(50, "Text"));
+    }
+
+    /// <summary>pg_restore creates the tables, loads their rows, and adds the keys last.</summary>
+    [Fact]
+    public async Task Nothing_is_written_to_tables_that_are_being_restored()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        IHost host = await StartReplicaAsync(DefaultsOf(orders, stock));
+
+        await orders.AskAsync("CREATE TABLE dump AS TABLE ccr.slots; "
+            + "ALTER TABLE ccr.slots DROP CONSTRAINT slots_pkey; TRUNCATE ccr.slots, ccr.log");
+        await Until.TrueAsync(() => Seen.Lines("has no primary key").Length > 0, "it waits for the key", 60_000);
+        await orders.AskAsync("INSERT INTO ccr.slots TABLE dump; ALTER TABLE ccr.slots ADD PRIMARY KEY (node)");
+
+        await Until.TrueAsync(
+            async () => !(await HealthAsync(host)).StartsWith("Unhealthy", StringComparison.Ordinal),
+            "it has a slot again", 60_000);
+        await WriteAsync(CcrOf(host), 1, orders, stock);
+        await AssertEndedAsync(1, isThere: true, orders, stock);
     }
 
     [Fact]

@@ -39,13 +39,17 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
         return store;
     }
 
-    internal SqlSlotStore StoreIn(Db database)
+    internal SqlSlotStore StoreIn(Db database, params Db[] others)
     {
         DatabasesOptions options = new() { SessionTag = $"{Guid.NewGuid():N}"[..16] };
         (options.Drivers["postgresql"], options.Drivers["mysql"]) =
             (NpgsqlFactory.Instance, MySqlConnectorFactory.Instance);
-        options.Databases[database.Name] =
-            new DatabaseOptions { Kind = database.IsMariaDb ? "mysql" : "postgresql", Connection = database.Text };
+        foreach (Db one in others.Prepend(database))
+        {
+            options.Databases[one.Name] =
+                new DatabaseOptions { Kind = one.IsMariaDb ? "mysql" : "postgresql", Connection = one.Text };
+        }
+
         StoreDatabases databases = new(options, database.Name);
         return Keep(new SqlSlotStore(databases, "shop", Seen.CreateLogger("store"), TimeProvider.System).Start());
     }

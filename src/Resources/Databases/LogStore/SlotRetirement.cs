@@ -1,0 +1,82 @@
+using System.Collections.Concurrent;
+using Ccr.CcrManager;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// Frees a slot that this process cannot recover, if nothing is left to recover (ADR 0030). It ends no branch and no
+/// session, and the slot keeps its log and its origin. So it is also safe in an old copy and in a clone.
+/// </summary>
+internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
+{
+    /// <summary>After a failover, a living owner may need this long to reach the new server.</summary>
+    private static readonly TimeSpan OwnerPatience = TimeSpan.FromSeconds(15);
+
+    private readonly ConcurrentDictionary<string, (string Version, long Since)> _finished = new(StringComparer.Ordinal);
+
+    /// <summary>True while the slot was found finished, and its owner may still come back.</summary>
+    public bool IsWaiting(SlotRow row) => _finished.GetValueOrDefault(row.Node) is var (version, since)
+        && version == row.Version && time.GetElapsedTime(since) < OwnerPatience;
+
+    /// <summary>False when something may be unfinished. Otherwise it frees the slot, now or at a later call.</summary>
+    /// <param name="row">A slot without a living owner.</param>
+    /// <param name="isTrusted">The store is not a copy of the one in which the slot was written.</param>
+    /// <param name="scan">From after the row was read.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    public bool TryRetire(SlotRow row, bool isTrusted, SlotScan scan, CancellationToken cancel)
+    {
+        if (scan.HasBranches || LiveRecordsOf(row, cancel) is not { } live
+            || !live.All(one => ConcernsOnlyDatabases(one, row)))
+        {
+            return false;
+        }
+
+        // In a clone the databases are at other addresses too. Only the original could use a commit record.
+        bool isClone = !isTrusted && live.Length == 0 && row.Origin != SlotRow.OldCopy
+            && !Fingerprint.HaveOneAddress(row.Origin, store.Table.Origin);
+        Dictionary<string, DatabaseDefinition> found = store.Databases.Match(row);
+        IReadOnlyDictionary<string, string> own = store.Databases.Places;
+        bool IsEmpty(string name, string place) => scan.Empty.Contains(place)
+            || (own.GetValueOrDefault(found.GetValueOrDefault(name)?.Name ?? name) is { } now
+                && scan.Empty.Contains(now)
+                && (found.ContainsKey(name) || isClone || (!isTrusted && Fingerprint.HaveOneAddress(now, place))));
+        if (!row.Resources.All(one => IsEmpty(one.Key, one.Value)))
+        {
+            return false;
+        }
+
+        if (row.Status == SlotRow.Taken && _finished.GetValueOrDefault(row.Node).Version != row.Version)
+        {
+            _finished[row.Node] = (row.Version, time.GetTimestamp());
+        }
+
+        if (!IsWaiting(row) && store.Table.TryFree(row, SlotRow.NewMark(), cancel))
+        {
+            store.Reports.Retired(row.Node);
+        }
+
+        return true;
+    }
+
+    public bool HasNoRecords(SlotRow row, CancellationToken cancel) => LiveRecordsOf(row, cancel) is [];
+
+    /// <summary>The record that forgets a commit is not flushed, so the last commit usually seems unfinished.</summary>
+    private static bool ConcernsOnlyDatabases(LogContent record, SlotRow row) =>
+        record is LogCommit { Superior: null, Subordinates.Count: 0 } commit
+            && commit.Servers.All(one => row.Resources.ContainsKey(one.Server));
+
+    /// <summary>Null for a log that is damaged, or has changed since the row was read.</summary>
+    private LogContent[]? LiveRecordsOf(SlotRow row, CancellationToken cancel)
+    {
+        try
+        {
+            using BatchLog log = new(row.Identity, row.BatchesOf(store.Table.ReadLog(row, cancel)), null!);
+            return [.. log.Recovered.Where(one => one is not OutcomeHorizon)];
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,92 @@
+using Ccr.Resources.Databases;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Xunit.Abstractions;
+
+namespace Ccr.Hosting.Tests;
+
+/// <summary>The store gets a new origin without a synchronous standby, while one replica runs and one dies.</summary>
+[Trait("Category", "Long")]
+public sealed class SwitchoverTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
+{
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    public async Task A_dead_replica_is_recovered_after_a_clean_stop_or_a_declaration(bool isClean, bool isDeclared)
+    {
+        await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
+        Db logs = await DatabaseAsync("logs", cluster: primary);
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        await using PostgreSqlStandby standby = await PostgreSqlStandby.StartAsync(primary, isSynchronous: false);
+        string[] settings = [.. SettingsOf(logs, orders, stock), InLog, $"Ccr:FailoversLoseNothing={isDeclared}"];
+        await using Worker killed = await StartProcessAsync(settings);
+        IHost survivor = await StartReplicaAsync(settings);
+        await HoldSecondPhaseAsync(killed, orders, stock);
+        await BeatsAsync(logs);
+
+        // The gate keeps the survivor from a heartbeat that the standby would lack.
+        logs.Gate.Shut();
+        await killed.KillAsync();
+        stock.Gate.Open();
+        await Until.TrueAsync(
+            async () => await primary.ScalarAsync(
+                "SELECT replay_lsn >= pg_current_wal_lsn() AND NOT EXISTS (SELECT FROM pg_stat_activity "
+                + $"WHERE datname = '{logs.Own}' AND application_name LIKE 'ccr%') FROM pg_stat_replication") == "True",
+            "the standby has everything", 60_000);
+        await (isClean ? primary.StopAsync() : primary.KillAsync());
+        await standby.DisconnectAsync();
+        await standby.FailOverAsync();
+        logs.Gate.Open();
+
+        if (!isClean && !isDeclared)
+        {
+            await ReportsAsync(survivor, StoreProblemKind.SlotInOldCopy, "shop-r1");
+            Assert.True(await stock.HasPreparedAsync());
+            await logs.AskAsync("UPDATE ccr.slots SET origin = 'accepted' WHERE node = 'shop-r1'");
+        }
+
+        await TimedAsync("The locks are free", RecoveredAsync(orders, stock));
+        await AssertEndedAsync(1, isThere: true, orders, stock);
+        await BecomesAsync(survivor, HealthStatus.Healthy);
+        await survivor.StopAsync();
+    }
+
+    [Fact]
+    [Trait("Category", "Soak")]
+    public async Task Rebuilt_tables_on_the_same_server_need_nobody()
+    {
+        Db logs = await DatabaseAsync("logs", isMariaDb: true);
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        string[] settings = [.. SettingsOf(logs, orders, stock), InLog];
+        await using Worker killed = await StartProcessAsync(settings);
+        IHost survivor = await StartReplicaAsync(settings);
+        await HoldSecondPhaseAsync(killed, orders, stock);
+        await BeatsAsync(logs);
+
+        await logs.AskAsync("OPTIMIZE TABLE ccr_log");
+        await killed.KillAsync();
+        stock.Gate.Open();
+
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(1, isThere: true, orders, stock);
+        await BecomesAsync(survivor, HealthStatus.Healthy);
+    }
+
+    private static async Task HoldSecondPhaseAsync(Worker worker, Db orders, Db stock)
+    {
+        Task secondPhase = stock.Gate.SwallowAsync(stock.SecondPhase);
+        worker.Write(1, orders, stock);
+        await secondPhase;
+    }
+
+    /// <summary>Waits until the survivor has had a whole heartbeat.</summary>
+    private static async Task BeatsAsync(Db store)
+    {
+        string row = $"FROM {StoreTest.Slots(store)} WHERE node = 'shop-r2'";
+        string before = await store.AskAsync($"SELECT beat - position {row}");
+        await Until.TrueAsync(
+            async () => await store.AskAsync($"SELECT count(*) {row} AND beat - position > {before} + 1") == "1",
+            "the survivor beats", 60_000);
+    }
+}
