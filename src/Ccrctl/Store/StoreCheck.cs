@@ -95,7 +95,7 @@ internal static class StoreCheck
         {
             findings.Add(new HealthProblem(
                 ProblemKinds.StoreDegraded, HealthLevel.Critical, node, $"The slot {node} needs an operator: {note}.",
-                findings.Ccrctl("status")));
+                findings.Ccrctl($"recover --slot {node}")));
         }
 
         bool isAbandoned = liveness != StoreStatus.Alive && slot.Row.Status != SlotRow.Free;

@@ -37,7 +37,10 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
             MayBeDropped = true,
         };
         Table = new SlotTable(databases, _application, connect);
-        Reports = new StoreReports(Info.Name, databases.StoreSql.Slots, logger);
+        Reports = new StoreReports(Info.Name, databases.StoreSql.Slots, logger)
+        {
+            IsMySql = databases.StoreSql is MySqlStore,
+        };
         Heartbeat = new SqlHeartbeat(databases, Table, Reports, time);
         _watch = new(this, databases, logger) { Reports = Reports, Sweep = new FreeSlotSweep(this).RunAsync };
         Heartbeat.Failover.Moved = _watch.ScanNow;

@@ -27,6 +27,9 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     private readonly ConcurrentDictionary<string, StoreProblem> _rejected = new(StringComparer.Ordinal);
     private volatile Tuple<StoreProblem, long>? _loss;
 
+    /// <summary>True for a store in MariaDB or MySQL, which ccrctl has to be told.</summary>
+    public bool IsMySql { get; init; }
+
     /// <summary>A prepared branch whose log is not in the store, or null.</summary>
     public StoreProblem? Unknown { get; set => field = LogIfNew(field, value); }
 
@@ -62,8 +65,11 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     public string TextOf(StoreProblem problem)
     {
         (StoreProblemKind kind, string subject, string detail) = problem;
-        string accept = $"UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}'";
-        string delete = $"finish its prepared branches manually, and run: DELETE FROM {table} WHERE node = '{subject}'";
+        string recover = $"ccrctl recover --store CONNECTION-STRING{(IsMySql ? " --kind mysql" : "")} --slot {subject}";
+        string accept = $"'{recover}', which first shows what would be committed and rolled back. Without ccrctl: "
+            + $"UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}'";
+        string delete = $"finish its prepared branches manually, and run: '{recover} --discard'. Without ccrctl: "
+            + $"DELETE FROM {table} WHERE node = '{subject}'";
         return kind switch
         {
             StoreProblemKind.SlotDamaged =>
