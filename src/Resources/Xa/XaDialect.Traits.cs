@@ -122,6 +122,9 @@ public abstract partial class XaDialect
     /// <summary>True where a pooler may give the session away between the two phases.</summary>
     internal virtual ValueTask<bool> NeedsPinningAsync(DbConnection connection, CancellationToken cancel) => new(false);
 
+    /// <summary>A statement that limits each wait of the session for a table's lock to two seconds, or null.</summary>
+    internal virtual string? ShortLockWaits => null;
+
     /// <summary>Prepares a branch that this connection will end, by <see cref="EndPreparedAsync"/>.</summary>
     internal virtual Task<PrepareResult> PrepareOwnAsync(
         DbConnection connection, string branch, BranchMode mode, SessionHints hints, CancellationToken cancel) =>

@@ -4,7 +4,7 @@ using Npgsql;
 
 namespace Ccr.Databases.Testing;
 
-/// <summary>PgBouncer before a cluster: each transaction gets the next one of two sessions.</summary>
+/// <summary>PgBouncer before a cluster: each transaction gets the next one of its sessions.</summary>
 public sealed class PgBouncer : IAsyncDisposable
 {
     private readonly string _folder;
@@ -15,7 +15,7 @@ public sealed class PgBouncer : IAsyncDisposable
         (_folder, _port, _process) = (folder, port, process);
 
     /// <summary>Starts one, and returns when it takes connections.</summary>
-    public static async Task<PgBouncer> StartAsync(PostgreSqlCluster cluster)
+    public static async Task<PgBouncer> StartAsync(PostgreSqlCluster cluster, int sessions = 2)
     {
         string program = Prerequisites.Find("pgbouncer");
         string folder = await Scratch.MakeAsync("ccr-pb-");
@@ -30,8 +30,8 @@ public sealed class PgBouncer : IAsyncDisposable
             unix_socket_dir =
             auth_type = any
             pool_mode = transaction
-            min_pool_size = 2
-            default_pool_size = 2
+            min_pool_size = {sessions}
+            default_pool_size = {sessions}
             server_round_robin = 1
             server_login_retry = 1
             ignore_startup_parameters = extra_float_digits

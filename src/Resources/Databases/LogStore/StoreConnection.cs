@@ -8,7 +8,7 @@ namespace Ccr.Resources.Databases;
 /// One connection to the store, opened again after any error. Its calls block: the heartbeat and the log have threads
 /// of their own, so that a starved thread pool does not make a process look dead.
 /// </summary>
-internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat) : IStoreConnection
+internal sealed partial class StoreConnection(StoreDatabases databases, bool isHeartbeat) : IStoreConnection
 {
     private const int TimeoutSeconds = 5;
     private const string NoSuchStatement = "26000", DuplicateStatement = "42P05";
@@ -26,20 +26,18 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
     /// <exception cref="IOException">They may have been committed or not.</exception>
     /// <exception cref="OperationCanceledException">The same.</exception>
     public List<T> Run<T>(
-        string statements, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null) =>
-        Use(session => session.Before + statements + session.After, read, cancel, state);
-
-    /// <summary>Writes a batch. False when its slot has another mark or another position.</summary>
-    /// <inheritdoc cref="Run"/>
-    public bool TryWrite(StoreSql sql, BatchWrite write, CancellationToken cancel) => Use(
-        session => session.Before
-            + (write.Snapshot is null && TryPrepare(sql, cancel) ? sql.WritePrepared(write) : sql.Write(write))
-            + session.After,
-        row => 0, cancel, write.State).Count > 0;
+        string statements, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null)
+    {
+        StoreConnection? writer = isHeartbeat ? Writer : null;
+        writer?.ThrowIfWritesFail();
+        List<T> rows = Route.Use(_ => statements, read, cancel, state);
+        writer?.LookAtPool(cancel);
+        return rows;
+    }
 
     /// <summary>The store's <see cref="Fingerprint"/>, now.</summary>
     /// <inheritdoc cref="Run"/>
-    public string ReadOrigin(CancellationToken cancel) => Use(
+    public string ReadOrigin(CancellationToken cancel) => Route.Use(
         session => session.OriginQuery, row => Fingerprint.Of(row.Text(0), row.Text(1), databases.StoreAddress),
         cancel)[0];
 
@@ -63,7 +61,8 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
     }
 
     private List<T> Use<T>(
-        Func<StoreSession, string> text, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null)
+        Func<StoreSession, string> text, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null,
+        bool mayKeep = true)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         _one.Wait(cancel);
@@ -76,7 +75,7 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
                 {
                     cancel.ThrowIfCancellationRequested();
                     _connection ??= Blocking.Run(OpenAsync(cancel));
-                    return Execute(_connection, text(_session!), read, cancel, state);
+                    return Execute(_connection, Wrap(text(_session!), mayKeep), read, cancel, state);
                 }
                 catch (Exception e)
                 {
@@ -143,6 +142,13 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
             await databases.RequireMayCreateAsync(connection, late.Token).ConfigureAwait(false);
             _session = await databases.StoreSql.OpenAsync(connection, databases.Tag, isHeartbeat, late.Token)
                 .ConfigureAwait(false);
+
+            // A statement locks its tables before it runs, and a backend that waits does not see its client leave.
+            if (_session.IsDirect && databases.StoreDialect.ShortLockWaits is { } setting)
+            {
+                await Sql.ExecuteAsync(connection, setting, late.Token).ConfigureAwait(false);
+            }
+
             return connection;
         }
         catch
@@ -163,6 +169,6 @@ internal sealed class StoreConnection(StoreDatabases databases, bool isHeartbeat
             // It was broken already.
         }
 
-        (_connection, _isPrepared) = (null, false);
+        (_connection, _isPrepared, _isInTransaction, _keepsSession) = (null, false, false, false);
     }
 }

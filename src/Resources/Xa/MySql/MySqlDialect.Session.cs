@@ -8,6 +8,8 @@ public sealed partial class MySqlDialect
 {
     internal override SettingsSql SessionSettings => MySqlSettings.Instance;
 
+    internal override string ShortLockWaits => "SET SESSION lock_wait_timeout = 2";
+
     internal override string ApplicationTableQuery => """
         SELECT 1 FROM information_schema.tables
         WHERE table_schema = DATABASE() AND table_type <> 'VIEW'

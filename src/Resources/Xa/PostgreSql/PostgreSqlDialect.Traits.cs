@@ -8,6 +8,8 @@ public sealed partial class PostgreSqlDialect
 {
     internal override SettingsSql SessionSettings => PostgreSqlSettings.Instance;
 
+    internal override string ShortLockWaits => "SET lock_timeout = '2s'";
+
     internal override string ApplicationTableQuery => """
         SELECT 1 FROM pg_catalog.pg_class c
         WHERE relkind IN ('r', 'p', 'v', 'm', 'f')

@@ -1,0 +1,63 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+
+namespace Ccr.Resources.Databases;
+
+/// <content>A store that takes no writes is down, so the heartbeat fails while a write to the log does.</content>
+internal sealed partial class StoreConnection
+{
+    /// <summary>A write that is repeated for a shorter time has only lost its connection.</summary>
+    private static readonly TimeSpan FailsAfter = TimeSpan.FromSeconds(1);
+
+    private static readonly ConditionalWeakTable<StoreDatabases, StoreConnection> Writers = [];
+
+    private readonly ConcurrentDictionary<string, FailingWrite> _failing = [];
+
+    /// <summary>The store's connection that has written a log, or null.</summary>
+    private StoreConnection? Writer => Writers.TryGetValue(databases, out StoreConnection? writer) ? writer : null;
+
+    /// <summary>Writes a batch. False when its slot has another mark or another position.</summary>
+    /// <inheritdoc cref="Run"/>
+    public bool TryWrite(StoreSql sql, BatchWrite write, CancellationToken cancel)
+    {
+        long began = Stopwatch.GetTimestamp();
+        bool isWritten;
+        try
+        {
+            isWritten = Use(
+                _ => write.Snapshot is null && TryPrepare(sql, cancel) ? sql.WritePrepared(write) : sql.Write(write),
+                row => 0, cancel, write.State).Count > 0;
+        }
+        catch (IOException e)
+        {
+            _failing[write.Node] = _failing.GetValueOrDefault(write.Node) is { } earlier && earlier.Closing == cancel
+                ? earlier with { Failure = e }
+                : new FailingWrite(e, began, cancel);
+            throw;
+        }
+
+        _failing.TryRemove(write.Node, out _);
+        if (write.Snapshot is not null && Writers.TryAdd(databases, this))
+        {
+            LookAtPool(cancel); // the first slot's first write comes before any transaction
+        }
+
+        return isWritten;
+    }
+
+    /// <summary>The beat is not raised either, so a replica that can write takes the slot over.</summary>
+    private void ThrowIfWritesFail()
+    {
+        if (_failing.Values.FirstOrDefault(one => !one.Closing.IsCancellationRequested
+            && Stopwatch.GetElapsedTime(one.Since) >= FailsAfter) is { } write)
+        {
+            throw new IOException($"A write to the log keeps failing. {write.Failure.Message}", write.Failure);
+        }
+    }
+
+    /// <param name="Failure">That of its last attempt.</param>
+    /// <param name="Since">The timestamp of its first attempt.</param>
+    /// <param name="Closing">It is repeated until then.</param>
+    private sealed record FailingWrite(IOException Failure, long Since, CancellationToken Closing);
+}
