@@ -41,6 +41,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
                 if (parts.NowMs >= _sweepAtMs)
                 {
                     _sweepAtMs = parts.NowMs + DatabaseLimits.SweepMs;
+                    await databases.Dropped.ForgetAllAsync(stop).ConfigureAwait(false);
                     await SweepAsync(stop).ConfigureAwait(false);
                     _failures.IsWell();
                 }

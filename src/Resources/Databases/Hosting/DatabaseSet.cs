@@ -21,6 +21,12 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     /// <summary>The log is that of a lost node, and the connection strings are this node's (ADR 0027).</summary>
     public bool IsOfOtherNode { get; init; }
 
+    /// <summary>It is held while a database is added, replaced or removed.</summary>
+    public SemaphoreSlim Changing { get; } = new(1);
+
+    public DroppedDatabases Dropped =>
+        LazyInitializer.EnsureInitialized(ref field, () => new DroppedDatabases(this, parts));
+
     public IReadOnlyList<DatabaseServer> All =>
         [.. _byName.Values.OrderBy(one => one.Definition.Name, StringComparer.Ordinal)];
 

@@ -8,7 +8,7 @@ namespace Ccr.Resources.Databases;
 /// <summary>Takes databases into the registry, after the checks that can be made now.</summary>
 internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDisposable
 {
-    private readonly SemaphoreSlim _one = new(1);
+    private readonly SemaphoreSlim _one = databases.Changing;
     private readonly Dependents _dependents = new(databases, parts);
 
     /// <summary>Registers a database; gives what is doubtful about it, or nothing.</summary>
@@ -16,7 +16,8 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
     /// <exception cref="IOException">It could not be saved.</exception>
     public async Task<string> RegisterAsync(DatabaseDefinition asked, CancellationToken cancel)
     {
-        if (databases.Find(asked.Name) is { } served && served.Definition == asked && served.Worker.Refused is null)
+        DatabaseServer? served = databases.Dropped.MayKeep(asked.Name) ? databases.Find(asked.Name) : null;
+        if (served is { Worker.Refused: null } && served.Definition == asked)
         {
             await RegisteredAsync(served, cancel).ConfigureAwait(false);
             await (parts.Options.AreOfProgram ? Task.CompletedTask : CheckedForCopiesAsync(served, cancel))

@@ -42,7 +42,10 @@ internal sealed class RecoveryWait(
                 if (await scan.ConfigureAwait(false) is { } why)
                 {
                     // The worker has logged why. Nothing can be left in a database that this log has not used.
-                    return registry.IsUnused(name) ? null : $"{name}: {why}";
+                    return registry.IsUnused(name)
+                        || await databases.Dropped.TryForgetAsync(server, enough).ConfigureAwait(false)
+                        ? null
+                        : $"{name}: {why}";
                 }
 
                 bool isClean = server.Worker is { OwnAtLastScan: 0, Unreachable: null } && server.IsIdle;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -10,12 +11,18 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal sealed class Registration(XaDatabase database, UsualDriver driver, string connection)
 {
-    private volatile ManagerIdentity? _at;
+    private static readonly ConcurrentDictionary<(ManagerIdentity, string), Entry> Entries = [];
+
+    private volatile Entry? _at;
 
     public string ConnectionString => connection;
 
     /// <summary>It is repeated for each start of the manager, which may be of another version.</summary>
-    public bool IsAt(ManagerIdentity? manager) => _at is { } at && at == manager;
+    public bool IsAt(ManagerIdentity? manager) => _at is { IsRevoked: false } at && at.Manager == manager;
+
+    /// <summary>A manager is about to forget a database. False if this process has not registered it.</summary>
+    public static bool Revoke(ManagerIdentity manager, string name) =>
+        Entries.TryRemove((manager, name), out Entry? entry) && (entry.IsRevoked = true);
 
     /// <exception cref="CcrRefusedException">The database cannot be used; the message says what to do.</exception>
     public Task EnsureAsync(CcrClient client, CancellationToken cancellation) =>
@@ -39,9 +46,17 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
         }
     }
 
+    /// <summary>When a branch has its connection: the database may have been forgotten meanwhile.</summary>
+    public Task RenewAsync(AtomicAction? action, BranchContext? branch, CancellationToken cancellation) =>
+        _at is not { IsRevoked: true } ? Task.CompletedTask
+        : action is not null ? EnsureAsync(action.Client, cancellation)
+        : branch is not null ? EnsureAsync(branch, cancellation)
+        : Task.CompletedTask;
+
     private async Task RegisterAsync(CcrClient client, CancellationToken cancellation)
     {
         CcrDatabase asked = new(database.Name, driver.DecidingKind, connection);
+        Entry? entry = client.Manager is { } before ? EntryAt(before) : null;
         string? doubts = null;
         while (doubts is null)
         {
@@ -66,12 +81,14 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
             }
         }
 
-        _at = client.Manager;
+        _at = client.Manager is not { } now ? null : now == entry?.Manager ? entry : EntryAt(now);
         if (doubts.Length > 0)
         {
             client.Log($"{database.Name}: {doubts}");
         }
     }
+
+    private Entry EntryAt(ManagerIdentity manager) => Entries.GetOrAdd((manager, database.Name), key => new(key.Item1));
 
     /// <summary>Released managers tell these cases apart by their words alone.</summary>
     private static bool Says(CcrRefusedException refused, string words) =>
@@ -80,4 +97,14 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
     /// <summary>The manager denies the right to register; a denial by the database begins with its name.</summary>
     private bool IsLeftToOperator(Refusal refusal) => refusal.Code == RefusalCode.NotPermitted
         && !refusal.Text.StartsWith(WirePhrases.About(database.Name), StringComparison.Ordinal);
+
+    /// <summary>All objects for one database at one manager share it.</summary>
+    private sealed class Entry(ManagerIdentity manager)
+    {
+        private volatile bool _isRevoked;
+
+        public ManagerIdentity Manager => manager;
+
+        public bool IsRevoked { get => _isRevoked; set => _isRevoked = value; }
+    }
 }

@@ -103,6 +103,8 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         {
             await (database.Host?.BeforeUseAsync(database.Name, cancellation) ?? Task.CompletedTask)
                 .ConfigureAwait(false);
+            await (database.Registration?.RenewAsync(action, context, cancellation) ?? Task.CompletedTask)
+                .ConfigureAwait(false);
             bool keeps = await database.KeepsStatementsInAsync(inner, cancellation).ConfigureAwait(false);
             await database.LookForPoolerAsync(inner, cancellation).ConfigureAwait(false);
             IsolationLevel level = await database.LevelAsync(inner, options, cancellation).ConfigureAwait(false);
