@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Diagnostics;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -71,7 +72,7 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
                 : (error as DbException)?.SqlState ?? (error as CcrRefusedException)?.Refusal.Code.ToString()
                     ?? error.GetType().Name;
             string text = error.InnerException is TimeoutException { Message: var late } && late != error.Message
-                ? $"{error.Message.TrimEnd('.')}: {late}"
+                ? $"{Printable.Clause(error.Message)}: {late}"
                 : error.Message;
             Note(new FailureReason(subject, code, text));
         }

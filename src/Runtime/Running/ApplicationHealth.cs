@@ -1,5 +1,6 @@
 using Ccr.CcrManager.Health;
 using Ccr.Client;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -118,7 +119,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         }
         catch (Exception e) when (e is IOException or CcrException)
         {
-            why = $"The manager does not answer: {e.Message.TrimEnd('.')}.";
+            why = $"The manager does not answer: {Printable.Clause(e.Message)}.";
         }
 
         findings.Add(new HealthProblem(

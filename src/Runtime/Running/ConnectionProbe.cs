@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Protocol;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 
@@ -49,7 +50,7 @@ internal static class ConnectionProbe
         {
             return enough.IsCancellationRequested
                 ? $"The database {database.Name} does not answer in time."
-                : DatabaseHealth.NoAnswer(database.Name, $"{e.Message.TrimEnd('.')}.");
+                : DatabaseHealth.NoAnswer(database.Name, $"{Printable.Clause(e.Message)}.");
         }
 
         async Task ConnectAsync()

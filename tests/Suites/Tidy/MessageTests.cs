@@ -12,9 +12,6 @@ public sealed partial class MessageTests
         "src/Protocol/Printable.cs",
         "src/OperatingSystem/SystemError.cs",
 
-        // It ends a driver's message with a full stop.
-        "src/Runtime/Running/ApplicationHealth.cs",
-
         // Servers and libraries that use one code for several errors.
         "src/Ccrctl/CommandLine.cs",
         "src/Cluster/Etcd/",
