@@ -57,6 +57,7 @@ internal static partial class TypedAddress
     public static void CheckClusterValue(string? value)
     {
         if (value?.Trim().Trim(',') is [_, ..] word and not "localhost"
+            && !word.Contains("etcd", StringComparison.OrdinalIgnoreCase) // the usual name of a service or a member
             && word.All(c => char.IsLetterOrDigit(c) || c is '-' or '_'))
         {
             throw new ArgumentException(

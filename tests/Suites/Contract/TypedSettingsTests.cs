@@ -66,6 +66,8 @@ public sealed class TypedSettingsTests : IDisposable
 
     [Theory]
     [InlineData("localhost")]
+    [InlineData("etcd")]
+    [InlineData("shop-etcd1")]
     [InlineData("etcd:2379")]
     [InlineData("etcd/shop")]
     [InlineData("etcd1,etcd2")]
