@@ -32,6 +32,7 @@ public sealed class RecreatedDatabaseTests(Servers servers, ITestOutputHelper ou
             await WriteAsync(CcrOf(host), row, orders, stock);
 
             await AssertEndedAsync(row, isThere: true, orders, stock);
+            await ForgottenAsync(host);
             Assert.Equal("1", await orders.AskAsync($"SELECT count(*) FROM {StoreTest.Slots(orders)}"));
         }
 
@@ -65,6 +66,7 @@ public sealed class RecreatedDatabaseTests(Servers servers, ITestOutputHelper ou
         {
             await WriteAsync(CcrOf(host), row, orders, stock);
             await AssertEndedAsync(row, isThere: true, orders, stock);
+            await ForgottenAsync(host);
             await orders.AskAsync($"TRUNCATE {StoreTest.Log(orders)}; TRUNCATE {StoreTest.Slots(orders)}");
             await Until.TrueAsync(
                 async () => await orders.AskAsync($"SELECT count(*) FROM {StoreTest.Slots(orders)}") == "1",
@@ -123,6 +125,10 @@ public sealed class RecreatedDatabaseTests(Servers servers, ITestOutputHelper ou
         Assert.True(await orders.HasAsync(1));
         Assert.Single(Stores, "the database orders");
     }
+
+    /// <summary>The manager learns of a transaction's end a moment after its caller.</summary>
+    private static Task ForgottenAsync(IHost host) => Until.TrueAsync(
+        () => CcrOf(host).Parts.Manager!.Runner.Own?.Slot.Log is { HasUnfinished: false }, "it is forgotten", 60_000);
 
     private static Task<string> TablesAsync(Db database) => database.AskAsync(
         "SELECT count(*) FROM information_schema.tables WHERE table_schema "
