@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
@@ -98,6 +99,7 @@ internal static class StoreCheck
                 findings.Ccrctl($"recover --slot {node}")));
         }
 
+        AddFailures(findings, slot, liveness);
         bool isAbandoned = liveness != StoreStatus.Alive && slot.Row.Status != SlotRow.Free;
         if (isAbandoned)
         {
@@ -123,6 +125,21 @@ internal static class StoreCheck
         {
             Readings = [.. report.Readings.Where(one => one.Name is ReadingNames.InDoubt or ReadingNames.Damaged)],
         };
+    }
+
+    /// <summary>Failed transactions leave nothing in a log, so only their replica can tell.</summary>
+    private static void AddFailures(HealthFindings findings, StoredSlot slot, string liveness)
+    {
+        string stored = slot.Row.State.GetValueOrDefault(ReplicaReport.StateName, "");
+        if (liveness == StoreStatus.Alive && Base64.IsValid(stored)
+            && ReplicaReport.Decode(Convert.FromBase64String(stored), slot.Row.Owner) is { } report)
+        {
+            foreach (HealthProblem problem in report.ProblemsAt(slot.Row.Node)
+                .Where(one => one.Kind == ProblemKinds.TransactionsFailing))
+            {
+                findings.Add(problem with { Command = findings.Ccrctl("orphans") });
+            }
+        }
     }
 
     private sealed record Branch(string Database, PreparedBranch Found, long AgeMs)

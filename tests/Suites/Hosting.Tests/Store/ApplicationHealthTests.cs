@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Transactions;
+using Ccr.Ccrctl;
 using Ccr.Client;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
@@ -125,6 +126,10 @@ public sealed class ApplicationHealthTests(Servers servers, ITestOutputHelper ou
         IHost first = await StartReplicaAsync(SettingsOf(stock)), second = await StartReplicaAsync(SettingsOf(stock));
 
         await FailUntilAsync(first, second, $"At shop-r1 on {Environment.MachineName}");
+        using StringWriter printed = new();
+        Terminal pipe = new(printed, printed, TextReader.Null, interactive: false);
+        Assert.Equal(2, await CommandLine.RunAsync(["check", "--store", stock.Text], pipe, default));
+        Assert.Contains("transactions-failing stock", printed.ToString());
         await first.StopAsync();
 
         await BecomesAsync(second, HealthStatus.Healthy);
