@@ -13,7 +13,7 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
     private readonly ISlotStore _store;
     private readonly Lock _losing = new();
     private Action<string>? _stop;
-    private volatile string? _whyLost;
+    private volatile SlotLoss? _loss;
     private volatile bool _isSettled;
     private int _isRewriting, _isReleased;
 
@@ -34,9 +34,12 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public virtual bool LacksDatabases => false;
 
-    public bool IsLost => _whyLost is not null;
+    public SlotLoss? Loss => _loss;
 
-    public string Failure => _whyLost ?? WriteFailure?.Message ?? $"The slot {Node} is released.";
+    public bool IsLost => _loss is not null;
+
+    public string Failure =>
+        _loss is { } loss ? TextOf(loss) : WriteFailure?.Message ?? $"The slot {Node} is released.";
 
     /// <summary>Why a write is waiting, where the store knows.</summary>
     public virtual IOException? WriteFailure => null;
@@ -82,21 +85,21 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
         lock (_losing)
         {
             _stop = stop;
-            if (_whyLost is { } why)
+            if (_loss is { } loss)
             {
-                stop(why);
+                stop(TextOf(loss));
             }
         }
     }
 
     /// <summary>When this returns, the slot's manager sends nothing more.</summary>
-    public void Lose(string why)
+    public void Lose(SlotLossKind kind, string detail = "", string holder = "")
     {
         lock (_losing)
         {
-            if (_whyLost is null)
+            if (_loss is null)
             {
-                _whyLost = why;
+                string why = TextOf(_loss = new SlotLoss(kind, Node, detail, holder));
                 _stop?.Invoke(why);
                 ReportLoss(why);
             }
@@ -131,6 +134,8 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     /// <summary>If the store cannot be told, the slot's heartbeat stops, and another process takes it over.</summary>
     protected abstract void Release(bool isFree);
+
+    protected virtual string TextOf(SlotLoss loss) => loss.InDatabase;
 
     protected abstract void ReportLoss(string why);
 

@@ -138,7 +138,7 @@ internal sealed partial class ClusterSlot : SharedSlot, IMembership, IDatabaseSl
 
     public override void SawOtherOwner(string branch)
     {
-        Lose($"This process no longer runs {Node}: the branch {branch} is from another start of its log.");
+        Lose(SlotLossKind.OtherOwner, branch);
         try
         {
             _cluster.Verify(IsOwner() ? Record.Origin : null, $"it does not know the start of the branch {branch}");
@@ -153,6 +153,8 @@ internal sealed partial class ClusterSlot : SharedSlot, IMembership, IDatabaseSl
 
     public DatabaseRegistry OpenRegistry(DatabasesOptions options) =>
         DatabaseRegistry.OpenInCluster(this, _store.Member.DatabasesFile, !IsOwn, options);
+
+    protected override string TextOf(SlotLoss loss) => loss.InCluster;
 
     protected override void ReportLoss(string why) => ClusterLog.ClusterSlotLost(_cluster.Logger, why);
 

@@ -227,7 +227,7 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
             && Cluster.Time.GetElapsedTime(since) > FirstTurn * (1 << Math.Min(turns, DoublingsMax))
             && slot.Missing is [string missing, ..])
         {
-            slot.Lose($"{Member.Name} passes {slot.Node} on, because it lacks the database {missing}.");
+            slot.Lose(SlotLossKind.PassedOn, missing, $"{Member.Name}");
         }
     }
 

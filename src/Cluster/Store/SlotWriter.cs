@@ -171,7 +171,7 @@ internal sealed class SlotWriter(
             _failure = e;
         }
 
-        return End($"It is unknown whether etcd has the last batch of {_node}.", BatchFate.Unknown);
+        return End(BatchFate.Unknown, SlotLossKind.WriteUnconfirmed);
     }
 
     private BatchFate Answered(BatchFate fate)
@@ -191,14 +191,13 @@ internal sealed class SlotWriter(
 
         SlotHead? found = NeedsRewrite ? null
             : stored?.Takeovers.Select(one => SlotHead.Parse(one.Found)).FirstOrDefault(one => one?.Mark == Mark);
-        return End(
-            WhyLost(stored),
-            found is null ? BatchFate.Unknown : found == next ? BatchFate.Written : BatchFate.Rejected);
+        return LoseTo(
+            stored, found is null ? BatchFate.Unknown : found == next ? BatchFate.Written : BatchFate.Rejected);
     }
 
-    private string WhyLost(SlotRecord? stored) => stored is { Takeovers: [.., { } last] }
-        ? $"This process no longer runs {_node}: {last.Holder} has it in epoch {last.Epoch}, because {last.Reason}."
-        : $"This process no longer runs {_node}: it was removed from the cluster.";
+    private BatchFate LoseTo(SlotRecord? stored, BatchFate fate) => stored is { Takeovers: [.., { } last] }
+        ? End(fate, SlotLossKind.TakenOver, $"in epoch {last.Epoch}, because {last.Reason}", last.Holder)
+        : End(fate, SlotLossKind.Vanished);
 
     /// <summary>
     /// Takes the slot in an old copy, unless a later owner has. It stays untrusted until it is whole.
@@ -210,7 +209,7 @@ internal sealed class SlotWriter(
         if (view.Record is { } stored && found?.Mark != Mark
             && (stored.Log != _record.Log || stored.Epoch >= _record.Epoch))
         {
-            return End(WhyLost(stored), BatchFate.Unknown);
+            return LoseTo(stored, BatchFate.Unknown);
         }
 
         SlotHead next = new(Mark, found?.Position ?? 0, _head.Step + 2);
@@ -231,10 +230,10 @@ internal sealed class SlotWriter(
         return BatchFate.NeedsSnapshot;
     }
 
-    private BatchFate End(string why, BatchFate fate)
+    private BatchFate End(BatchFate fate, SlotLossKind kind, string detail = "", string holder = "")
     {
         _isOver = true;
-        slot.Lose(why);
+        slot.Lose(kind, detail, holder);
         return fate;
     }
 }

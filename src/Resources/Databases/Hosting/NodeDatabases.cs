@@ -245,7 +245,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
 
     private async Task UntilDoneAsync(string name, Func<CancellationToken, Task<string>> attempt)
     {
-        string last = "";
+        FailureLog failures = DatabasesLog.FailuresOf(name, _around!.Logger);
         while (!_stopping.IsCancellationRequested)
         {
             try
@@ -255,10 +255,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             }
             catch (Exception e) when (e is CcrRefusedException or IOException or TimeoutException)
             {
-                if (e.Message != last)
-                {
-                    DatabasesLog.Failed(_around!.Logger, name, last = e.Message);
-                }
+                failures.Say(e.Message);
             }
             catch (OperationCanceledException)
             {

@@ -64,7 +64,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     public override void SawOtherOwner(string branch)
     {
         _otherOwner = branch;
-        Lose($"The slot {Node} has had another owner, which prepared the branch {branch}.");
+        Lose(SlotLossKind.OtherOwner, branch);
     }
 
     /// <summary>Takes what a heartbeat has read.</summary>
@@ -129,7 +129,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             }
         }
         while (!_closing.Token.WaitHandle.WaitOne(_store.RetryMs));
-        Lose($"The slot {Node} is closed, and the store did not confirm its last write.");
+        Lose(SlotLossKind.WriteUnconfirmed);
         return BatchFate.Unknown;
     }
 
@@ -217,8 +217,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     private string Resources =>
         SlotRow.TextOf(Found is null ? ResourcesOf(_store.Databases, _taken) : _taken.Resources);
 
-    private string TakenOver =>
-        $"Another replica has taken over the slot {Node}: this process was paused, or could not reach the store.";
+    private string TakenOver => TextOf(new SlotLoss(SlotLossKind.TakenOver, Node));
 
     /// <summary>Null: it has to be sent again.</summary>
     private BatchFate? TryWrite(BatchWrite write)
@@ -256,9 +255,9 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             _store.Heartbeat.SawOldCopy(isGone && !Log.HasUnfinished && _store.Heartbeat.HasSeenNoOrphan
                 ? null
                 : $"it does not know that this process had taken the slot {Node}");
-            Lose($"The store has lost the slot {Node}.");
+            Lose(SlotLossKind.Vanished);
         }
 
-        Lose(TakenOver);
+        Lose(SlotLossKind.TakenOver);
     }
 }

@@ -83,7 +83,7 @@ internal sealed class MemoryStore(NodeLayout layout) : ISlotStore
         public override Task ConfirmOwnerAsync(CancellationToken cancel) =>
             TryChange(row => row) ? Task.CompletedTask : throw new IOException(Failure);
 
-        public override void SawOtherOwner(string branch) => Lose(branch);
+        public override void SawOtherOwner(string branch) => Lose(SlotLossKind.OtherOwner, branch);
 
         public override void BeginClose()
         {
@@ -100,7 +100,7 @@ internal sealed class MemoryStore(NodeLayout layout) : ISlotStore
         {
             if (_store._rows[Node].Owner != Log.Self)
             {
-                Lose($"{Node} was taken over.");
+                Lose(SlotLossKind.TakenOver);
                 return false;
             }
 

@@ -103,7 +103,7 @@ public sealed class StoreContractTests(Servers servers, ITestOutputHelper output
         Place place = await PlaceAsync(kind);
         Owner owner = await ClaimAsync(place.Open());
         owner.Commit(1);
-        ((SharedSlot)owner.Slot).Lose("It is passed on.");
+        ((SharedSlot)owner.Slot).Lose(SlotLossKind.PassedOn);
         owner.Settle();
 
         Assert.Equal([1ul], (await TakeOverAsync(owner.Slot.Node, place.Open())).Recovered);
