@@ -36,6 +36,11 @@ public abstract partial class XaDialect
         CancellationToken cancel) => BeginAsync(connection, branch, isolation, mode, cancel);
 
     /// <summary>
+    /// Behind a pooler only the transaction can have the tag. It is called before each statement, until it is true.
+    /// </summary>
+    internal virtual bool TagTransaction(DbConnection connection, string tag, string statement) => true;
+
+    /// <summary>
     /// Prepares the branch that was begun on the connection. Ready only by the database's word; after Refused and
     /// NoChange the connection has no transaction.
     /// </summary>

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using System.Security.Cryptography;
-using System.Text;
 using Ccr.CcrManager;
 using Ccr.Protocol;
 using Ccr.Resources.Xa;
@@ -12,9 +11,6 @@ namespace Ccr;
 internal static class DatabaseStore
 {
     private const string Named = "The log is kept in a database (UseLogInDatabase, LogDatabase)";
-
-    /// <summary>PostgreSQL keeps 63 bytes of a session's name, and " ccr TAG" follows.</summary>
-    private const int NameBytesMax = 42;
 
     /// <summary>Marks the sessions of this process, so that a replica that takes over can end them.</summary>
     public static string NewTag() => RandomNumberGenerator.GetHexString(16, lowercase: true);
@@ -58,18 +54,20 @@ internal static class DatabaseStore
             : options;
     }
 
-    /// <summary>Makes data sources whose sessions have the tag in their name, where the server keeps one.</summary>
+    /// <summary>Makes data sources whose sessions have the tag as their name, unless the program names them.</summary>
     public static Func<string, DbDataSource>? Tagged(
         Func<string, DbDataSource>? make, UsualDriver driver, string? tag) =>
         tag is null || driver != UsualDriver.Npgsql ? make : text =>
         {
             DbConnectionStringBuilder settings = driver.Load().CreateConnectionStringBuilder()!;
             settings.ConnectionString = text;
-            string name = $"{settings["Application Name"]}";
+            string options = $"{settings["Options"] ?? Environment.GetEnvironmentVariable("PGOPTIONS")}";
+            if ($"{settings["Application Name"]}{Environment.GetEnvironmentVariable("PGAPPNAME")}".Length == 0
+                && !options.Contains("application_name", StringComparison.OrdinalIgnoreCase))
+            {
+                settings["Application Name"] = $"ccr {tag}";
+            }
 
-            // The server replaces each byte that is not ASCII with up to four characters.
-            name = new string([.. name.Select(letter => Ascii.IsValid(letter) ? letter : '?').Take(NameBytesMax)]);
-            settings["Application Name"] = $"{name} ccr {tag}".TrimStart();
             return (make ?? driver.Load().CreateDataSource)(settings.ConnectionString);
         };
 }

@@ -172,13 +172,18 @@ internal sealed class PostgreSqlStore : StoreSql
 
     /// <summary>Not a commit that waits for a synchronous standby: it would become visible without it.</summary>
     public override Task EndSessionsAsync(
-        DbConnection connection, IEnumerable<string> tags, CancellationToken cancel) => Sql.ExecuteAsync(
-        connection,
-        $"""
-        SELECT pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity
-        WHERE datname = current_database() AND right(application_name, 16) IN ('{string.Join("', '", tags)}')
-            AND xact_start IS NOT NULL AND wait_event IS DISTINCT FROM 'SyncRep'
-        """, cancel);
+        DbConnection connection, IEnumerable<string> tags, CancellationToken cancel)
+    {
+        string list = $"'{string.Join("', '", tags)}'";
+        return Sql.ExecuteAsync(
+            connection,
+            $"""
+            SELECT pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity
+            WHERE datname = current_database() AND pid <> pg_backend_pid()
+                AND (right(application_name, 16) IN ({list}) OR pid IN ({PostgreSqlDialect.TaggedBackends(list)}))
+                AND xact_start IS NOT NULL AND wait_event IS DISTINCT FROM 'SyncRep'
+            """, cancel);
+    }
 
     private static string BytesOf(BatchWrite write) => $"pg_catalog.decode('{write.Hex}', 'hex')";
 

@@ -114,8 +114,9 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
                 Context = context,
                 Ticket = ticket,
             };
+            string? tag = database.Sessions.Pins ? null : database.SessionTag;
             DbTransaction? own = await database.Dialect
-                .BeginTaggedAsync(inner, branch._name, level, options.Mode, database.SessionTag, cancellation)
+                .BeginTaggedAsync(inner, branch._name, level, options.Mode, tag, cancellation)
                 .ConfigureAwait(false);
             branch._use = branch._use with { Transaction = own };
             if (database.Dialect.MayLoseOnePhase(inner))

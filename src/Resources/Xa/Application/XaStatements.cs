@@ -24,7 +24,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private readonly SemaphoreSlim _free = new(1, 1);
     private DbDataReader? _reader;
     private ManagedStatement? _readerOf;
-    private bool _keepsCommands;
+    private bool _keepsCommands, _isTagged;
     private object? _atWork;
     private int _count;
 
@@ -237,6 +237,13 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         if (by is not null)
         {
             Savepoints.Executes(by.Owner);
+        }
+
+        if (!_isTagged && branch?.Where is { Sessions.Pins: true, SessionTag: { } tag } pooled)
+        {
+            string? text = statement is DbBatch { BatchCommands: [var first, ..] } ? first.CommandText
+                : (statement as DbCommand)?.CommandText;
+            _isTagged = pooled.Dialect.TagTransaction(branch.Connection.Inner, tag, text ?? "");
         }
     }
 

@@ -1,9 +1,11 @@
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using System.Reflection;
+using System.Text;
 
 namespace Ccr.Resources.Xa;
 
@@ -24,6 +26,7 @@ internal static class DriverTraits
     private static readonly ConcurrentDictionary<Type, PropertyInfo?> Routines = new();
     private static readonly ConcurrentDictionary<Type, FieldInfo?> Sources = new();
     private static readonly ConcurrentDictionary<Type, MethodInvoker?> Unbinders = new();
+    private static readonly ConcurrentDictionary<Type, MethodInvoker?> Prependers = new();
     private static readonly ConcurrentDictionary<(Type, string), PropertyInfo?> Properties = new();
 
     /// <summary>The backend's number, or 0 when the driver does not say, or the connection is none any more.</summary>
@@ -103,6 +106,26 @@ internal static class DriverTraits
         (Member(Member(connection, "Connector"), "_socket") ?? Member(Member(connection, "m_session"), "m_socket"))
             as Socket;
 
+    /// <summary>
+    /// Has Npgsql send a query in front of the next statement, as it sends BEGIN. The query must not fail, and its
+    /// result is dropped. False if that is not possible now, or with this driver.
+    /// </summary>
+    internal static bool TrySendWithNext(DbConnection connection, string query)
+    {
+        const int Header = 5, Responses = 3; // RowDescription, CommandComplete and ReadyForQuery
+        if (Member(connection, "Connector") is not { } connector
+            || Prependers.GetOrAdd(connector.GetType(), FindPrepend) is not { } prepend
+            || $"{Member(connector, "TransactionStatus")}" is not ("Idle" or "Pending" or "InTransactionBlock"))
+        {
+            return false;
+        }
+
+        byte[] message = [(byte)'Q', 0, 0, 0, 0, .. Encoding.ASCII.GetBytes(query), 0];
+        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(1..Header), message.Length - 1);
+        prepend.Invoke(connector, message, Responses);
+        return true;
+    }
+
     /// <summary>The routine of PostgreSQL's source that has sent a notice. It is the same in every language.</summary>
     internal static string? RoutineOfNotice(EventArgs notice) => Member(Member(notice, "Notice"), "Routine") as string;
 
@@ -123,6 +146,11 @@ internal static class DriverTraits
     private static MethodInvoker? FindUnbind(Type type) =>
         type.GetMethod("UnbindIfNecessary", BindingFlags.Instance | BindingFlags.NonPublic, Type.EmptyTypes)
             is { } method ? MethodInvoker.Create(method) : null;
+
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
+    private static MethodInvoker? FindPrepend(Type type) => type.GetMethod(
+        "PrependInternalMessage", BindingFlags.Instance | BindingFlags.NonPublic, [typeof(byte[]), typeof(int)])
+        is { } method ? MethodInvoker.Create(method) : null;
 
     [UnconditionalSuppressMessage("Trimming", "IL2080", Justification = WholeDrivers)]
     private static PropertyInfo? FindProperty((Type Type, string Name) key) => key.Type.GetProperty(key.Name);

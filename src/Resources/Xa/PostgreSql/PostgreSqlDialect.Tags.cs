@@ -1,0 +1,45 @@
+using System.Data;
+using System.Data.Common;
+using System.Text.RegularExpressions;
+
+namespace Ccr.Resources.Xa;
+
+// A session whose name is the program's own shows its process's tag as a shared advisory lock (ADR 0021).
+public sealed partial class PostgreSqlDialect
+{
+    /// <summary>Queries the backends that hold the lock of one of these tags.</summary>
+    internal static string TaggedBackends(string tags) => $"""
+        SELECT pid FROM pg_catalog.pg_locks WHERE locktype = 'advisory' AND objsubid = 1
+            AND lpad(to_hex(classid::bigint), 8, '0') || lpad(to_hex(objid::bigint), 8, '0') IN ({tags})
+        """;
+
+    /// <summary>The lock is the session's, and comes before BEGIN: a query would fix the snapshot.</summary>
+    internal override async Task<DbTransaction?> BeginTaggedAsync(
+        DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode, string? tag,
+        CancellationToken cancel)
+    {
+        if (NeedsLock(connection, tag) && Locking("lock", tag!) is var query
+            && !DriverTraits.TrySendWithNext(connection, query))
+        {
+            await Sql.ExecuteAsync(connection, query, cancel).ConfigureAwait(false);
+        }
+
+        return await BeginAsync(connection, branch, isolation, mode, cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>The lock waits for a statement that fixes the snapshot anyway, unlike SET and LOCK.</summary>
+    internal override bool TagTransaction(DbConnection connection, string tag, string statement) =>
+        !NeedsLock(connection, tag)
+        || (Query().IsMatch(statement) && DriverTraits.TrySendWithNext(connection, Locking("xact_lock", tag)));
+
+    private static bool NeedsLock(DbConnection connection, string? tag) =>
+        tag is not null && !connection.ConnectionString.Contains(tag, StringComparison.Ordinal);
+
+    private static string Locking(string kind, string tag) =>
+        $"SELECT WHERE NOT pg_catalog.pg_try_advisory_{kind}_shared(x'{tag}'::bigint)";
+
+    [GeneratedRegex(
+        @"^(?>\s+|--[^\n]*|\()*(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|CALL|DO)\b",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Query();
+}
