@@ -10,6 +10,9 @@ internal sealed class LentSettings
 {
     private readonly List<DbConnection> _copies = [];
 
+    /// <summary>Values that other connections have set. They may have set the same, which leaves no trace.</summary>
+    public Dictionary<string, object?> Inherited { get; } = [];
+
     public ConnectionSettings Settings { get; } = new();
 
     /// <summary>They may have changed the session since it was last read.</summary>
@@ -63,14 +66,24 @@ internal sealed class LentSettings
         }
     }
 
+    /// <summary>They are about to get the session. From now on it must keep its values of these settings.</summary>
+    public void Inherit(IEnumerable<string> names, Dictionary<string, object?>? session)
+    {
+        foreach (string name in names.Where(name => session?.ContainsKey(name) == true))
+        {
+            Inherited.TryAdd(name, session![name]);
+        }
+    }
+
     public void ThrowIfOverwritten(string[] names, string database)
     {
-        if (Array.Find(names, Settings.Own.ContainsKey) is { } name && IsInUse)
+        string? name = Array.Find(names, one => Settings.Own.ContainsKey(one) || Inherited.ContainsKey(one));
+        if (name is not null && IsInUse)
         {
             throw new InvalidOperationException(
-                $"A connection from OpenNpgsql has set {name} in the session that all connections to {database} share, "
-                + "and this connection needs another value. Nothing was executed. Dispose of that connection first. To "
-                + "set a value for all connections, use the one from OpenAsync.");
+                $"An open connection from OpenNpgsql uses {name} in the session that all connections to {database} "
+                + "share, and this connection needs another value. Dispose of that connection first. To set a value "
+                + "for all connections, use the one from OpenAsync.");
         }
     }
 }

@@ -73,13 +73,16 @@ internal sealed partial class SharedSettings
 
         string[] names = [.. actual.Keys];
         Values values = next.Session ?? actual;
+        LentSettings? lent = next == _lent?.Settings ? _lent : null;
+        lent?.Inherit(_setByConnections, actual);
         Values wanted = names.ToDictionary(name => name, name =>
-            next.Own.TryGetValue(name, out object? value) || values.TryGetValue(name, out value)
+            next.Own.TryGetValue(name, out object? value) || lent?.Inherited.TryGetValue(name, out value) == true
+            || values.TryGetValue(name, out value)
                 ? value
                 : Initial[name]);
         if (Array.FindAll(names, name => !Equals(wanted[name], actual[name])) is [_, ..] different)
         {
-            if (next != _lent?.Settings)
+            if (lent is null)
             {
                 _lent?.ThrowIfOverwritten(different, branch.Database);
             }
@@ -88,6 +91,9 @@ internal sealed partial class SharedSettings
             _applied = different.Any(name => wanted[name] is null)
                 ? await ReadAsync(session, names).ConfigureAwait(false)
                 : wanted;
+
+            // The last statement may have been meant for the lent connection too, so it must not be undone in silence.
+            lent?.ThrowIfOverwritten(Array.FindAll(different, name => !next.Own.ContainsKey(name)), branch.Database);
         }
     }
 
@@ -138,11 +144,17 @@ internal sealed partial class SharedSettings
         if (isChanged)
         {
             _last.Own[name] = value;
+            if (_last.Session is not null)
+            {
+                _setByConnections.Add(name);
+            }
         }
 
         if (_last == _managed && isChanged)
         {
             Initial[name] = value;
+            _setByConnections.Remove(name);
+            _lent?.Inherited.Remove(name);
             lock (_idle)
             {
                 _sessions.ForEach(other => other.Remove(name));

@@ -15,6 +15,9 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     private readonly List<Values> _idle = [];
     private readonly List<Values> _sessions = [];
 
+    /// <summary>The settings that a connection has changed for itself alone.</summary>
+    private readonly HashSet<string> _setByConnections = [];
+
     private LentSettings? _lent;
     private Values? _current;
     private Values? _applied;
@@ -65,6 +68,11 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     public void Lend(DbConnection copy)
     {
         _lent ??= new();
+        if (!_lent.IsInUse)
+        {
+            _lent.Inherited.Clear();
+        }
+
         bool mustRead = _byLast is { Names.Count: > 0 } || _lent.Settings.Own.Count > 0
             || (_lent.Heir is not null && !_lent.IsInUse)
             || (_applied is null && ConnectionTarget.HasInitializer(branch.Where.Source));
@@ -73,6 +81,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
             Blocking.Run(SwitchAsync(_lent.Settings, null, mustRead, SessionOf(blocks: true, default)));
         }
 
+        _lent.Inherit(_setByConnections, _applied);
         _lent.Add(copy);
     }
 

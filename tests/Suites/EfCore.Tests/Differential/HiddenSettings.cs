@@ -132,6 +132,45 @@ internal static class HiddenSettings
         });
     }
 
+    [Scenario("orders(north.sales=1,3 sales= south.sales=2)")]
+    [Differs(
+        "InvalidOperationException orders(north.sales= sales= south.sales=)", "TENANTS.md", "until you dispose of it")]
+    public static async Task Another_schema_while_OpenNpgsql_has_set_the_one_that_the_session_had(Shop shop)
+    {
+        await StartWithSchemasAsync(shop);
+        await Shop.CommitAsync(async () =>
+        {
+            OrdersContext north = shop.Orders(), south = shop.Orders();
+            await north.Database.OpenConnectionAsync();
+            await north.RunAsync("SET search_path = north");
+            await north.SellAsync(1);
+            await north.Database.CloseConnectionAsync();
+            await using NpgsqlConnection raw = Raw(shop);
+            await raw.ExecuteAsync("SET search_path = north");
+            await south.Database.OpenConnectionAsync();
+            await south.RunAsync("SET search_path = south");
+            await south.SellAsync(2);
+            await raw.ExecuteAsync("INSERT INTO sales VALUES (3)");
+        });
+    }
+
+    [Scenario("orders(north.sales=1 sales= south.sales=2)")]
+    public static async Task One_OpenNpgsql_after_the_other_for_two_schemas(Shop shop)
+    {
+        await StartWithSchemasAsync(shop);
+        await Shop.CommitAsync(async () =>
+        {
+            foreach ((string schema, int sale) in ((string, int)[])[("north", 1), ("south", 2)])
+            {
+                OrdersContext context = shop.Orders();
+                await context.Database.OpenConnectionAsync();
+                await context.RunAsync($"SET search_path = {schema}");
+                await using NpgsqlConnection raw = Raw(shop);
+                await raw.ExecuteAsync($"SET search_path = {schema}; INSERT INTO sales VALUES ({sale})");
+            }
+        });
+    }
+
     private static NpgsqlConnection Raw(Shop shop)
     {
         if (shop.UsesCcr)
