@@ -60,7 +60,7 @@ internal sealed class SlotOwner(TimeProvider time)
     private long? _claimedAt, _startedAt, _usedAt;
     private string? _detail;
     private int _failures;
-    private bool _isMissing;
+    private bool _isMissing, _wasEmptied;
 
     /// <summary>The inputs set the phase. The store's status and the clock add Unsure and StoreDown.</summary>
     public SlotState State => _phase switch
@@ -117,6 +117,7 @@ internal sealed class SlotOwner(TimeProvider time)
     /// <summary>It has taken a slot that it can lose while it runs.</summary>
     public void Claimed(ManagerIdentity manager, LastCommits commits)
     {
+        _wasEmptied |= _logs.Exists(one => one.Manager.Node == manager.Node && one.Manager.Log != manager.Log);
         _logs.Add((manager, commits));
         _logs.RemoveRange(0, Math.Max(0, _logs.Count - EndedLogsKept));
     }
@@ -164,11 +165,12 @@ internal sealed class SlotOwner(TimeProvider time)
     /// <summary>
     /// Whether the store is asked before a transaction or a health check. Tests and installers drop their database, and
     /// begin a transaction before the next heartbeat. It would end in doubt. So a young slot is checked after a pause.
+    /// A reset can be shorter than that pause, so after the first one it is always checked.
     /// </summary>
     public bool NeedsCheck(bool isTransaction) => _status.Failure is not null
         ? _isMissing || (isTransaction && _startedAt is null) // a store that has never answered may only be slow
         : State is not (SlotState.Running or SlotState.Unsure)
-            || (_store.MayBeDropped && Since(_usedAt) > Idle && Since(_startedAt) < ChecksFirstFor);
+            || (_store.MayBeDropped && (_wasEmptied || Since(_usedAt) > Idle) && Since(_startedAt) < ChecksFirstFor);
 
     /// <summary>Whether a transaction keeps waiting after that check, because a slot is likely to come.</summary>
     public bool IsSlotExpected(bool isAnswered) => _phase != SlotState.Stopping && (isAnswered

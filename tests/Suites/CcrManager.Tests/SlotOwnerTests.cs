@@ -91,6 +91,21 @@ public sealed class SlotOwnerTests
         Assert.False(owner.NeedsCheck(isTransaction: true));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void After_its_tables_were_emptied_a_slot_is_checked_without_a_pause(bool wereEmptied)
+    {
+        ManagerIdentity next = wereEmptied ? First with { Log = new(99) } : First with { Epoch = First.Epoch + 1 };
+        SlotOwner owner = Claiming();
+        owner.Claimed(First, new LastCommits());
+        owner.Claimed(next, new LastCommits());
+        owner.Started(next);
+        owner.Used();
+
+        Assert.Equal(wereEmptied, owner.NeedsCheck(isTransaction: true));
+    }
+
     [Fact]
     public void An_outcome_is_in_doubt_once_its_log_is_forgotten()
     {
