@@ -96,9 +96,9 @@ internal sealed class LogMove(ClusterStore store)
             origin = _cluster.Verify(record.Origin, $"it does not know the last epoch of {_node}");
         }
 
-        if (ClusterStore.ObjectionTo(_node, record with { IsMoving = false }, origin) is { } why)
+        if (SlotObjection.To(_node, record with { IsMoving = false }, origin) is { } why)
         {
-            throw new IOException(why);
+            throw why.ToException();
         }
 
         if (view.HasOwner && record.Holder == _node)
@@ -108,7 +108,7 @@ internal sealed class LogMove(ClusterStore store)
 
         if (record.IsMoving && MemberFile.Read(_layout) is null)
         {
-            throw new IOException(ClusterStore.ObjectionTo(_node, record, origin));
+            throw new SlotObjection(SlotObjectionKind.Moving, _node).ToException();
         }
 
         new MemberFile(_node, record.Log, record.Epoch, _cluster.Options).Write(_layout);

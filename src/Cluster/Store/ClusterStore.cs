@@ -20,7 +20,7 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
 
     private readonly ConcurrentDictionary<ClusterSlot, long> _held = [];
     private readonly ConcurrentDictionary<string, bool> _wanted = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, (string Origin, string Why)> _damaged = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<(string Log, string Origin), SlotObjection> _damaged = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly ClusterHealth _health;
     private Task _watching = Task.CompletedTask;
@@ -152,7 +152,8 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
         return slot;
     }
 
-    public IOException Damaged(SlotRecord slot, string why) => new((_damaged[slot.Log] = (slot.Origin, why)).Item2);
+    public IOException Damaged(SlotRecord slot, SlotObjection why) =>
+        (_damaged[(slot.Log, slot.Origin)] = why).ToException();
 
     /// <inheritdoc cref="ClusterConnection.AskForOwner"/>
     public void AskForOwner(string node)
@@ -176,22 +177,14 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
             .ConfigureAwait(false);
     }
 
-    /// <summary>Why no manager may run this log, or null.</summary>
-    public static string? ObjectionTo(string node, SlotRecord record, string origin) =>
-        record.IsMoving ? $"The log of {node} is being moved. Finish 'ccrctl cluster join' or 'leave' on its machine."
-        : record.Origin == origin ? null
-        : $"The log of {node} is not used, because etcd is an old copy, and commit records may be missing. "
-            + $"'ccrctl recover --store ETCD-URL --slot {node}' shows what would be committed and rolled back, and "
-            + $"asks. So does 'ccrctl cluster accept {node}'. In a clone, add --discard to the first.";
-
     private bool Holds(string node) => Held.Any(slot => slot.Node == node);
 
     private void RequireUsable(SlotView view, string origin)
     {
-        (string Origin, string Why) damage = _damaged.GetValueOrDefault(view.Record!.Log);
-        if ((damage.Origin == origin ? damage.Why : ObjectionTo(view.Node, view.Record, origin)) is { } why)
+        SlotObjection? damage = _damaged.GetValueOrDefault((view.Record!.Log, origin));
+        if ((damage ?? SlotObjection.To(view.Node, view.Record, origin)) is { } why)
         {
-            throw new IOException(why);
+            throw why.ToException();
         }
     }
 

@@ -69,9 +69,8 @@ internal sealed class SlotFence(ClusterStore store, SlotView view, SlotRecord ne
 
     protected override ClusterSlot Open() => store.Hold(new ClusterSlot(store, _taken, isOwn));
 
-    protected override void MarkDamaged(string why) => throw store.Damaged(
-        next, $"The log of {view.Node} in etcd is damaged: {why}. Finish its prepared branches manually, and run "
-            + $"'ccrctl cluster remove {view.Node}'.");
+    protected override void MarkDamaged(string why) =>
+        throw store.Damaged(next, new(SlotObjectionKind.Damaged, view.Node, why));
 
     protected override IOException NotWritten(string why) => new EtcdException(EtcdError.Unreachable, why);
 

@@ -102,8 +102,8 @@ internal sealed class MySqlStore : StoreSql
         (bool isEmpty, bool isDurable, bool isNamed) = (await Sql.RowsAsync(
             connection, Surroundings, r => (r.Number(0) != 0, r.Number(1) != 0, r.Number(2) != 0), cancel)
             .ConfigureAwait(false))[0];
-        string? objection = !isNamed ? "Its connection string names no database."
-            : !isDurable ? "A crash could lose a commit: set innodb_flush_log_at_trx_commit=1, and sync_binlog=1."
+        StoreObjection? objection = !isNamed ? new(StoreObjectionKind.NoDatabase)
+            : !isDurable ? new(StoreObjectionKind.NotDurable)
             : null;
         if (!await HasTablesAsync(connection, cancel).ConfigureAwait(false))
         {

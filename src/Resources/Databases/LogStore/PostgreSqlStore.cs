@@ -126,8 +126,8 @@ internal sealed class PostgreSqlStore : StoreSql
             .ConfigureAwait(false))[0];
         isPublished |= catalog.HasSchema && hasSchemaPublications
             && await Sql.ScalarAsync(connection, PublishesSchema, cancel).ConfigureAwait(false) is true;
-        return new StoreFacts(false, isEmpty, SlotUse.None, isReadOnly ? "Its sessions are read-only."
-            : isPublished ? "It would publish the tables ccr.slots and ccr.log, which stops subscribers that lack them."
+        return new StoreFacts(false, isEmpty, SlotUse.None, isReadOnly ? new(StoreObjectionKind.ReadOnly)
+            : isPublished ? new(StoreObjectionKind.Published)
             : null);
     }
 

@@ -64,7 +64,7 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
         if (facts.Objection is not null || (facts.IsEmpty && Volatile.Read(ref _waiting) == 0))
         {
             throw facts.Objection is { } why
-                ? new StoreDeniedException(why)
+                ? new StoreDeniedException(why.ToString())
                 : new StoreMissingException("The database has no tables yet.");
         }
     }

@@ -104,8 +104,8 @@ internal enum SlotUse
 /// <param name="HasTables">It has the tables of the store.</param>
 /// <param name="IsEmpty">It has no table at all.</param>
 /// <param name="Slots">The application's slots in it.</param>
-/// <param name="Objection">Why it should not get the store unless the program names it; null: it may.</param>
-internal sealed record StoreFacts(bool HasTables, bool IsEmpty, SlotUse Slots, string? Objection);
+/// <param name="Objection">Null if it may get the store.</param>
+internal sealed record StoreFacts(bool HasTables, bool IsEmpty, SlotUse Slots, StoreObjection? Objection);
 
 /// <summary>What the server said of itself during a heartbeat.</summary>
 /// <param name="Started">Changes with each start of the server.</param>

@@ -32,7 +32,8 @@ internal sealed class StoreSurvey(DatabasesOptions options, string application) 
         }
         catch (StoreDeniedException e)
         {
-            StoreFacts facts = new(HasTables: false, IsEmpty: false, SlotUse.None, e.Message);
+            StoreFacts facts =
+                new(HasTables: false, IsEmpty: false, SlotUse.None, new(StoreObjectionKind.Denied, e.Message));
             return new StoreAnswer(name, facts, IsUnreadable: e.HasTables);
         }
         catch (Exception e) when (!cancel.IsCancellationRequested)

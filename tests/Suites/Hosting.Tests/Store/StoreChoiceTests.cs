@@ -10,7 +10,7 @@ public sealed class StoreChoiceTests
     private static readonly StoreFacts
         Usable = new(HasTables: false, IsEmpty: false, SlotUse.None, null),
         Empty = Usable with { IsEmpty = true },
-        Denied = Usable with { Objection = "No." },
+        Denied = Usable with { Objection = new(StoreObjectionKind.Denied, "No.") },
         Tables = Usable with { HasTables = true },
         Free = Tables with { Slots = SlotUse.AllFree },
         InUse = Tables with { Slots = SlotUse.InUse };
