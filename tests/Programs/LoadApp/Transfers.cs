@@ -19,7 +19,8 @@ internal sealed class Transfers(IServiceProvider services, IConfiguration settin
     public Task RunAsync(string style, int row) => style switch
     {
         "run" => AwaitedAsync(row),
-        "fail" => Ccr.RunAsync(async _ => await ExecuteAsync(await Ccr.OpenAsync("orders"), $"SELECT 'x{row}'::int")),
+        "fail" => Ccr.RunAsync(
+            async cancel => await ExecuteAsync(await Ccr.OpenAsync("orders", cancel), $"SELECT 'x{row}'::int")),
         "scope" => InScopeAsync(() => ManagedAsync(row, default)),
         "rollback" => InScopeAsync(() => ManagedAsync(row, default), completes: false),
         "single" => InScopeAsync(async () => await UpdateAsync(await Ccr.OpenAsync("orders"), row)),
