@@ -13,7 +13,7 @@ using Microsoft.Extensions.Options;
 namespace Ccr.Http;
 
 /// <summary>Who may see an application's console.</summary>
-internal sealed partial class ConsoleAccess(IServiceProvider services)
+internal sealed class ConsoleAccess(IServiceProvider services)
 {
     private bool _hasWarned;
 
@@ -48,7 +48,7 @@ internal sealed partial class ConsoleAccess(IServiceProvider services)
         {
             _hasWarned = true;
             string route = (endpoint as RouteEndpointBuilder)?.RoutePattern.RawText ?? "";
-            ConsoleOpenToAllUsers(loggers.CreateLogger("Ccr"), route[..(route.LastIndexOf('/') + 1)]);
+            CcrService.ConsoleOpenToAllUsers(loggers.CreateLogger("Ccr"), route[..(route.LastIndexOf('/') + 1)]);
         }
     }
 
@@ -72,10 +72,4 @@ internal sealed partial class ConsoleAccess(IServiceProvider services)
         AuthorizationOptions? options = services.GetService<IOptions<AuthorizationOptions>>()?.Value;
         return string.IsNullOrWhiteSpace(name) ? options?.DefaultPolicy : options?.GetPolicy(name);
     }
-
-    [LoggerMessage(
-        1470, LogLevel.Warning,
-        "The Ccr console at {Path} admits every signed-in user. Pass RequireAuthorization a policy that only "
-        + "operators meet.")]
-    private static partial void ConsoleOpenToAllUsers(ILogger logger, string path);
 }

@@ -174,6 +174,13 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     /// <inheritdoc/>
     IReadOnlyList<FoundBranch> IBranchResource.Found() => [];
 
+    // A second file with log messages would make the build irreproducible.
+    [LoggerMessage(
+        1470, LogLevel.Warning,
+        "The Ccr console at {Path} admits every signed-in user. Pass RequireAuthorization a policy that only "
+        + "operators meet.")]
+    internal static partial void ConsoleOpenToAllUsers(ILogger logger, string path);
+
     [LoggerMessage(1020, LogLevel.Information, "{Line}")]
     private static partial void ServiceSession(ILogger logger, string line);
 
