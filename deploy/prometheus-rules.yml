@@ -1,6 +1,7 @@
 # Alert rules for Ccr (docs/MONITORING.md). The manager decides what is a problem, and how severe it is.
 # So an alert agrees with 'ccrctl check', which prints its cause and the first command to run.
 # A problem that turns critical with its age has no 'for', because the change of severity would restart that wait.
+# runbook_url needs the external label ccr_docs: the URL at which you serve the directory docs.
 groups:
   - name: ccr
     rules:
@@ -17,6 +18,12 @@ groups:
           or ccr:application_problems{ccr_severity="critical"} > 0
           or ignoring (ccr_severity) ccr:application_problems > 0
 
+      # For the summaries. As a label of an alert, the subject would split one alert into several.
+      - record: ccr:subjects
+        expr: |
+          max by (job, namespace, ccr_node, ccr_kind, ccr_subject) (
+            label_replace(ccr_problem_subject{}, "ccr_node", "$1", "ccr_node", "(.+)-r[0-9]+"))
+
       - alert: CcrApplicationDown
         expr: |
           max by (job, namespace, ccr_node) (max_over_time(ccr:application_problems{ccr_kind=~"in-doubt"}[1d]))
@@ -26,6 +33,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: No replica is left, so nobody recovers its transactions."
           runbook: TROUBLESHOOTING.md#application-down
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#application-down{{ end }}"
 
       - alert: CcrNodeDown
         expr: up{job=~"ccr.*"} == 0
@@ -34,6 +42,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The node cannot be scraped."
           runbook: TROUBLESHOOTING.md#node-down
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#node-down{{ end }}"
 
       # A manager with databases is left out: it sees their failed transactions, but not most of the commits.
       # So is an application that tells failures from the rollbacks that it asked for. The floor is three in 5 minutes.
@@ -51,6 +60,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Most transactions are rolled back."
           runbook: TROUBLESHOOTING.md#many-rollbacks
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#many-rollbacks{{ end }}"
 
       # Its severity can change with each commit, which must not restart the wait.
       - alert: CcrTransactionsFailing
@@ -58,8 +68,12 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.ccr_node }}: Transactions are failing."
+          summary: >-
+            {{ $labels.ccr_node }}: Transactions are failing.
+            {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+            $labels.ccr_node $labels.ccr_kind | query }} Most often at {{ .Labels.ccr_subject }}.{{ end }}
           runbook: TROUBLESHOOTING.md#transactions-failing
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#transactions-failing{{ end }}"
 
       - alert: CcrInDoubt
         expr: ccr:problems{ccr_kind="in-doubt"} > 0
@@ -67,6 +81,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction is in doubt, and holds its locks."
           runbook: TROUBLESHOOTING.md#in-doubt
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#in-doubt{{ end }}"
 
       - alert: CcrUnconfirmed
         expr: ccr:problems{ccr_kind="unconfirmed"} > 0
@@ -74,6 +89,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: A decided transaction is not confirmed by all its branches."
           runbook: TROUBLESHOOTING.md#unconfirmed
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#unconfirmed{{ end }}"
 
       - alert: CcrHeuristicDamage
         expr: ccr:problems{ccr_kind="heuristic-damage"} > 0
@@ -81,6 +97,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction has heuristic damage."
           runbook: TROUBLESHOOTING.md#heuristic-damage
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#heuristic-damage{{ end }}"
 
       - alert: CcrQuarantined
         expr: ccr:problems{ccr_kind="quarantined"} > 0
@@ -88,6 +105,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction is quarantined."
           runbook: TROUBLESHOOTING.md#quarantined
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#quarantined{{ end }}"
 
       - alert: CcrPreparedBranches
         expr: |
@@ -95,22 +113,34 @@ groups:
             unless ignoring (ccr_kind, ccr_severity) ccr:problems{ccr_kind=~"in-doubt|unconfirmed"}
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
-          summary: "{{ $labels.ccr_node }}: A branch stays prepared in a database."
+          summary: >-
+            {{ $labels.ccr_node }}: A branch stays prepared in a database.
+            {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+            $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
           runbook: TROUBLESHOOTING.md#prepared-branches
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#prepared-branches{{ end }}"
 
       - alert: CcrOrphanedBranches
         expr: ccr:problems{ccr_kind="orphaned-branches"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
-          summary: "{{ $labels.ccr_node }}: A database has prepared branches of another log."
+          summary: >-
+            {{ $labels.ccr_node }}: A database has prepared branches of another log.
+            {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+            $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
           runbook: TROUBLESHOOTING.md#orphaned-branches
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#orphaned-branches{{ end }}"
 
       - alert: CcrForeignBranches
         expr: ccr:problems{ccr_kind="foreign-branches"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
-          summary: "{{ $labels.ccr_node }}: Sessions wait for another program's prepared transaction."
+          summary: >-
+            {{ $labels.ccr_node }}: Sessions wait for another program's prepared transaction.
+            {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+            $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
           runbook: TROUBLESHOOTING.md#foreign-branches
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#foreign-branches{{ end }}"
 
       - alert: CcrDatabaseUnreachable
         expr: |
@@ -119,16 +149,24 @@ groups:
         for: 1m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
-          summary: "{{ $labels.ccr_node }}: A database does not respond."
+          summary: >-
+            {{ $labels.ccr_node }}: A database does not respond.
+            {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+            $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
           runbook: TROUBLESHOOTING.md#database-unreachable
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#database-unreachable{{ end }}"
 
       - alert: CcrPeerUnreachable
         expr: ccr:problems{ccr_kind="peer-unreachable"} > 0
         for: 2m
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
-          summary: "{{ $labels.ccr_node }}: A peer does not respond."
+          summary: >-
+            {{ $labels.ccr_node }}: A peer does not respond.
+            {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+            $labels.ccr_node $labels.ccr_kind | query }} Peer: {{ .Labels.ccr_subject }}.{{ end }}
           runbook: TROUBLESHOOTING.md#peer-unreachable
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#peer-unreachable{{ end }}"
 
       - alert: CcrLogSpace
         expr: ccr:problems{ccr_kind="log-space"} > 0
@@ -137,6 +175,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The transaction log is near its limit."
           runbook: TROUBLESHOOTING.md#log-space
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#log-space{{ end }}"
 
       - alert: CcrLogFull
         expr: ccr:problems{ccr_kind="log-full"} > 0
@@ -144,6 +183,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The transaction log is full."
           runbook: TROUBLESHOOTING.md#log-full
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#log-full{{ end }}"
 
       - alert: CcrDiskSpace
         expr: ccr:problems{ccr_kind="disk-space"} > 0
@@ -152,6 +192,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The disk is nearly full."
           runbook: TROUBLESHOOTING.md#disk-space
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#disk-space{{ end }}"
 
       - alert: CcrDiskFull
         expr: ccr:problems{ccr_kind="disk-full"} > 0
@@ -159,6 +200,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The disk is full."
           runbook: TROUBLESHOOTING.md#disk-full
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#disk-full{{ end }}"
 
       - alert: CcrCertificateExpiry
         expr: ccr:problems{ccr_kind="certificate-expiry"} > 0
@@ -166,6 +208,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: A certificate expires soon, or has expired."
           runbook: TROUBLESHOOTING.md#certificate-expiry
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#certificate-expiry{{ end }}"
 
       - alert: CcrArtemisUnprotected
         expr: ccr:problems{ccr_kind="artemis-unprotected"} > 0
@@ -174,6 +217,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: An ARTEMIS group is not protected."
           runbook: TROUBLESHOOTING.md#artemis-unprotected
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#artemis-unprotected{{ end }}"
 
       - alert: CcrStoreUnreachable
         expr: ccr:problems{ccr_kind="store-unreachable"} > 0
@@ -182,6 +226,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The log store does not respond."
           runbook: TROUBLESHOOTING.md#store-unreachable
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#store-unreachable{{ end }}"
 
       - alert: CcrStoreDegraded
         expr: ccr:problems{ccr_kind="store-degraded"} > 0
@@ -190,6 +235,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The log store is degraded."
           runbook: TROUBLESHOOTING.md#store-degraded
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#store-degraded{{ end }}"
 
       - alert: CcrTakeoverFailed
         expr: ccr:problems{ccr_kind="takeover-failed"} > 0
@@ -198,6 +244,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The log of a lost process cannot be taken over."
           runbook: TROUBLESHOOTING.md#takeover-failed
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#takeover-failed{{ end }}"
 
       - alert: CcrServerLost
         expr: ccr:problems{ccr_kind="server-lost"} > 0
@@ -206,6 +253,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: A Server is lost."
           runbook: TROUBLESHOOTING.md#server-lost
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#server-lost{{ end }}"
 
       - alert: CcrDraining
         expr: ccr:problems{ccr_kind="draining"} > 0
@@ -214,6 +262,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The node has been drained for an hour."
           runbook: TROUBLESHOOTING.md#draining
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#draining{{ end }}"
 
       - alert: CcrManagerFailed
         expr: ccr:problems{ccr_kind="manager-failed"} > 0
@@ -221,6 +270,7 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: The manager has failed."
           runbook: TROUBLESHOOTING.md#manager-failed
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#manager-failed{{ end }}"
 
       - alert: CcrCheckFailed
         expr: ccr:problems{ccr_kind="check-failed"} > 0
@@ -229,3 +279,4 @@ groups:
         annotations:
           summary: "{{ $labels.ccr_node }}: A health check cannot run."
           runbook: TROUBLESHOOTING.md#check-failed
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#check-failed{{ end }}"

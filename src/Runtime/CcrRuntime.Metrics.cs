@@ -1,14 +1,16 @@
+using Ccr.CcrManager;
 using Ccr.Protocol.Messages;
 
 namespace Ccr;
 
 public sealed partial class CcrRuntime
 {
-    private Func<NodeHealth> RecentHealth => field ??= () => NamedAfterManager(Health.Recent());
+    private ApplicationMetrics Metrics => field ??= new(
+        () => NamedAfterManager(Health.Recent()), () => ManagerName ?? Setup.Program, () => _parts.Health.Journal);
+
+    private string? ManagerName => (_parts.Manager?.Identity ?? _parts.Client?.Manager)?.Node.Value;
 
     /// <summary>The metrics and the console must tell replicas apart, which all have one program name.</summary>
     internal NodeHealth NamedAfterManager(NodeHealth report) =>
-        (_parts.Manager?.Identity ?? _parts.Client?.Manager) is { } manager
-            ? report with { Node = manager.Node.Value }
-            : report;
+        ManagerName is { } name ? report with { Node = name } : report;
 }

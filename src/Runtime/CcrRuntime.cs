@@ -175,7 +175,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
         {
             await _stopping.CancelAsync().ConfigureAwait(false);
             await ((Task)_started.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            MetricSources.Remove(RecentHealth);
+            MetricSources.Remove(Metrics);
             await _parts.StopAsync(hurry).ConfigureAwait(false);
             _stopping.Dispose();
         }
@@ -194,7 +194,7 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
                     await _parts.StartAsync(_stopping.Token).ConfigureAwait(false);
                     _parts.Client.Journal = _parts.Health.Journal;
                     _parts.Health.Start(Health.History);
-                    MetricSources.Add(RecentHealth);
+                    MetricSources.Add(Metrics);
                     return _parts;
                 },
                 _stopping.Token);

@@ -41,4 +41,10 @@ internal static partial class HostingLog
         "A database has log tables that this program may not read. If they hold slots of {Application}, nobody "
         + "recovers those. {Why}")]
     public static partial void UnreadableStore(ILogger logger, string application, string why);
+
+    [LoggerMessage(1471, LogLevel.Warning, "Transactions are failing. {Cause}")]
+    public static partial void TransactionsFailing(ILogger logger, string cause);
+
+    [LoggerMessage(1472, LogLevel.Information, "Transactions are no longer failing.")]
+    public static partial void TransactionsNoLongerFailing(ILogger logger);
 }

@@ -44,12 +44,18 @@ internal static class ManagerGauges
             () => Reports().Select(
                 report => new Measurement<double>(1, Node(report.Node), new("ccr.version", CcrTelemetry.Version))),
             null, "Always 1. Its label has the version of Ccr.");
-        Gauge(ReadingNames.Open, "ccr.transactions.open", Transactions, "Transactions that have not ended.");
-        Gauge(ReadingNames.InDoubt, "ccr.transactions.in_doubt", Transactions, "Transactions in doubt.");
-        Gauge(ReadingNames.InDoubtAgeMs, "ccr.transactions.in_doubt.age", "s", "Age of the oldest one in doubt.");
-        Gauge(ReadingNames.Unconfirmed, "ccr.transactions.unconfirmed", Transactions, "Decided, but not confirmed.");
-        Gauge(ReadingNames.Damaged, "ccr.transactions.damaged", Transactions, "Transactions with heuristic damage.");
-        Gauge(ReadingNames.Quarantined, "ccr.transactions.quarantined", Transactions, "Transactions in quarantine.");
+        ManagerMeter.Meter.CreateObservableGauge(
+            "ccr.problem.subject", Subjects, null, "Always 1. Its label has the database or peer of a problem.");
+        foreach (string prefix in (string[])["ccr.transaction", "ccr.transactions"]) // the plural is the older name
+        {
+            Gauge(ReadingNames.Open, $"{prefix}.open", Transactions, "Transactions that have not ended.");
+            Gauge(ReadingNames.InDoubt, $"{prefix}.in_doubt", Transactions, "Transactions in doubt.");
+            Gauge(ReadingNames.InDoubtAgeMs, $"{prefix}.in_doubt.age", "s", "Age of the oldest one in doubt.");
+            Gauge(ReadingNames.Unconfirmed, $"{prefix}.unconfirmed", Transactions, "Decided, but not confirmed.");
+            Gauge(ReadingNames.Damaged, $"{prefix}.damaged", Transactions, "Transactions with heuristic damage.");
+            Gauge(ReadingNames.Quarantined, $"{prefix}.quarantined", Transactions, "Transactions in quarantine.");
+        }
+
         Gauge(ReadingNames.DatabaseUp, "ccr.database.up", null, "1 if the database responds.", Database);
         Gauge(ReadingNames.Prepared, "ccr.database.prepared", Branches, "Own prepared branches.", Database);
         Gauge(ReadingNames.PreparedAgeMs, "ccr.database.prepared.age", "s", "Age of the oldest branch.", Database);
@@ -72,6 +78,8 @@ internal static class ManagerGauges
         Counter(
             "ccr.peer.messages", "{message}", "Messages of transactions sent to peers.",
             manager => manager.Lanes.All.Sum(lane => lane.Traffic.MessagesSent));
+        ManagerMeter.Meter.CreateObservableCounter(
+            "ccr.transaction.ended", Outcomes, Transactions, "An application's transactions that have ended.");
     }
 
     /// <summary>A reading that could not be taken has no series, rather than the value 0.</summary>
@@ -103,6 +111,20 @@ internal static class ManagerGauges
         select new Measurement<double>(
             report.Problems.Count(problem => problem.Kind == kind && problem.Level == severity.Level),
             Node(report.Node), new("ccr.kind", kind), new("ccr.severity", severity.Name));
+
+    /// <summary>Only kinds whose subjects are few. Those of the others include transaction IDs.</summary>
+    private static IEnumerable<Measurement<double>> Subjects() =>
+        from report in Reports()
+        from problem in report.Problems.DistinctBy(one => (one.Kind, one.Subject))
+        where problem.Subject.Length > 0 && ProblemKinds.IsOfDatabaseOrPeer(problem.Kind)
+        select new Measurement<double>(
+            1, Node(report.Node), new("ccr.kind", problem.Kind), new("ccr.subject", problem.Subject));
+
+    private static IEnumerable<Measurement<double>> Outcomes() =>
+        from application in MetricSources.Applications
+        from total in application.Journal().Totals
+        group total.Count by (Node: application.Node(), total.Outcome) into same
+        select new Measurement<double>(same.Sum(), Node(same.Key.Node), new("ccr.outcome", same.Key.Outcome));
 
     private static KeyValuePair<string, object?> Node(string name) => new(ManagerMeter.NodeTag, name);
 

@@ -1,6 +1,10 @@
+using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager;
+
+/// <summary>What the metrics read of an application. Its node's name changes with its slot.</summary>
+internal sealed record ApplicationMetrics(Func<NodeHealth> Recent, Func<string> Node, Func<TransactionJournal> Journal);
 
 /// <summary>The managers and applications of this process that <see cref="ManagerGauges"/> reports.</summary>
 internal static class MetricSources
@@ -13,10 +17,12 @@ internal static class MetricSources
 
     public static IReadOnlyList<ManagerRuntime> Managers => All<ManagerRuntime>();
 
+    public static IReadOnlyList<ApplicationMetrics> Applications => All<ApplicationMetrics>();
+
     /// <summary>An application's report includes that of its manager, and has that manager's name.</summary>
     public static NodeHealth[] Collect()
     {
-        NodeHealth[] applications = [.. All<Func<NodeHealth>>().Select(recent => recent())];
+        NodeHealth[] applications = [.. Applications.Select(one => one.Recent())];
         IEnumerable<NodeHealth> others = Managers
             .ExceptBy(applications.Select(report => report.Node), manager => manager.Self.Node.Value)
             .Select(manager => manager.Health.Recent());
@@ -25,7 +31,7 @@ internal static class MetricSources
 
     public static void Add(ManagerRuntime manager) => Register(manager);
 
-    public static void Add(Func<NodeHealth> application) => Register(application);
+    public static void Add(ApplicationMetrics application) => Register(application);
 
     public static void Remove(object source)
     {

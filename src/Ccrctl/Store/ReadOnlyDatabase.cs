@@ -86,6 +86,10 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
     public Task<PreparedBranch[]> ScanAsync(CancellationToken cancel) => UseAsync<PreparedBranch[]>(
         async connection => [.. (await Kind.Dialect.ScanAsync(connection, cancel)).Where(one => one.IsHere)], cancel);
 
+    /// <summary>Their locks, and the sessions that wait for those.</summary>
+    public Task<IReadOnlyList<OrphanDetails>> LocksAsync(CancellationToken cancel) =>
+        UseAsync(connection => Kind.Dialect.OrphansAsync(connection, cancel), cancel);
+
     public async ValueTask DisposeAsync()
     {
         await _connection.DisposeAsync();

@@ -24,10 +24,12 @@ internal static class StoreCheck
             : 0;
 
         (StoredSlot Slot, string Liveness)[] slots = await StoreStatus.WatchAsync(store, null, cancel);
+        List<(string Database, PreparedBranch Branch)> shown;
         Branch[] branches;
         while (true)
         {
-            branches = [.. (await databases.ScanAsync(null, cancel)).Where(one => !one.Branch.IsForeign)
+            shown = await databases.ScanAsync(null, cancel);
+            branches = [.. shown.Where(one => !one.Branch.IsForeign)
                 .Select(one => new Branch(one.Database, one.Branch, AgeOf(one.Branch)))];
             if (!branches.Any(one => one is { Found.Age: null, IsOld: false, AgeMs: > 0 }))
             {
@@ -38,6 +40,7 @@ internal static class StoreCheck
         }
 
         HealthFindings findings = new(store.Name, null);
+        await AddForeignAsync(findings, databases, shown, cancel);
         AddDatabases(findings, databases, branches, slots);
         foreach ((StoredSlot slot, string liveness) in slots)
         {
@@ -51,6 +54,29 @@ internal static class StoreCheck
         {
             Problems = [.. report.Problems.Select(one => one with { Command = one.Command + option })],
         };
+    }
+
+    /// <summary>Sessions give up and come again, so it waits a while for one.</summary>
+    private static async Task AddForeignAsync(
+        HealthFindings findings, StoreOrphans databases, List<(string Database, PreparedBranch Branch)> shown,
+        CancellationToken cancel)
+    {
+        long endMs = Environment.TickCount64 + WatchMs;
+        foreach (IGrouping<string, PreparedBranch> old in shown
+            .Where(one => ForeignBranchWatch.IsOld(one.Branch)).GroupBy(one => one.Database, one => one.Branch))
+        {
+            while (await databases.LocksAsync(old.Key, cancel) is { } locks)
+            {
+                if (Environment.TickCount64 >= endMs || locks.Any(
+                    one => one.SessionsBlocked > 0 && old.Any(branch => branch.NativeName == one.NativeName)))
+                {
+                    new ForeignBranchWatch().Report(findings, old.Key, old, locks, Environment.TickCount64);
+                    break;
+                }
+
+                await Task.Delay(LookMs, cancel);
+            }
+        }
     }
 
     private static void AddDatabases(

@@ -115,6 +115,15 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
         return found;
     }
 
+    /// <summary>Null if they cannot be read, which is one of the <see cref="Failures"/>.</summary>
+    public async Task<IReadOnlyList<OrphanDetails>?> LocksAsync(string name, CancellationToken cancel)
+    {
+        IReadOnlyList<OrphanDetails>? locks = null;
+        await TryAsync(name, async () => locks = await _databases.Find(one => one.Name == name).Database
+            .LocksAsync(cancel));
+        return locks;
+    }
+
     /// <summary>The database that has committed each transaction, where one has (ADR 0012).</summary>
     public async Task<Dictionary<Guid, string>> DecisionsAsync(
         IEnumerable<PreparedBranch> branches, CancellationToken cancel)

@@ -44,6 +44,10 @@ internal static class ProblemKinds
         kind is DatabaseUnreachable or PeerUnreachable or DiskSpace or DiskFull or StoreUnreachable
             or PreparedBranches or ForeignBranches or TransactionsFailing;
 
+    /// <summary>True if the subject is a database, a peer or a service.</summary>
+    public static bool IsOfDatabaseOrPeer(string kind) => kind is DatabaseUnreachable or PeerUnreachable
+        or PreparedBranches or OrphanedBranches or ForeignBranches or TransactionsFailing;
+
     /// <summary>True for the kinds that a process finds in its own memory, and that no other replica can see.</summary>
     public static bool IsOfTransactions(string kind) =>
         kind is InDoubt or Unconfirmed or HeuristicDamage or Quarantined or TransactionsFailing;

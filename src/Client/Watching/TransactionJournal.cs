@@ -27,7 +27,7 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
     private readonly HashSet<TransactionWatch> _open = [];
     private readonly Queue<FailedTransaction> _failures = [];
     private readonly (long Second, long Committed, long Failed)[] _seconds = new (long, long, long)[WindowSeconds];
-    private long _failedInRow;
+    private long _failedInRow, _committed, _rolledBack, _unknown;
 
     public TimeProvider Time => time;
 
@@ -54,6 +54,13 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
         }
     }
 
+    /// <summary>All transactions that have ended, by the value of the tag ccr.outcome.</summary>
+    public (string Outcome, long Count)[] Totals =>
+    [
+        ("committed", Volatile.Read(ref _committed)), ("rolled_back", Volatile.Read(ref _rolledBack)),
+        ("unknown", Volatile.Read(ref _unknown)),
+    ];
+
     private long Now => (long)time.GetElapsedTime(_startedAt).TotalSeconds;
 
     public TransactionWatch Begin(AtomicActionId? id)
@@ -66,6 +73,10 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
 
         return watch;
     }
+
+    /// <summary>Null: the outcome is unknown.</summary>
+    public void Count(CcrOutcome? outcome) => Interlocked.Increment(
+        ref outcome is null ? ref _unknown : ref outcome.IsCommitted ? ref _committed : ref _rolledBack);
 
     public void End(TransactionWatch watch, bool isCommitted, FailureReason? failure)
     {
@@ -114,10 +125,13 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
     {
         FailureReason reason = failures.Select(one => one.Reason).GroupBy(one => (one.Subject, one.Code))
             .MaxBy(same => same.Count())!.Last();
+        string text = reason.Text.StartsWith($"{reason.Subject}: ", StringComparison.Ordinal)
+            ? reason.Text[(reason.Subject.Length + 2)..]
+            : reason.Text;
         findings.Add(new HealthProblem(
             ProblemKinds.TransactionsFailing, isCritical ? HealthLevel.Critical : HealthLevel.Warning, reason.Subject,
             $"{howMany} The most frequent reason{(reason.Subject.Length > 0 ? $" is at {reason.Subject}" : "")}: "
-            + $"{reason.Text.ReplaceLineEndings(" ").TrimEnd('.', ' ')}.",
+            + $"{text.ReplaceLineEndings(" ").TrimEnd('.', ' ')}.",
             ""));
     }
 }

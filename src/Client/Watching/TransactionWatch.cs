@@ -27,9 +27,12 @@ internal sealed record FailureReason(string Subject, string Code, string Text)
 /// </summary>
 internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionId? id, string? route)
 {
+    private const string FailedSession = "FailedSession";
+
     private readonly Activity? _trace = Activity.Current;
     private FailureReason? _error;
     private volatile FailureReason? _conflict;
+    private volatile string? _failedIn;
     private int _isEnded;
 
     /// <summary>Null if it could not be begun.</summary>
@@ -78,6 +81,10 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
         }
     }
 
+    /// <summary>A session is in a failed transaction at the rollback. It does not tell the error.</summary>
+    /// <param name="database">Empty if it is unknown.</param>
+    public void NoteFailedSession(string database) => _failedIn ??= database;
+
     /// <summary>Only the first call counts.</summary>
     /// <param name="outcome">Null if it is unknown.</param>
     /// <param name="earlier">Why it could not commit before its end was asked for.</param>
@@ -88,6 +95,16 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
             return;
         }
 
+        journal.Count(outcome);
+        if (_failedIn is { } database && _error is null or { Subject: "" })
+        {
+            _error = (_error ?? new FailureReason(
+                "", FailedSession, "A statement has failed. Its error is in the server's log.")) with
+            {
+                Subject = database,
+            };
+        }
+
         FailureReason? failure = outcome?.Refusal switch
         {
             null when outcome is null => new FailureReason("", "Unknown", "The outcome of the commit is unknown."),
@@ -96,8 +113,10 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
             _ when earlier is { Code: RefusalCode.Deadlock } => FailureReason.Of(earlier, _error?.Subject),
             _ => _error ?? (earlier is { Code: not RefusalCode.Asked } ? FailureReason.Of(earlier) : null),
         };
+
+        // An error that was not seen may be a conflict too.
         if (IsRetried && failure is not null && nameof(RefusalCode.Deadlock) is var conflict
-            && (failure.Code == conflict || _error?.Code == conflict))
+            && (failure.Code == conflict || failure.Code == FailedSession || _error?.Code == conflict))
         {
             (_conflict, failure) = (failure, null);
         }

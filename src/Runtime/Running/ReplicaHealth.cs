@@ -2,6 +2,7 @@ using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Client.Watching;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 
@@ -23,6 +24,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
 
     private volatile Dictionary<string, ReplicaReport> _others = [];
     private long _writtenAtMs;
+    private bool _isFailing;
 
     public TransactionJournal Journal { get; } = new(
         TimeProvider.System, setup.Container is { } container ? OptionalHttp.Support?.RouteOf(container) : null);
@@ -74,6 +76,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
             try
             {
                 await Task.Delay(Interval, stop).ConfigureAwait(false);
+                LogFailures();
                 SlotManager? own = runner?.Own;
                 HealthProblem[] problems = await OwnProblemsAsync(own, stop).ConfigureAwait(false);
                 history.Observe(
@@ -88,6 +91,23 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
             {
                 // The manager has ended, or has lost its slot. The health report says that.
             }
+        }
+    }
+
+    /// <summary>Logs when this process's transactions begin to fail, and when that ends.</summary>
+    private void LogFailures()
+    {
+        HealthFindings findings = new(setup.Program, null);
+        Journal.Check(findings);
+        IReadOnlyList<HealthProblem> problems = findings.ToReport().Problems;
+        (bool wasFailing, _isFailing) = (_isFailing, problems.Count > 0);
+        if (_isFailing && !wasFailing)
+        {
+            HostingLog.TransactionsFailing(setup.Logger, Printable.Of(problems[0].Cause));
+        }
+        else if (wasFailing && !_isFailing)
+        {
+            HostingLog.TransactionsNoLongerFailing(setup.Logger);
         }
     }
 

@@ -71,6 +71,11 @@ internal sealed class PhaseOne(CcrTransactions owner, AssistedWork work, Transac
         {
             EnlistedDrivers.Disconnect(transaction);
         }
+        else if (work.Action.State.Watch is { } watch
+            && EnlistedDrivers.FailedDatabase(transaction, owner.Databases) is { } database)
+        {
+            watch.NoteFailedSession(database);
+        }
 
         End(enlistment);
     }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Reflection;
 using System.Transactions;
+using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
 
@@ -123,6 +124,26 @@ internal static class EnlistedDrivers
             {
                 // It is disconnected already.
             }
+        }
+    }
+
+    /// <summary>
+    /// The database in which a statement of Npgsql has failed, or null. It is empty unless one of these has the same
+    /// host, port and name. Ask before the drivers roll back.
+    /// </summary>
+    public static string? FailedDatabase(Transaction transaction, IEnumerable<XaDatabase> databases)
+    {
+        object? session = Known?.Enlisted(transaction).Where(driver => DriverOf(driver) == "Npgsql").Select(SessionOf)
+            .FirstOrDefault(DriverTraits.IsFailedSession);
+        return session is null ? null
+            : databases.FirstOrDefault(one => PlaceOf(one.Source) == PlaceOf(session))?.Name ?? "";
+
+        static (string, string, string) PlaceOf(object owner)
+        {
+            object? settings = owner.GetType().GetProperty("Settings", Fields)?.GetValue(owner);
+            return (Of("Host"), Of("Port"), Of("Database"));
+
+            string Of(string name) => $"{DriverTraits.Property(settings, name)}";
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
@@ -75,10 +76,15 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// Ends the empty action with its transaction, unless <see cref="Enlist"/> is called before. A driver that is alone
     /// in the transaction then commits in one phase, as it does in a scope.
     /// </summary>
-    public void EndWithTransaction() => Transaction.TransactionCompleted += (_, _) =>
+    public void EndWithTransaction() => Transaction.TransactionCompleted += (_, ended) =>
     {
         if (!_isEnlisted)
         {
+            if (ended.Transaction!.TransactionInformation.Status == TransactionStatus.Committed)
+            {
+                Action.State.Watch?.End(CcrOutcome.Committed([])); // the driver's failures count, so its commits must
+            }
+
             _ = RollbackAsync(enlistment: null, isAbrupt: !HasWorkEnded);
         }
     };
@@ -171,6 +177,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     {
         try
         {
+            NoteRefusalOfDriver();
             if (isAbrupt)
             {
                 _whyAborted = AbruptEnd.WhyAborted(Transaction); // a disposed transaction no longer says
@@ -191,6 +198,17 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
             }
 
             Dispose();
+        }
+    }
+
+    /// <summary>A driver that cannot prepare or commit tells only the runtime.</summary>
+    private void NoteRefusalOfDriver()
+    {
+        if ((Assisted is not null || !_isEnlisted) && Action.State.Watch is { } watch
+            && TransientErrors.CausesOf(AbruptEnd.WhyAborted(Transaction))
+                .FirstOrDefault(static cause => cause is DbException || cause.Source == "Npgsql") is { } error)
+        {
+            watch.Note("", error);
         }
     }
 

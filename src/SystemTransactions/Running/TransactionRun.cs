@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Runtime.ExceptionServices;
 using System.Transactions;
 using Ccr.Client;
@@ -122,6 +123,12 @@ internal sealed class TransactionRun(
         catch (Exception e)
         {
             attempt.Failure = e;
+            if (e is not OperationCanceledException
+                && TransientErrors.CausesOf(e).FirstOrDefault(static cause => cause is DbException) is { } ofDriver)
+            {
+                scope?.Action.State.Watch?.Note("", ofDriver); // it may not have passed through Ccr
+            }
+
             _wasVictim |= scope is { Action.IsVictim: true };
             await WaitForServiceReasonAsync(e, scope?.Action).ConfigureAwait(false);
             bool isTransient = IsTransient(e, scope?.Action); // the rollback replaces the action's reason

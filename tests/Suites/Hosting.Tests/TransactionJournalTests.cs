@@ -54,6 +54,17 @@ public sealed class TransactionJournalTests
     }
 
     [Fact]
+    public void A_refusal_names_its_database_once()
+    {
+        for (int i = 0; i < 5; i++)
+        {
+            _journal.Begin(null).End(CcrOutcome.RolledBack(new(RefusalCode.Deadlock, "stock: PostgreSQL refused it.")));
+        }
+
+        Assert.EndsWith("reason is at stock: PostgreSQL refused it.", Assert.Single(Report().Problems).Cause);
+    }
+
+    [Fact]
     public void Memory_is_bounded()
     {
         ProblemHistory history = new(_clock);

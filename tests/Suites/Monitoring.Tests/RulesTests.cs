@@ -19,6 +19,10 @@ public sealed class RulesTests
         Regex.Matches(Rules, "ccr_kind=\"(.*?)\"").Select(one => one.Groups[1].Value).Order());
 
     [Fact]
+    public void Every_alert_links_its_runbook() => Assert.Equal(
+        Regex.Count(Rules, "- alert: "), Regex.Count(Rules, @"runbook: (\S+)\s+runbook_url: .*/\1\{\{ end"));
+
+    [Fact]
     public void The_rules_and_the_dashboard_use_only_metrics_that_exist() => Assert.Empty(
         Regex.Matches(Rules + Dashboard, @"(ccr_\w+?)(_count|_bucket)?[{\[]").Select(one => one.Groups[1].Value)
             .Except(Names()));

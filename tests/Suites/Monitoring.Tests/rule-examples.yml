@@ -71,3 +71,41 @@ tests:
           - { labels: '{alertname="CcrInDoubt",ccr_node="bills",severity="critical"}', value: 1 }
           - { labels: '{alertname="CcrApplicationDown",ccr_node="shop",severity="critical"}', value: 1 }
           - { labels: '{alertname="CcrTransactionsFailing",ccr_node="sales",severity="critical"}', value: 1 }
+  # A summary names the databases of its own application, once each. A link needs the external label.
+  - interval: 1m
+    external_labels: { ccr_docs: "https://wiki.example.com/ccr" }
+    input_series:
+      - series: ccr_problems{job="a",ccr_node="shop-r1",ccr_kind="database-unreachable",ccr_severity="critical"}
+        values: 1x5
+      - series: >-
+          ccr_problem_subject{job="a",pod="1",ccr_node="shop-r1",ccr_kind="database-unreachable",ccr_subject="stock"}
+        values: 1x5
+      - series: >-
+          ccr_problem_subject{job="a",pod="2",ccr_node="shop-r2",ccr_kind="database-unreachable",ccr_subject="stock"}
+        values: 1x5
+      - series: >-
+          ccr_problem_subject{job="a",pod="1",ccr_node="bills-r1",ccr_kind="database-unreachable",ccr_subject="other"}
+        values: 1x5
+    alert_rule_test:
+      - alertname: CcrDatabaseUnreachable
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels:
+              { job: a, ccr_node: shop, ccr_kind: database-unreachable, ccr_severity: critical, severity: critical }
+            exp_annotations:
+              summary: "shop: A database does not respond. Database: stock."
+              runbook: TROUBLESHOOTING.md#database-unreachable
+              runbook_url: https://wiki.example.com/ccr/TROUBLESHOOTING.md#database-unreachable
+  - interval: 1m
+    input_series:
+      - { series: 'ccr_problems{ccr_node="tokyo",ccr_kind="peer-unreachable",ccr_severity="warning"}', values: 1x5 }
+      - { series: 'ccr_problem_subject{ccr_node="tokyo",ccr_kind="peer-unreachable",ccr_subject="osaka"}', values: 1x5 }
+    alert_rule_test:
+      - alertname: CcrPeerUnreachable
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { ccr_node: tokyo, ccr_kind: peer-unreachable, ccr_severity: warning, severity: warning }
+            exp_annotations:
+              summary: "tokyo: A peer does not respond. Peer: osaka."
+              runbook: TROUBLESHOOTING.md#peer-unreachable
+              runbook_url: ""

@@ -103,6 +103,15 @@ public sealed partial class XaBranch
         return IsConnected;
     }
 
+    /// <summary>An error on a lent connection, or while rows are read, has not passed through Ccr.</summary>
+    private void NoteFailedSession()
+    {
+        if (Watch is { } watch && DriverTraits.HasFailed(_inner))
+        {
+            watch.NoteFailedSession(Database);
+        }
+    }
+
     private ValueTask StopWorkAsync(bool cancels)
     {
         _isEnding = true;

@@ -227,6 +227,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             return DoneEnd.RolledBack;
         }
 
+        NoteFailedSession();
         await EndInterruptionsAsync().ConfigureAwait(false);
         await StopWorkAsync(cancels: true).ConfigureAwait(false);
         EndResult result = _stage == Stage.Prepared

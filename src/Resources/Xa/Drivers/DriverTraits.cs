@@ -101,6 +101,13 @@ internal static class DriverTraits
         }
     }
 
+    /// <summary>True if a statement has failed in the open transaction. Only Npgsql says so.</summary>
+    internal static bool HasFailed(DbConnection connection) => IsFailedSession(Member(connection, "Connector"));
+
+    /// <summary>The same for a connector of Npgsql, which a transaction keeps after its connection is closed.</summary>
+    internal static bool IsFailedSession(object? connector) =>
+        $"{Member(connector, "TransactionStatus")}" == "InFailedTransactionBlock";
+
     /// <summary>The socket of an open connection of Npgsql or MySqlConnector; otherwise null.</summary>
     internal static Socket? SocketOf(DbConnection connection) =>
         (Member(Member(connection, "Connector"), "_socket") ?? Member(Member(connection, "m_session"), "m_socket"))

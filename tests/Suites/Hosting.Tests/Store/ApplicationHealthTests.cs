@@ -167,6 +167,15 @@ public sealed class ApplicationHealthTests(Servers servers, ITestOutputHelper ou
             Assert.Contains("import. Sessions wait for it", health);
             Assert.DoesNotMatch("harmless|Only the manager of its own log", health);
             Assert.Equal("its commit", Assert.Single(JournalOf(first).Open).WaitsFor);
+            using StringWriter printed = new();
+            Dictionary<string, string> variables = new() { ["ConnectionStrings__stock"] = stock.Text };
+            Terminal pipe = new(printed, printed, TextReader.Null, interactive: false)
+            {
+                Variable = variables.GetValueOrDefault,
+            };
+            Assert.InRange(await CommandLine.RunAsync(["check", "--store", orders.Text], pipe, default), 1, 2);
+            Assert.Matches("foreign-branches stock(?s:.*)import", printed.ToString());
+            Assert.DoesNotContain("harmless", printed.ToString());
             await BecomesAsync(ofNode, HealthStatus.Degraded, "has had a file Server");
         }
         finally
