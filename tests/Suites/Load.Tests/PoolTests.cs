@@ -84,7 +84,7 @@ public sealed class PoolTests(Servers servers) : LoadTest(servers)
                         async () => await Banks[0].AskAsync(
                             "SELECT id FROM accounts WHERE id = 2 FOR UPDATE SKIP LOCKED") == "2",
                         "it is rolled back");
-                    await Until.PassedAsync(4 * Pause);
+                    await Until.PassedAsync(4 * Pause, CancellationToken.None);
                     await own.ExecuteAsync("UPDATE accounts SET balance = 100 WHERE id = 3");
                 },
                 new() { Timeout = TimeSpan.FromSeconds(0.5) }));
