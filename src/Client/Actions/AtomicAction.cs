@@ -63,6 +63,9 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <summary>Set, under the lock, by the first branch whose database wants a database to decide.</summary>
     internal IDeciderChoice? Choice { get; set; }
 
+    /// <summary>Null until <see cref="AfterCommit(Func{Task})"/> is called.</summary>
+    internal CommitCallbacks? Callbacks { get; private set; }
+
     internal Refusal Asked => new(RefusalCode.Asked, $"The rollback of {Id} was requested.");
 
     /// <summary>Returns the location of one of the transaction's Servers.</summary>
@@ -190,6 +193,25 @@ public sealed class AtomicAction : IAsyncDisposable
     }
 
     /// <summary>
+    /// Runs the callback once the transaction has committed in every database, and before the commit returns. It never
+    /// runs after a rollback or an unknown outcome, and a crash skips it. An exception is only logged.
+    /// </summary>
+    /// <exception cref="CcrRefusedException">The transaction is rolled back or rollback-only.</exception>
+    /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
+    public void AfterCommit(Func<Task> callback)
+    {
+        ArgumentNullException.ThrowIfNull(callback);
+        lock (State.Lock)
+        {
+            State.ThrowUnlessOpen();
+            (Callbacks ??= new CommitCallbacks(Client, Id)).Add(callback);
+        }
+    }
+
+    /// <inheritdoc cref="AfterCommit(Func{Task})"/>
+    public void AfterCommit(Action callback) => AfterCommit(CommitCallbacks.Of(callback));
+
+    /// <summary>
     /// Commits the transaction, and returns the outcome. Unlike <see cref="CommitAsync"/>, it does not throw after a
     /// rollback. If the connection is lost, it reconnects and queries the outcome.
     /// </summary>
@@ -204,7 +226,7 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <exception cref="CcrOutcomeUnknownException">The transaction is in doubt: it may have committed.</exception>
     public Task<CcrOutcome> TransCloseAsync(
         CloseAnswer answer = CloseAnswer.Done, CancellationToken cancellation = default) =>
-        new ActionEnd(this).CloseAsync(answer, cancellation);
+        Callbacks is null ? CloseAsync(answer, cancellation) : CloseAndCallBackAsync(Callbacks, cancellation);
 
     /// <summary>Commits the transaction, and throws unless it has committed.</summary>
     /// <param name="cancellationToken">Cancels the wait, but not a commit that was already requested.</param>
@@ -242,4 +264,17 @@ public sealed class AtomicAction : IAsyncDisposable
 
     /// <inheritdoc cref="EndAlone.TryBlocking"/>
     internal CcrOutcome? TryCloseAlone() => new ActionEnd(this).TryBlocking();
+
+    /// <summary>Commits, but leaves the callbacks to the caller. They need the confirmation of all branches.</summary>
+    internal Task<CcrOutcome> CloseAsync(CloseAnswer answer, CancellationToken cancellation = default) =>
+        new ActionEnd(this).CloseAsync(Callbacks is null ? answer : CloseAnswer.Done, cancellation);
+
+    private async Task<CcrOutcome> CloseAndCallBackAsync(CommitCallbacks callbacks, CancellationToken cancellation)
+    {
+        IApplicationBranch[] branches = [.. Enlisted.All];
+        CcrOutcome outcome = await CloseAsync(CloseAnswer.Done, cancellation).ConfigureAwait(false);
+        callbacks.Branches = branches;
+        await callbacks.RunAsync(this, outcome).ConfigureAwait(false);
+        return outcome;
+    }
 }

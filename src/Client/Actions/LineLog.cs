@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Protocol.Names;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client;
@@ -22,14 +23,24 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
         }
     }
 
+    public void Write(LogLevel level, string line) => Write(line, logger => ClientNotice(logger, level, line));
+
+    public void CallbackFailed(AtomicActionId action, Exception error) => Write(
+        $"{action} has committed, but a callback of AfterCommit failed. {error}",
+        logger => AfterCommitFailed(logger, error, action));
+
+    public void CallbacksSkipped(AtomicActionId action, string why) => Write(
+        $"The callbacks of AfterCommit in {action} do not run. {why}",
+        logger => AfterCommitSkipped(logger, action, why));
+
     /// <summary>Foreign code: what it throws decides about no action.</summary>
-    public void Write(LogLevel level, string line)
+    private void Write(string line, Action<ILogger> write)
     {
         try
         {
             if (_logger is not null)
             {
-                ClientNotice(_logger, level, line);
+                write(_logger);
             }
 
             log?.Invoke(line);
@@ -42,4 +53,10 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
 
     [LoggerMessage(EventId = 1010, Message = "{Line}")]
     private static partial void ClientNotice(ILogger logger, LogLevel level, string line);
+
+    [LoggerMessage(1630, LogLevel.Error, "{Action} has committed, but a callback of AfterCommit failed.")]
+    private static partial void AfterCommitFailed(ILogger logger, Exception error, AtomicActionId action);
+
+    [LoggerMessage(1631, LogLevel.Warning, "The callbacks of AfterCommit in {Action} do not run. {Why}")]
+    private static partial void AfterCommitSkipped(ILogger logger, AtomicActionId action, string why);
 }

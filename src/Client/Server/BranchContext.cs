@@ -12,6 +12,7 @@ public sealed class BranchContext
     private readonly Dictionary<string, Task<IApplicationBranch>> _opening = new(0, StringComparer.Ordinal);
     private CancellationTokenSource? _stopped;
     private TaskCompletionSource? _rollbackOrdered;
+    private CommitCallbacks? _callbacks;
     private int _below;
 
     internal BranchContext(IBranchOwner owner, AtomicActionId action, BranchId branch, ManagerIdentity manager)
@@ -160,6 +161,19 @@ public sealed class BranchContext
 
     /// <summary>Where this Server keeps the branch.</summary>
     internal BranchSlot Slot { get; set; } = null!;
+
+    internal CommitCallbacks? Callbacks => Volatile.Read(ref _callbacks);
+
+    /// <summary>See <see cref="BranchCallbacks"/>. The client supplies the log and the clock.</summary>
+    internal void AfterCommit(CcrClient client, Func<Task> callback)
+    {
+        if (Slot.Stage != BranchStage.Begun)
+        {
+            throw new InvalidOperationException($"The branch {this} has ended: call AfterCommit during the request.");
+        }
+
+        LazyInitializer.EnsureInitialized(ref _callbacks, () => new CommitCallbacks(client, Action)).Add(callback);
+    }
 
     /// <summary>Requests at work in the branch should end.</summary>
     internal void Stop()

@@ -53,6 +53,11 @@ internal sealed class BranchOrders(
             if (vote != BranchVote.Ready)
             {
                 table.Remove(slot);
+                if (vote.Refusal is null)
+                {
+                    BranchCallbacks.Start(context, hasCommitted: false);
+                }
+
                 Answer(session, vote.Refusal is null
                     ? new NoChange(options.Name, context.Action, context.Branch)
                     : new BranchRefused(options.Name, context.Action, context.Branch, vote.Refusal));
@@ -110,6 +115,10 @@ internal sealed class BranchOrders(
             slot.Stage = BranchStage.None;
             table.Remove(slot);
             Answer(session, new Done(options.Name, context.Action, context.Branch, end.Outcome, end.Text));
+            if (commit && end.Outcome == DoneOutcome.Committed)
+            {
+                BranchCallbacks.Start(context, hasCommitted: true);
+            }
         }
     }
 
@@ -140,6 +149,10 @@ internal sealed class BranchOrders(
 
             slot.End = end;
             slot.Stage = BranchStage.Decided;
+            if (end.Outcome == DoneOutcome.Committed)
+            {
+                BranchCallbacks.Start(context, hasCommitted: true);
+            }
         }
 
         Answer(session, slot.Stage == BranchStage.Decided

@@ -18,6 +18,9 @@ internal sealed class EnlistedBelow(EnlistedWork work, ManagerSession session, I
     /// <summary>True when its database has said that it is prepared.</summary>
     public bool IsPrepared { get; set; }
 
+    /// <summary>True once the manager has ordered its commit.</summary>
+    public bool IsCommitOrdered { get; set; }
+
     /// <summary>How it ended; whoever asks second gets the same answer.</summary>
     public Task<BranchEnd> End => _end.Task;
 

@@ -32,6 +32,17 @@ internal sealed class EnlistedWork(BranchContext context)
         }
     }
 
+    public EnlistedBelow[] Prepared
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return [.. _all.Where(a => a.IsPrepared)];
+            }
+        }
+    }
+
     /// <summary>True when the manager knows of a branch below.</summary>
     public bool HasWriters
     {
@@ -150,6 +161,7 @@ internal sealed class EnlistedWork(BranchContext context)
     {
         if (enlisted.TryClaim())
         {
+            enlisted.IsCommitOrdered = commit;
             await _preparing.ConfigureAwait(false);
             try
             {

@@ -18,6 +18,9 @@ internal sealed class AssistedCommit(CcrTransactions owner, AssistedWork work, S
     private readonly bool _isDecidedHere = work.IsDecidedHere;
     private AssistedVote? _vote;
 
+    /// <summary>What continues after <see cref="Run"/>. It never fails.</summary>
+    public Task HandOver { get; private set; } = Task.CompletedTask;
+
     public void Run()
     {
         using BlockedThreads.Region blocked = BlockedThreads.Enter();
@@ -62,7 +65,7 @@ internal sealed class AssistedCommit(CcrTransactions owner, AssistedWork work, S
             owner.RoleBranches.Commit(_vote.OfOtherRoles);
         }
 
-        _ = HandOverAsync(outcome);
+        HandOver = HandOverAsync(outcome);
     }
 
     /// <summary>

@@ -113,6 +113,15 @@ internal sealed class AssistedWork
         return vote;
     }
 
+    /// <summary>True if no branch is prepared any more. Drivers do not report a failed second phase.</summary>
+    public async Task<bool> IsFinishedAsync()
+    {
+        string prefix = Name.ToString();
+        bool[] areGone = await Task.WhenAll(_named.Select(database => PreparedCheck.IsGoneAsync(
+            database, found => found.NativeName.StartsWith(prefix, StringComparison.Ordinal)))).ConfigureAwait(false);
+        return !areGone.Contains(false);
+    }
+
     /// <summary>Nobody decided: the manager looks for what may be prepared.</summary>
     public async Task RollbackAsync()
     {

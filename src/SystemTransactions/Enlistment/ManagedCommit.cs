@@ -77,7 +77,7 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
     {
         try
         {
-            return await scope.Action.TransCloseAsync(owner.Options.Answer).ConfigureAwait(false);
+            return await scope.Action.CloseAsync(owner.Options.Answer).ConfigureAwait(false);
         }
         catch (CcrOutcomeUnknownException e) when (e.Database is not null || !scope.Action.IsOfScope)
         {

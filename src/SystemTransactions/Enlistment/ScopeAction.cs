@@ -40,6 +40,12 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <summary>Completes when the commit or the rollback has finished here.</summary>
     public Task Ended => _ended.Task;
 
+    /// <summary>Null until the commit begins.</summary>
+    public ScopeAnswer? Answer { get; private set; }
+
+    /// <summary>In assisted mode, completes when the manager has the end of the commit. Valid after Ended.</summary>
+    public Task HandOver { get; private set; } = Task.CompletedTask;
+
     /// <summary>Set by RunAsync when the application no longer uses the connections.</summary>
     public bool HasWorkEnded { get; set; }
 
@@ -145,16 +151,30 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <inheritdoc/>
     void IPromotableSinglePhaseNotification.SinglePhaseCommit(SinglePhaseEnlistment singlePhaseEnlistment)
     {
-        ScopeAnswer answer = new(_owner, Action, singlePhaseEnlistment);
+        Answer = new ScopeAnswer(_owner, Action, singlePhaseEnlistment);
+        if (Action.Callbacks is { } callbacks)
+        {
+            ScopeCallbacks.Commit(this, callbacks, Commit);
+        }
+        else
+        {
+            Commit();
+        }
+    }
+
+    private void Commit()
+    {
         if (Assisted is null)
         {
-            new ManagedCommit(_owner, this, answer).Run();
+            new ManagedCommit(_owner, this, Answer!).Run();
             return;
         }
 
         using (this)
         {
-            new AssistedCommit(_owner, Assisted, answer).Run();
+            AssistedCommit commit = new(_owner, Assisted, Answer!);
+            commit.Run();
+            HandOver = commit.HandOver;
         }
     }
 

@@ -9,8 +9,12 @@ namespace Ccr.SystemTransactions;
 /// </summary>
 internal sealed class ScopeAnswer(CcrTransactions owner, AtomicAction action, SinglePhaseEnlistment enlistment)
 {
+    /// <summary>What the runtime was told. Null after an unknown outcome.</summary>
+    public CcrOutcome? Outcome { get; private set; }
+
     public void Ended(CcrOutcome outcome)
     {
+        Outcome = outcome;
         if (outcome.IsCommitted)
         {
             Tell(enlistment.Committed);
@@ -24,8 +28,11 @@ internal sealed class ScopeAnswer(CcrTransactions owner, AtomicAction action, Si
     /// <summary>As the runtime had asked for.</summary>
     public void RolledBack() => Tell(enlistment.Aborted);
 
-    public void Aborted(string why, CcrException? cause = null) =>
+    public void Aborted(string why, CcrException? cause = null)
+    {
+        Outcome ??= CcrOutcome.RolledBack(action.Asked);
         Tell(() => enlistment.Aborted(new TransactionAbortedException(why, cause)));
+    }
 
     /// <summary>Nothing is prepared anywhere; only the database could tell, and it did not (SEM-5).</summary>
     public void InDoubt(CcrOutcomeUnknownException unknown)

@@ -21,6 +21,7 @@ internal sealed class TransactionRun(
     private readonly long _began = Backoff.Time.GetTimestamp();
     private RunAttempt? _attempt;
     private TransactionWatch? _watch;
+    private ScopeAction? _committed;
     private bool _wasVictim;
 
     private bool HasTimeLeft => options.RetryTimeout == Timeout.InfiniteTimeSpan
@@ -35,6 +36,8 @@ internal sealed class TransactionRun(
             _watch?.GiveUp();
             ExceptionDispatchInfo.Throw(failure);
         }
+
+        await ScopeCallbacks.RunAsync(_committed!).ConfigureAwait(false);
     }
 
     /// <summary>A .NET transaction always has a level. Only the branches can leave it to their database.</summary>
@@ -118,6 +121,7 @@ internal sealed class TransactionRun(
             _watch?.IsRetried = true;
             await WorkAsync(transaction, scope).ConfigureAwait(false);
             await CommitAsync(transaction, scope).ConfigureAwait(false);
+            _committed = scope;
             return false;
         }
         catch (Exception e)

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Data.Common;
 using System.Diagnostics;
 using System.Net;
 using System.Transactions;
@@ -19,6 +21,8 @@ namespace Ccr.Hosting.Tests;
 /// <summary>Two applications, each with AddCcr alone and an embedded manager.</summary>
 public sealed class PropagationTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
+    private readonly ConcurrentQueue<(int Row, object? Visible)> _notified = [];
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -43,6 +47,41 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
             using TransactionScope scope = Scope();
             await InsertAsync(await shop.Services.GetRequiredService<CcrRuntime>().OpenAsync("orders"), row);
             using HttpResponseMessage answer = await http.PostAsync($"/api/bill/{row}", null);
+            if (completes)
+            {
+                scope.Complete();
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_service_runs_its_callbacks_only_after_its_callers_commit()
+    {
+        Db orders = await DatabaseAsync("orders"), bills = await DatabaseAsync("bills");
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing", .. bills.Settings]);
+        using IHost shop = await CallAsync(billing, orders.Settings);
+        using HttpClient http = ClientOf(shop, billing);
+        CcrRuntime ccr = shop.Services.GetRequiredService<CcrRuntime>();
+        List<(int Row, bool IsBilled)> ofCaller = [];
+
+        await OrderAsync(1, completes: false);
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => OrderAsync(2, completes: true, fails: true));
+        await OrderAsync(3, completes: true);
+        await OrderAsync(0, completes: true);
+
+        Assert.Equal([(3, true), (0, false)], ofCaller);
+        await Until.TrueAsync(() => !_notified.IsEmpty && Seen.Values(1631, "Why").Length > 0, "both have ended");
+        Assert.Equal([(3, 1L)], _notified);
+        Assert.Contains("changed no database", Assert.Single(Seen.Values(1631, "Why")));
+
+        async Task OrderAsync(int row, bool completes, bool fails = false)
+        {
+            using TransactionScope scope = Scope();
+            string insert = $"INSERT INTO t VALUES ({row})";
+            await ExecuteAsync(await ccr.OpenAsync("orders"), fails ? $"CREATE TEMP TABLE x (); {insert}" : insert);
+            using HttpResponseMessage answer = await http.PostAsync($"/api/notify/{row}", null);
+            answer.EnsureSuccessStatusCode();
+            ccr.AfterCommit(async () => ofCaller.Add((row, await bills.HasAsync(row))));
             if (completes)
             {
                 scope.Complete();
@@ -216,6 +255,15 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         {
             await InsertAsync(await ccr.OpenAsync("bills"), row);
             ArgumentOutOfRangeException.ThrowIfNegative(row);
+        });
+        app.MapPost("/api/notify/{row}", async (int row, CcrRuntime ccr) =>
+        {
+            await (row == 0 ? Task.CompletedTask : InsertAsync(await ccr.OpenAsync("bills"), row));
+            ccr.AfterCommit(async () =>
+            {
+                await using DbCommand count = ccr.Database("bills").Source.CreateCommand("SELECT count(*) FROM t");
+                _notified.Enqueue((row, await count.ExecuteScalarAsync()));
+            });
         });
         app.MapPost("/api/lent/{row}", async (int row, CcrRuntime ccr) =>
         {

@@ -4,8 +4,16 @@ using Ccr.Client;
 namespace Ccr.Resources.Xa;
 
 /// <content>What became of a branch whose end was not answered.</content>
-public sealed partial class XaBranch
+public sealed partial class XaBranch : IObservableBranch
 {
+    private bool _mayBePrepared;
+
+    bool IObservableBranch.MayBePrepared => _mayBePrepared;
+
+    Task<bool> IObservableBranch.IsFinishedAsync() => PreparedCheck.IsGoneAsync(
+        _database,
+        found => _promised.Action.Equals(found.Managed?.Action) && Branch.Equals(found.Managed?.Branch));
+
     private async ValueTask<AloneEnd> EndAloneAsync(OnePhaseResult result, long sent, CancellationToken cancellation)
     {
         _note = result.Note;

@@ -171,7 +171,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         switch (result.Vote)
         {
             case BranchVote.Ready:
-                (_stage, _session) = (Stage.Prepared, result.Session);
+                (_stage, _session, _mayBePrepared) = (Stage.Prepared, result.Session, true);
                 _note = result.Note with
                 {
                     Timeline = await _database.TimelineAsync(_inner, result.Life, cancellation).ConfigureAwait(false),
@@ -208,6 +208,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
                     $"the prepared branch {_name} is missing, and Ccr did not finish it."),
             },
         };
+        _mayBePrepared = end.Outcome == DoneOutcome.HandedOver;
         await ReleaseAsync().ConfigureAwait(false);
         return end;
     }
