@@ -12,13 +12,13 @@ public sealed class DecidedScopeTests(DecidedShop shop) : IClassFixture<DecidedS
     public async Task The_manager_hears_of_nothing_that_ends_well()
     {
         await shop.DecidesAsync();
-        long before = await shop.CommittedAsync();
+        long before = await shop.HeardOfAsync();
         for (int i = 0; i < 10; i++)
         {
             await shop.BuyAsync();
         }
 
-        Assert.Equal(before, await shop.CommittedAsync());
+        Assert.Equal(before, await shop.HeardOfAsync());
         Assert.Equal(0, await shop.MissingAsync());
     }
 

@@ -72,8 +72,11 @@ public sealed class DecidedShop : IAsyncLifetime
         },
         "orders decides");
 
-    /// <summary>Actions that the manager has committed.</summary>
-    internal Task<long> CommittedAsync() => CounterAsync("committed");
+    /// <summary>
+    /// Transactions that the manager has heard of. Its count of commits rises only after a scan has confirmed the
+    /// drivers' branches, which can be long after the scope has ended.
+    /// </summary>
+    internal Task<long> HeardOfAsync() => CounterAsync("opened");
 
     /// <summary>A counter of the manager's status.</summary>
     internal Task<long> CounterAsync(string name) => _node.CounterAsync(name);
