@@ -20,9 +20,10 @@ internal static class Sql
         await using (command.ConfigureAwait(false))
         {
             command.CommandText = text;
+            using DriverCancellation driver = new(cancel);
             return blocks
                 ? command.ExecuteNonQuery()
-                : await command.ExecuteNonQueryAsync(cancel).ConfigureAwait(false);
+                : await command.ExecuteNonQueryAsync(driver.Token).ConfigureAwait(false);
         }
     }
 
@@ -116,8 +117,9 @@ internal static class Sql
         await using (command.ConfigureAwait(false))
         {
             command.CommandText = text;
+            using DriverCancellation driver = new(cancel);
             object? value =
-                blocks ? command.ExecuteScalar() : await command.ExecuteScalarAsync(cancel).ConfigureAwait(false);
+                blocks ? command.ExecuteScalar() : await command.ExecuteScalarAsync(driver.Token).ConfigureAwait(false);
             return value is DBNull ? null : value;
         }
     }
@@ -131,10 +133,11 @@ internal static class Sql
         await using (command.ConfigureAwait(false))
         {
             command.CommandText = text;
-            DbDataReader reader = await command.ExecuteReaderAsync(cancel).ConfigureAwait(false);
+            using DriverCancellation driver = new(cancel);
+            DbDataReader reader = await command.ExecuteReaderAsync(driver.Token).ConfigureAwait(false);
             await using (reader.ConfigureAwait(false))
             {
-                while (await reader.ReadAsync(cancel).ConfigureAwait(false))
+                while (await reader.ReadAsync(driver.Token).ConfigureAwait(false))
                 {
                     rows.Add(read(reader));
                 }

@@ -20,7 +20,8 @@ internal readonly record struct SettingsSession(DbConnection Connection, bool Bl
             command.Parameters.Add(parameter);
         }
 
-        return Blocks ? Read(command) : Read(await command.ExecuteReaderAsync(Cancellation).ConfigureAwait(false));
+        using DriverCancellation driver = new(Cancellation);
+        return Blocks ? Read(command) : Read(await command.ExecuteReaderAsync(driver.Token).ConfigureAwait(false));
     }
 
     private static object?[] Read(DbCommand command) => Read(command.ExecuteReader());
