@@ -1,3 +1,4 @@
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -125,13 +126,10 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
     {
         FailureReason reason = failures.Select(one => one.Reason).GroupBy(one => (one.Subject, one.Code))
             .MaxBy(same => same.Count())!.Last();
-        string text = reason.Text.StartsWith($"{reason.Subject}: ", StringComparison.Ordinal)
-            ? reason.Text[(reason.Subject.Length + 2)..]
-            : reason.Text;
         findings.Add(new HealthProblem(
             ProblemKinds.TransactionsFailing, isCritical ? HealthLevel.Critical : HealthLevel.Warning, reason.Subject,
             $"{howMany} The most frequent reason{(reason.Subject.Length > 0 ? $" is at {reason.Subject}" : "")}: "
-            + $"{text.ReplaceLineEndings(" ").TrimEnd('.', ' ')}.",
+            + $"{Printable.Clause(reason.Detail.ReplaceLineEndings(" "))}.",
             ""));
     }
 }

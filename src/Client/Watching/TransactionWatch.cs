@@ -6,21 +6,6 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Client.Watching;
 
-/// <summary>Why a transaction failed.</summary>
-/// <param name="Subject">The database or service, or empty.</param>
-/// <param name="Code">The same for failures of one kind, whose texts may differ.</param>
-/// <param name="Text">The message.</param>
-internal sealed record FailureReason(string Subject, string Code, string Text)
-{
-    private const int TextMax = 400;
-
-    public string Text { get; } = Text.Length <= TextMax ? Text : string.Concat(Text.AsSpan(0, TextMax), "...");
-
-    /// <summary>A database's refusal begins with its name and a colon.</summary>
-    public static FailureReason Of(Refusal why, string? subject = null) => new(
-        subject ?? (why.Text.Split(' ', 2)[0] is [.. var name, ':'] ? name : ""), $"{why.Code}", why.Text);
-}
-
 /// <summary>
 /// What the <see cref="TransactionJournal"/> knows of an open transaction. A scope that an exception leaves is rolled
 /// back as if the program had asked for it. So errors are noted where they pass through Ccr.

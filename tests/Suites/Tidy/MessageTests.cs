@@ -24,6 +24,7 @@ public sealed partial class MessageTests
         // Phrases that released nodes send in place of a code (docs/WIRE.md).
         "src/Artemis/Checkpoints/Server/CheckpointLock.cs",
         "src/Ccrctl/Commands/DatabaseCommands.cs",
+        "src/Client/Watching/FailureReason.cs",
         "src/Resources/Xa/Application/Registration.cs",
         "src/Runtime/Running/RecoveryProbe.cs",
     ];
@@ -37,8 +38,9 @@ public sealed partial class MessageTests
         select $"{file.At(line)}: pass a kind or a code; Printable.Clause fits a message into a sentence");
 
     [GeneratedRegex(
-        @"(?i:\b(message|why|reason|refusal|detail|cause|note|objection|wrong|sentence)|\b(refusal|answer)\.Text)[!?]?"
+        @"(?i:\b(message|why|reason|refusal|detail|cause|note|objection|wrong|sentence)"
+        + @"|\b(refusal|answer|reason|why)\.Text)[!?]?"
         + @"\.(Contains|StartsWith|EndsWith|Replace|Trim(End|Start)?|(Last)?IndexOf|Split|Substring)\("
-        + @"|TrimEnd\('\.'\)|Contains\(WirePhrases")]
+        + @"|TrimEnd\('\.'|Contains\(WirePhrases")]
     private static partial Regex Search();
 }
