@@ -17,8 +17,9 @@ internal sealed class FailuresBenchmark : IBenchmark
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
         await using PostgreSqlCluster orders = await LoadBenchmark.StartServerAsync();
+        await using PostgreSqlCluster stock = await LoadBenchmark.StartServerAsync();
         await orders.ExecuteAsync("ALTER DATABASE postgres SET log_min_messages = fatal");
-        await using LoadApplication app = await LoadBenchmark.StartAsync(orders.Port, orders.Port, usesCcr: true);
+        await using LoadApplication app = await LoadBenchmark.StartAsync(orders.Port, stock.Port, usesCcr: true);
         double early = 0;
         for (int done = Step; done <= Many; done += Step)
         {
