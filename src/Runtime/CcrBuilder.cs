@@ -15,7 +15,7 @@ namespace Ccr;
 /// Says which databases and services a program has, and where its manager is. The configuration section "Ccr" can say
 /// the same; where both do, the code counts.
 /// </summary>
-public sealed class CcrBuilder
+public sealed partial class CcrBuilder
 {
     /// <summary>What Ccr finds by name in a driver. A trimmed program keeps it for the drivers that it adds.</summary>
     private const DynamicallyAccessedMemberTypes ByName =
@@ -56,22 +56,7 @@ public sealed class CcrBuilder
     [DynamicDependency(ByName, typeof(PostgresException))]
     public CcrBuilder AddPostgreSql(
         string name, string? connectionString = null, Action<NpgsqlDataSourceBuilder>? configure = null) =>
-        Add(new NamedDatabase(name, UsualDriver.Npgsql, connectionString, text =>
-        {
-            NpgsqlDataSourceBuilder source = new(text);
-            configure?.Invoke(source);
-            return source.Build();
-        })
-        {
-            RecoverySource = new SourceMaker(UsualDriver.Npgsql.Kind, (text, tune) =>
-            {
-                NpgsqlDataSourceBuilder source = new(text);
-                configure?.Invoke(source);
-                tune(source.ConnectionStringBuilder);
-                // The manager's polls are no part of the application's logs and traces.
-                return source.UseLoggerFactory(null).WithoutTracing().Build();
-            }),
-        });
+        Add(PostgreSqlDatabase(name, connectionString, configure));
 
     /// <summary>Adds a MariaDB database.</summary>
     /// <inheritdoc cref="AddPostgreSql"/>
@@ -206,6 +191,25 @@ public sealed class CcrBuilder
         LoggerFactory = loggerFactory;
         return this;
     }
+
+    private static NamedDatabase PostgreSqlDatabase(
+        string name, string? connectionString, Action<NpgsqlDataSourceBuilder>? configure) =>
+        new(name, UsualDriver.Npgsql, connectionString, text =>
+        {
+            NpgsqlDataSourceBuilder source = new(text);
+            configure?.Invoke(source);
+            return source.Build();
+        })
+        {
+            RecoverySource = new SourceMaker(UsualDriver.Npgsql.Kind, (text, tune) =>
+            {
+                NpgsqlDataSourceBuilder source = new(text);
+                configure?.Invoke(source);
+                tune(source.ConnectionStringBuilder);
+                // The manager's polls are no part of the application's logs and traces.
+                return source.UseLoggerFactory(null).WithoutTracing().Build();
+            }),
+        };
 
     private CcrBuilder Add(NamedDatabase database)
     {

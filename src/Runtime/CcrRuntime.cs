@@ -81,13 +81,39 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>A database by its name. Its Source gives ordinary connections, outside any transaction.</summary>
-    /// <exception cref="ArgumentException">No such database was added.</exception>
-    public XaDatabase Database(string name) => Setup.Databases.GetValueOrDefault(name) ?? throw new ArgumentException(
-        NearestWord.Sentence(
-            $"There is no database '{name}'", name, [.. Setup.Databases.Keys],
-            "add it with AddPostgreSql or AddMariaDb, or in the section Ccr:Databases."),
-        nameof(name));
+    /// <summary>
+    /// A database by its name. Its Source gives ordinary connections, outside any transaction. For a tenant's database
+    /// it may wait for the callback.
+    /// </summary>
+    /// <exception cref="ArgumentException">No such database was added, and no callback finds it.</exception>
+    public XaDatabase Database(string name) =>
+        Setup.Databases.GetValueOrDefault(name) ?? Blocking.Run(DatabaseAsync(name));
+
+    /// <summary>The same without blocking.</summary>
+    /// <exception cref="ArgumentException">No such database was added, and no callback finds it.</exception>
+    public async ValueTask<XaDatabase> DatabaseAsync(string name, CancellationToken cancellationToken = default)
+    {
+        if (Setup.Databases.GetValueOrDefault(name) is { } added)
+        {
+            return added;
+        }
+
+        // The manager knows services and databases by the same names.
+        if (Setup.Tenants is { } tenants && name != Setup.Settings.ServeAs && !Setup.Settings.Services.ContainsKey(name)
+            && await tenants.FindAsync(name, cancellationToken).ConfigureAwait(false) is { } found)
+        {
+            Host.Adopt(found);
+            return found;
+        }
+
+        throw new ArgumentException(
+            NearestWord.Sentence(
+                $"There is no database '{name}'", name, [.. Setup.Databases.Keys],
+                Setup.Tenants is null
+                    ? "add it with AddPostgreSql or AddMariaDb, or in the section Ccr:Databases."
+                    : "it was not added, and the callback for tenants does not know it."),
+            nameof(name));
+    }
 
     /// <inheritdoc cref="XaActions.CreateConnection"/>
     public DbConnection CreateConnection(string database) => Database(database).CreateConnection();
@@ -106,19 +132,15 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
     public async ValueTask<XaConnection> OpenAsync(
         string database, BranchMode mode, CancellationToken cancellationToken = default)
     {
-        XaDatabase known = Database(database);
-        RunningParts parts = await PartsAsync(cancellationToken).ConfigureAwait(false);
-        return Transaction.Current is null && (CcrAmbient.Branch is not null || CcrAmbient.Action is not null)
-            ? await known.OpenAsync(mode == BranchMode.ReadOnly ? ReadOnly : null, cancellationToken)
-                .ConfigureAwait(false)
-            : await parts.Transactions.OpenAsync(known.Name, mode, cancellationToken).ConfigureAwait(false);
+        XaDatabase known = await DatabaseAsync(database, cancellationToken).ConfigureAwait(false);
+        return await JoinAsync(known, mode, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>The same for synchronous code.</summary>
     public XaConnection Open(string database, BranchMode mode = BranchMode.ReadWrite)
     {
         _ = Parts; // a scope may be bound to this thread
-        return Blocking.Run(OpenAsync(database, mode));
+        return Blocking.Run(JoinAsync(Database(database), mode, CancellationToken.None));
     }
 
     /// <summary>
@@ -181,7 +203,20 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
         }
     }
 
-    private string[] NamesOf(IReadOnlyList<string> databases) => [.. databases.Select(name => Database(name).Name)];
+    private async ValueTask<XaConnection> JoinAsync(XaDatabase known, BranchMode mode, CancellationToken cancellation)
+    {
+        RunningParts parts = await PartsAsync(cancellation).ConfigureAwait(false);
+        return Transaction.Current is null && (CcrAmbient.Branch is not null || CcrAmbient.Action is not null)
+            ? await known.OpenAsync(mode == BranchMode.ReadOnly ? ReadOnly : null, cancellation).ConfigureAwait(false)
+            : await parts.Transactions.OpenInScopeAsync(known, mode, cancellation).ConfigureAwait(false);
+    }
+
+    private string[] NamesOf(IReadOnlyList<string> databases) =>
+    [
+        .. databases.Select(Database).Select(one => !one.IsTenant ? one.Name : throw new ArgumentException(
+            $"{one.Name} is a tenant's database, which assisted mode cannot use: call OpenAsync, OpenNpgsql or UseCcr.",
+            nameof(databases))),
+    ];
 
     /// <summary>The manager's loops must not inherit the scope or the span of the first caller.</summary>
     private Task<RunningParts> StartApart()

@@ -79,14 +79,8 @@ public sealed class CcrTransactions : IAsyncDisposable
     /// <exception cref="TransactionAbortedException">The transaction has ended.</exception>
     /// <exception cref="CcrManagerLostException">The manager is unreachable. Nothing was enlisted.</exception>
     public ValueTask<XaConnection> OpenAsync(
-        string database, BranchMode mode = BranchMode.ReadWrite, CancellationToken cancellation = default)
-    {
-        XaDatabase known = Of(database);
-        Transaction transaction = Transaction.Current ?? throw new InvalidOperationException(ErrorMessages.NoScope);
-        return OpenAsync(transaction, known, mode == BranchMode.ReadWrite
-            ? XaOpenOptions.Default
-            : new XaOpenOptions { Mode = mode }, cancellation);
-    }
+        string database, BranchMode mode = BranchMode.ReadWrite, CancellationToken cancellation = default) =>
+        OpenInScopeAsync(Of(database), mode, cancellation);
 
     /// <summary>The synchronous form of <see cref="OpenAsync"/>.</summary>
     /// <exception cref="InvalidOperationException">There is no transaction, or another coordinator owns it.</exception>
@@ -133,6 +127,15 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     /// <summary>All databases.</summary>
     internal IReadOnlyCollection<XaDatabase> Databases => _databases.Values;
+
+    /// <summary>Also takes a database that the constructor did not get.</summary>
+    internal ValueTask<XaConnection> OpenInScopeAsync(XaDatabase known, BranchMode mode, CancellationToken cancellation)
+    {
+        Transaction transaction = Transaction.Current ?? throw new InvalidOperationException(ErrorMessages.NoScope);
+        return OpenAsync(transaction, known, mode == BranchMode.ReadWrite
+            ? XaOpenOptions.Default
+            : new XaOpenOptions { Mode = mode }, cancellation);
+    }
 
     internal void Log(string line) => _lines.Warn(line);
 

@@ -78,7 +78,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
 
     private protected Coordinator Coordinator => coordinator;
 
-    private string Label => "server " + Server;
+    private string Label => LabelOf(Server);
 
     /// <summary>The branch as a log record left it: ready, or told to commit.</summary>
     internal static LocalBranch Recovered(
@@ -308,6 +308,9 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
     }
 
     internal BranchStatus Status() => new(Id, Label, State.ToString());
+
+    /// <summary>What the status of a branch calls its Server.</summary>
+    internal static string LabelOf(string server) => "server " + server;
 
     /// <summary>The damage that a Server tells of.</summary>
     internal static Damage DamageOf(NodeName node, Done done) => new(

@@ -87,6 +87,9 @@ internal sealed class HostedManager : ILogOwner, IAsyncDisposable
 
     bool ILogOwner.NeverGave(AtomicActionId action) => Runtime.Numbers.NeverGave(action);
 
+    Task<Func<string, bool>> ILogOwner.FindNeededServersAsync(CancellationToken cancel) =>
+        Runtime.FindNeededServersAsync(cancel);
+
     void ILogOwner.StopAsCopy(string why, string source) =>
         Runtime.DismissClients(new Refusal(RefusalCode.WrongState, Runtime.Links.Log.IsOld(why, source).Text));
 

@@ -8,6 +8,9 @@ internal interface ILogOwner
     /// <summary>True when this is an identifier of the current epoch that the manager has not given out.</summary>
     bool NeverGave(AtomicActionId action);
 
+    /// <summary>Returns a test for the Servers that a live transaction names, or a record after a crash.</summary>
+    Task<Func<string, bool>> FindNeededServersAsync(CancellationToken cancel);
+
     /// <summary>Stops the manager. It does not start on this log again.</summary>
     /// <param name="why">The evidence.</param>
     /// <param name="source">Who has seen it.</param>

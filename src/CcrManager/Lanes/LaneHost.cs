@@ -58,6 +58,12 @@ internal sealed class LaneHost : IDisposable
     /// <summary>How many departures wait for the log; asked on the lane's thread.</summary>
     public int WaitingForLog => _gate.Waiting;
 
+    /// <summary>How many records the lane has appended; asked on the lane's thread.</summary>
+    public long Appended => _position;
+
+    /// <summary>How many of them are durable; asked on the lane's thread.</summary>
+    public long Forced => _forced;
+
     /// <summary>Puts an input into the inbox; a <see cref="Kick"/> has to follow.</summary>
     public void Enqueue(Input input, Inflow? from = null, int octets = 0) =>
         _inbox.Enqueue(new InboxItem(input, from, octets));

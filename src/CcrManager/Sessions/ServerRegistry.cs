@@ -6,6 +6,9 @@ namespace Ccr.CcrManager.Sessions;
 /// <summary>The Servers of this node: name, incarnation, and the session that speaks for each.</summary>
 internal sealed class ServerRegistry
 {
+    /// <summary>The last kind of a Server that is not to be listed or counted after its session.</summary>
+    public const string ForgottenKind = "forgotten";
+
     private sealed record Entry(string Kind, long Incarnation, IReadOnlyList<string> Addresses, Session? Session)
     {
         /// <summary>When a Server that reports its health ended without saying so first.</summary>
@@ -92,6 +95,12 @@ internal sealed class ServerRegistry
         {
             foreach ((string server, Entry entry) in _servers.Where(known => known.Value.Session == session).ToList())
             {
+                if (entry.Kind == ForgottenKind)
+                {
+                    _servers.Remove(server);
+                    continue;
+                }
+
                 _servers[server] = entry with
                 {
                     Session = null,

@@ -44,4 +44,10 @@ internal static partial class DatabasesLog
 
     [LoggerMessage(1108, LogLevel.Warning, "{Reason} Old decision rows are kept until that is over.")]
     public static partial void DecisionsNotDeleted(ILogger logger, string reason);
+
+    [LoggerMessage(1510, LogLevel.Information, "Database {Name} is forgotten, as it is unused and finished.")]
+    public static partial void TenantForgotten(ILogger logger, string name);
+
+    [LoggerMessage(1511, LogLevel.Warning, "Recovery needs the database {Name}, and its callback failed. {Reason}")]
+    public static partial void TenantNotFound(ILogger logger, string name, string reason);
 }

@@ -32,7 +32,8 @@ internal sealed partial class ManagerHost
         if (_sockets is not null)
         {
             (Layout, string? root) = (_sockets.Layout, LogPlace.UsualRootOf(_setup));
-            _setup.Recovery.Added = new AddedDatabases(root is null ? null : new NodeLayout(root).DatabasesFile);
+            _setup.Recovery.Added =
+                new AddedDatabases(root is null ? null : new NodeLayout(root).DatabasesFile, _setup.Recovery.Tenants);
             _ = Task.Run(SocketDirectory.DeleteStale, CancellationToken.None);
             if (root is not null && LogPlace.Of(_setup) is var old)
             {

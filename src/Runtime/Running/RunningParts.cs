@@ -62,6 +62,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             await Task.WhenAll(reached).ConfigureAwait(false);
         }
 
+        setup.Tenants?.Start(Manager);
         CcrClientOptions options = new() { Program = setup.Program, LoggerFactory = setup.Loggers };
         Client = Keep(Replica is not null
             ? CcrClient.Of(Replica, Layout.ManagerSocket, options)
@@ -117,6 +118,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             {
                 await database.Source.DisposeAsync().ConfigureAwait(false);
             }
+
+            await (setup.Tenants?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         }
         finally
         {

@@ -45,6 +45,9 @@ internal sealed class CcrSetup
             // The same text as in the program's own registration, or the manager would see two databases.
             database.Connection = ConnectionUrl.ToConnectionString(database.Connection, database.Kind);
         }
+
+        Tenants = code.Tenants.Count == 0 ? null : new TenantPools(this);
+        Recovery.Tenants = Tenants?.Directory;
     }
 
     public CcrBuilder Code { get; }
@@ -69,6 +72,9 @@ internal sealed class CcrSetup
 
     /// <summary>As keys of a configuration, their names mean the same in capitals.</summary>
     public IReadOnlyDictionary<string, XaDatabase> Databases { get; }
+
+    /// <summary>Null unless the program has a callback that finds databases.</summary>
+    public TenantPools? Tenants { get; }
 
     public ServiceAddresses Services { get; }
 

@@ -66,7 +66,8 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
             return 0;
         }
 
-        if (parts.Registry.All.FirstOrDefault(known => databases.Find(known.Name) is null) is { } missing)
+        if (parts.Registry.All.FirstOrDefault(known => Matters(known.Name) && databases.Find(known.Name) is null)
+            is { } missing)
         {
             throw new IOException($"{missing.Name} is not served, so its prepared branches cannot be listed. "
                 + UnreachableAdvice.For(missing.Name));
@@ -76,7 +77,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
         await databases.Guard.ConfirmOwnerAsync(stop).ConfigureAwait(false);
         IReadOnlyList<string> seen = databases.Seen.All;
         HashSet<Guid> prepared = [];
-        foreach (DatabaseServer server in databases.All.Where(one => one.Worker.Refused is null))
+        foreach (DatabaseServer server in Servers.Where(one => one.Worker.Refused is null))
         {
             IReadOnlyList<PreparedBranch>? shown =
                 await AskAsync(server, cancel => ScanAsync(server.Database, cancel), stop).ConfigureAwait(false);
@@ -92,6 +93,10 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
 
         return deleted;
     }
+
+    private DatabaseServer[] Servers => [.. databases.All.Where(one => Matters(one.Definition.Name))];
+
+    private bool Matters(string database) => databases.Tenants?.IsOnlyDecidedByLog(database) != true;
 
     /// <summary>A branch that is gone needs its decision until the standbys know that, too.</summary>
     private static async Task<IReadOnlyList<PreparedBranch>> ScanAsync(IDatabase database, CancellationToken cancel)
@@ -120,7 +125,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
     private async Task<List<(IDecisions Decisions, string Clock)>> DecidingAsync(CancellationToken stop)
     {
         List<(IDecisions, string)> deciding = [];
-        foreach (DatabaseServer server in databases.All)
+        foreach (DatabaseServer server in Servers)
         {
             if (server.Database.Decisions is { } decisions && server.Worker.Refused is null
                 && !parts.Registry.IsUnused(server.Definition.Name)

@@ -49,7 +49,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         DatabaseServer? server = databases.Find(name);
         if (server is not { Worker.Refused: null })
         {
-            AddUnreachable(findings, name, NoAnswer(name, server?.Worker.Refused ?? NotServed));
+            Unreachable(server?.Worker.Refused ?? NotServed);
             return;
         }
 
@@ -61,8 +61,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         }
         catch (Exception e) when (!cancel.IsCancellationRequested)
         {
-            AddUnreachable(
-                findings, name, NoAnswer(name, e is TimeoutException ? e.Message : server.Database.Explain(e)));
+            Unreachable(e is TimeoutException ? e.Message : server.Database.Explain(e));
             return;
         }
 
@@ -71,6 +70,14 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         {
             IReadOnlyList<OrphanDetails> locks = await server.Database.OrphansAsync(cancel).ConfigureAwait(false);
             _foreign.GetOrCreateValue(server).Report(findings, name, shown, locks, parts.NowMs);
+        }
+
+        void Unreachable(string why)
+        {
+            if (databases.Tenants?.IsChanging(name, server) != true)
+            {
+                AddUnreachable(findings, name, NoAnswer(name, why));
+            }
         }
     }
 

@@ -24,6 +24,9 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     /// <summary>It is held while a database is added, replaced or removed.</summary>
     public SemaphoreSlim Changing { get; } = new(1);
 
+    /// <summary>Null unless this is the own manager of a program with tenants.</summary>
+    public RegisteredTenants? Tenants { get; set; }
+
     public DroppedDatabases Dropped =>
         LazyInitializer.EnsureInitialized(ref field, () => new DroppedDatabases(this, parts));
 
@@ -99,6 +102,7 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
         }
 
         await Guard.ReplaceAsync(name, null).ConfigureAwait(false);
+        await drivers.ForgetTenantsAsync(one => one.Name == name).ConfigureAwait(false);
         lock (_admitting)
         {
             _identities.Remove(name);

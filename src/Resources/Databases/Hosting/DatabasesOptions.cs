@@ -33,6 +33,9 @@ public sealed class DatabasesOptions
     /// <summary>What the program registers later, where its log is in a database.</summary>
     internal AddedDatabases Added { get; set; } = new(null);
 
+    /// <summary>Null unless the program has a callback that finds databases.</summary>
+    internal TenantDirectory? Tenants { get; set; }
+
     /// <summary>The databases whose data source needs more than the connection string.</summary>
     internal Dictionary<string, SourceMaker> Sources { get; } = new(StringComparer.Ordinal);
 
@@ -41,6 +44,8 @@ public sealed class DatabasesOptions
         one.Key, Kinds.Find(one.Value.Kind)?.Name
             ?? throw new IOException($"{Section}:Databases:{one.Key}: {Kinds.NoSuchKind(one.Value.Kind)}"),
         one.Value.Connection, one.Value.Driver, one.Value.Path))];
+
+    internal bool IsTenant(string name) => Tenants?.Has(name) == true;
 
     /// <summary>Serves databases of another kind, beside those of PostgreSQL, MySQL and MariaDB.</summary>
     /// <exception cref="ArgumentException">One of its names means another kind.</exception>

@@ -55,7 +55,7 @@ internal sealed class DroppedDatabases(DatabaseSet databases, WorkerParts parts)
     private async Task<bool> ForgetAsync(DatabaseServer server, CancellationToken cancel)
     {
         string name = _forgetting = server.Definition.Name;
-        if (Registration.Revoke(parts.Self, name))
+        if (Registration.Revoke(parts.Self, name) || parts.Options.IsTenant(name))
         {
             _ofProcess.Add(name);
         }

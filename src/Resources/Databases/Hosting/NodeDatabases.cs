@@ -64,6 +64,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _isLeftClean = isLast && left.Count == 0;
         if (_isLeftClean && !IsAdopted && !_isOneMissing)
         {
+            await (_databases!.Tenants?.ForgetUnusedAsync(idleMs: 0, enough) ?? Task.CompletedTask)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _registry!.AreUnused([.. _registry.All.Select(one => one.Name)], areUnused: true);
         }
 
@@ -95,6 +97,10 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             Guard = slot.GuardOf(parts, drivers, surroundings),
             IsOfOtherNode = slot.IsOfOtherNode,
         };
+        options.Tenants?.Hold(registry);
+        _databases.Tenants = options.Tenants is { } tenants && surroundings is { IsAdopted: false, Log: { } log }
+            ? new RegisteredTenants(tenants, _databases, parts, log)
+            : null;
         _registrar = new Registrar(_databases, parts);
         _questions = new ManagerQueries(socket, surroundings.Time);
         _orphans = new OrphanHandler(_databases, parts, _questions);
@@ -128,6 +134,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
 
         _sweep = new DecisionSweep(_databases, parts);
         _sweeping = Task.Run(() => _sweep.RunAsync(_stopping.Token), CancellationToken.None);
+        _sweeping = Task.WhenAll(_sweeping, _databases.Tenants?.RunAsync(_stopping.Token) ?? Task.CompletedTask);
         if (slot.TakesOrders)
         {
             StoredOrderReader orders = new(surroundings, _databases, _questions);
@@ -141,7 +148,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
 
         DatabaseDefinition[] changed = [.. configured.Where(c => !registry.All.Contains(c))];
         HasReplacements = changed.Length > 0;
-        string[] takenOut = [.. registry.Configured.Where(name => !options.Databases.ContainsKey(name))];
+        string[] takenOut =
+            [.. registry.Configured.Where(name => !options.Databases.ContainsKey(name) && !options.IsTenant(name))];
         registry.AreConfigured([.. options.Databases.Keys, .. takenOut]);
         if (changed.Length + takenOut.Length > 0)
         {
@@ -184,6 +192,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         await _sweeping.ConfigureAwait(false);
         if (_databases is not null)
         {
+            options.Tenants?.Release(_registry!);
             await _databases.DisposeAsync().ConfigureAwait(false);
         }
 

@@ -16,6 +16,7 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
     /// <exception cref="IOException">It could not be saved.</exception>
     public async Task<string> RegisterAsync(DatabaseDefinition asked, CancellationToken cancel)
     {
+        await (databases.Tenants?.WaitUntilOpenAsync(asked.Name, cancel) ?? Task.CompletedTask).ConfigureAwait(false);
         DatabaseServer? served = databases.Dropped.MayKeep(asked.Name) ? databases.Find(asked.Name) : null;
         if (served is { Worker.Refused: null } && served.Definition == asked)
         {
@@ -39,6 +40,8 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
                 }
                 else
                 {
+                    await (databases.Tenants?.AdmitAsync(asked, check.Unreachable, cancel) ?? Task.CompletedTask)
+                        .ConfigureAwait(false);
                     MayBeAdded(asked, check);
                     await MayReplaceAsync(asked, database, check, cancel).ConfigureAwait(false);
                     parts.Registry.Put(asked);
@@ -50,11 +53,13 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
             }
             finally
             {
+                databases.Tenants?.Reopen();
                 _one.Release();
             }
 
             await RegisteredAsync(served, cancel).ConfigureAwait(false);
-            await (check.IsReached ? CheckedForCopiesAsync(served, cancel) : Task.CompletedTask).ConfigureAwait(false);
+            await (check.Unreachable is null ? CheckedForCopiesAsync(served, cancel) : Task.CompletedTask)
+                .ConfigureAwait(false);
             return string.Join(' ', check.Notes);
         }
         finally
@@ -227,7 +232,7 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
                 ? throw Refused(RefusalCode.NotPermitted, WirePhrases.About(asked.Name) + database.Explain(e))
                 : new Check(null, [
                     $"It cannot be reached now ({Printable.Clause(database.Explain(e))}): it will be checked and "
-                    + "scanned when it is reachable."], IsReached: false);
+                    + "scanned when it is reachable."], database.Explain(e));
         }
 
         string blocking = string.Join(' ', findings.Where(one => one.Blocks).Select(one => one.Sentence));
@@ -313,5 +318,5 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
     private static CcrRefusedException Refused(RefusalCode code, string text) => new(new Refusal(code, text));
 
     /// <summary>What was found before anything was changed.</summary>
-    private sealed record Check(string? Identity, IReadOnlyList<string> Notes, bool IsReached = true);
+    private sealed record Check(string? Identity, IReadOnlyList<string> Notes, string? Unreachable = null);
 }

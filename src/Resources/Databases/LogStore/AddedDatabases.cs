@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
@@ -8,16 +9,22 @@ namespace Ccr.Resources.Databases;
 /// a slot with such a database once it has registered the database itself.
 /// </summary>
 /// <param name="file">That file; null: there is none.</param>
-internal sealed class AddedDatabases(string? file)
+/// <param name="tenants">Those that a callback finds. They need no file, and count only while they are in use.</param>
+internal sealed class AddedDatabases(string? file, TenantDirectory? tenants = null)
 {
     private readonly ConcurrentDictionary<string, DatabaseDefinition> _all = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
 
-    public IEnumerable<DatabaseDefinition> All => _all.Select(one => one.Value);
+    public IEnumerable<DatabaseDefinition> All =>
+        _all.Select(one => one.Value).Concat(tenants?.InUse ?? []).DistinctBy(one => one.Name);
 
     public void Add(DatabaseDefinition database)
     {
-        if (_all.GetValueOrDefault(database.Name) != database)
+        if (tenants?.Has(database.Name) == true)
+        {
+            Remove(database.Name);
+        }
+        else if (_all.GetValueOrDefault(database.Name) != database)
         {
             _all[database.Name] = database;
             UseFile(creates: true, remembered => remembered.Put(database));
@@ -26,9 +33,15 @@ internal sealed class AddedDatabases(string? file)
 
     public void Remove(string name) => _all.TryRemove(name, out _);
 
-    /// <summary>Takes those of these databases that an earlier run on this machine has registered.</summary>
+    /// <summary>Asks the callbacks for these databases, and then what an earlier run has registered. Blocks.</summary>
     public void Recall(string[] names)
     {
+        if (tenants is not null)
+        {
+            Blocking.Run(tenants.RecallAsync(names));
+            names = Array.FindAll(names, name => !tenants.Has(name));
+        }
+
         if (names.Any(name => !_all.ContainsKey(name)))
         {
             UseFile(creates: false, remembered => remembered.All.Where(one => names.Contains(one.Name)).ToList()

@@ -34,6 +34,11 @@ internal sealed class FreeSlotSweep(SqlSlotStore store)
         late.CancelAfter(DatabaseLimits.Patience);
         try
         {
+            foreach (SlotRow row in due.Where(_ => store.Databases.Tenants is not null))
+            {
+                store.Databases.Recall(store.Table.Find(row.Node, late.Token) ?? row);
+            }
+
             await SweepAsync(databases = store.Databases.OpenAll(), due, late.Token).ConfigureAwait(false);
             _swept.UnionWith(due.Select(row => row.Mark).Where(mark => now - _freeSinceMs[mark] > LastsMs));
         }

@@ -18,6 +18,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     private readonly CancellationTokenSource _closing = new();
     private volatile string _resources = "";
     private volatile string? _otherOwner;
+    private volatile IReadOnlyList<DatabaseDefinition>? _listed;
     private long _position, _stored, _numbered, _beat;
     private int _isClosing;
 
@@ -51,12 +52,6 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     public override NodeLayout Layout => _directory.Layout;
 
     public override bool HasSocket => _directory.Exists;
-
-    /// <summary>The program's databases. Of one that was not reached yet, the earlier owner knew more.</summary>
-    public static Dictionary<string, string> ResourcesOf(StoreDatabases databases, SlotRow row) =>
-        databases.Places.ToDictionary(
-            one => one.Key,
-            one => Fingerprint.IsKnown(one.Value) ? one.Value : row.Resources.GetValueOrDefault(one.Key, one.Value));
 
     public override Task ConfirmOwnerAsync(CancellationToken cancel) => Task.Run(
         () => _store.Table.TryConfirm(Node, Mark, cancel) ? true : throw new IOException(TakenOver), cancel);
@@ -162,8 +157,9 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
     public bool TakesOrders => true;
 
-    public DatabaseRegistry OpenRegistry(DatabasesOptions options) =>
-        Found is null ? DatabaseRegistry.Open(this, options) : DatabaseRegistry.Open(this, Found);
+    public DatabaseRegistry OpenRegistry(DatabasesOptions options) => Found is null
+        ? DatabaseRegistry.Open(this, options, listed => _listed = listed)
+        : DatabaseRegistry.Open(this, Found);
 
     public override string PlaceOf(string name) => $"'{name}' of the slot {Node}";
 
@@ -215,7 +211,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     }
 
     private string Resources =>
-        SlotRow.TextOf(Found is null ? ResourcesOf(_store.Databases, _taken) : _taken.Resources);
+        SlotRow.TextOf(Found is null ? _store.Databases.PlacesFor(_taken, _listed) : _taken.Resources);
 
     private string TakenOver => TextOf(new SlotLoss(SlotLossKind.TakenOver, Node));
 

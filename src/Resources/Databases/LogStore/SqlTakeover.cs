@@ -223,7 +223,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
             Origin = origin,
             Owner = store.Databases.Tag,
             IsDirect = store.Table.IsDirect,
-            Resources = _found is null ? SqlSlot.ResourcesOf(store.Databases, row) : PlacesOf(_found),
+            Resources = _found is null ? store.Databases.PlacesFor(row) : PlacesOf(_found),
             Takeovers =
             [
                 .. isCopy ? [] : row.Takeovers.TakeLast(SharedSlot.TakeoversKept - 1),

@@ -45,7 +45,32 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
     /// <summary>True when the program has named the store's database: its tables are then created at once.</summary>
     public bool IsNamed { get; init; } = true;
 
+    public TenantDirectory? Tenants => _options.Tenants;
+
     private IEnumerable<DatabaseDefinition> All => _configured.Concat(_options.Added.All);
+
+    /// <summary>The places for a slot's row: those of the program's databases, and of the slot's own tenants.</summary>
+    /// <param name="row">Of a database that was not reached yet, the earlier owner knew more.</param>
+    /// <param name="listed">The databases of the slot's manager; null before it has started.</param>
+    public Dictionary<string, string> PlacesFor(SlotRow row, IReadOnlyList<DatabaseDefinition>? listed = null)
+    {
+        Dictionary<string, string> places = All.Where(one => !_options.IsTenant(one.Name)).ToDictionary(
+            one => one.Name,
+            one => PlaceOf(one) is var now && Fingerprint.IsKnown(now) ? now
+                : row.Resources.GetValueOrDefault(one.Name, now));
+        foreach (string name in row.Resources.Keys.Where(name => listed is null && _options.IsTenant(name)))
+        {
+            places[name] = row.Resources[name];
+        }
+
+        foreach (DatabaseDefinition tenant in (listed ?? []).Where(one => _options.IsTenant(one.Name)))
+        {
+            string now = PlaceOf(tenant), before = row.Resources.GetValueOrDefault(tenant.Name, now);
+            places[tenant.Name] = Fingerprint.IsKnown(now) || !Fingerprint.HaveOneAddress(now, before) ? now : before;
+        }
+
+        return places;
+    }
 
     /// <summary>Changes the number of transactions that wait for the store.</summary>
     public void AddWaiting(int count) => Interlocked.Add(ref _waiting, count);
@@ -83,6 +108,7 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
     /// <summary>The prepared branches of Ccr in all databases that answer.</summary>
     public async Task<IReadOnlyList<(string Database, PreparedBranch Branch)>> ScanAsync(CancellationToken cancel)
     {
+        await ForgetUnusedTenantsAsync().ConfigureAwait(false);
         ConcurrentQueue<(string, PreparedBranch)> found = [];
         await AskAllAsync(
             async (database, kind, connection, late) =>
@@ -120,6 +146,15 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
         AskAllAsync((_, kind, connection, late) => kind.Store!.EndSessionsAsync(connection, tags, late), cancel);
 
     public ValueTask DisposeAsync() => _drivers.DisposeAsync();
+
+    private Task ForgetUnusedTenantsAsync()
+    {
+        HashSet<DatabaseDefinition> used = [.. All];
+        bool IsUnused(DatabaseDefinition one) => _options.IsTenant(one.Name) && !used.Contains(one);
+        _places.Keys.Where(IsUnused).ToList().ForEach(one => _places.TryRemove(one, out _));
+        _seenAt.Keys.Where(one => IsUnused(one.Database)).ToList().ForEach(one => _seenAt.TryRemove(one, out _));
+        return _drivers.ForgetTenantsAsync(IsUnused);
+    }
 
     private async Task<PreparedBranch[]> ScanAsync(
         DatabaseDefinition database, DatabaseKind kind, DbConnection connection, CancellationToken cancel)

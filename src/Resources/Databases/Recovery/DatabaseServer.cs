@@ -1,3 +1,4 @@
+using Ccr.CcrManager.Sessions;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Polly;
@@ -70,8 +71,9 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
         {
             if (Volatile.Read(ref _link) is { IsLost: false, Session: var session })
             {
+                string kind = _parts.Options.IsTenant(Definition.Name) ? ServerRegistry.ForgottenKind : "taken out";
                 await session.RequestAsync(
-                    new Register(session.NextReference(), Definition.Name, "taken out", incarnation, []), cancel)
+                    new Register(session.NextReference(), Definition.Name, kind, incarnation, []), cancel)
                     .ConfigureAwait(false);
             }
         }

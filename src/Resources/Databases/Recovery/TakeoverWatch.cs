@@ -45,9 +45,13 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
     private bool HasTakenOver =>
         store.Seen.Count(one => one.Status == SlotStatus.Taken && one.Tag == databases.Tag) > 1;
 
-    public void Start() => _running = Task.WhenAll(
-        Task.Run(() => RepeatAsync(_end, EndSessionsAsync)), Task.Run(() => RepeatAsync(_scan, ScanAsync)),
-        Task.Run(() => RepeatAsync(_sweep, SweepAsync)));
+    public void Start()
+    {
+        databases.Tenants?.IsEndingSessions = () => !_toEnd.IsEmpty;
+        _running = Task.WhenAll(
+            Task.Run(() => RepeatAsync(_end, EndSessionsAsync)), Task.Run(() => RepeatAsync(_scan, ScanAsync)),
+            Task.Run(() => RepeatAsync(_sweep, SweepAsync)));
+    }
 
     /// <summary>True when the last scan showed a branch of this free slot.</summary>
     public bool HasBranches(ManagerIdentity slot) => _withBranches.Contains(slot);

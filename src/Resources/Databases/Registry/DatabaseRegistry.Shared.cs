@@ -11,15 +11,20 @@ internal sealed partial class DatabaseRegistry
     private Action<Content>? _saveShared;
 
     /// <summary>Reads it, for a program that has all of its databases.</summary>
+    /// <param name="state">The slot.</param>
+    /// <param name="options">The program's databases.</param>
+    /// <param name="listed">Gets the databases now, and before each write.</param>
     /// <exception cref="IOException">It cannot be read.</exception>
-    public static DatabaseRegistry Open(INodeState state, DatabasesOptions options)
+    public static DatabaseRegistry Open(
+        INodeState state, DatabasesOptions options, Action<IReadOnlyList<DatabaseDefinition>> listed)
     {
-        DatabaseDefinition[] configured = options.Definitions;
+        DatabaseDefinition[] configured = options.Definitions, own = [.. configured, .. options.Added.All];
         Content content = Stored(state.Read, $"The value {state.PlaceOf(StateName)}") ?? new Content(0, [], []);
         DatabaseDefinition[] known = [.. content.Databases.Select(
-            stored => configured.Concat(options.Added.All).FirstOrDefault(one => one.Name == stored.Name)
+            stored => own.FirstOrDefault(one => one.Name == stored.Name)
                 ?? throw new IOException($"This program has no connection string for the database {stored.Name}."))];
         content = content with { Databases = known };
+        listed(known);
         return new DatabaseRegistry(state.PlaceOf(StateName), content) { _saveShared = Save };
 
         // The slot's list of databases is written together with this value.
@@ -30,6 +35,7 @@ internal sealed partial class DatabaseRegistry
                 Admit(database, configured, options);
             }
 
+            listed(changed.Databases);
             Write(state, changed);
             foreach (string name in content.Databases.Select(one => one.Name)
                 .Except(changed.Databases.Select(one => one.Name)))

@@ -104,18 +104,18 @@ internal sealed partial class DatabaseRegistry
         }
     }
 
-    /// <summary>Takes a database out, with what was done there by hand: nobody can be told of it any more.</summary>
+    /// <summary>Takes databases out, with what was done there by hand: nobody can be told of it any more.</summary>
     /// <exception cref="IOException">It could not be saved.</exception>
-    public void Remove(string name)
+    public void Remove(params string[] names)
     {
         lock (_lock)
         {
             Save(_content with
             {
-                Databases = [.. _content.Databases.Where(one => one.Name != name)],
-                ByHand = [.. _content.ByHand.Where(one => one.Database != name)],
-                Configured = [.. (_content.Configured ?? []).Where(one => one != name)],
-                Identities = With(name, null),
+                Databases = [.. _content.Databases.Where(one => !names.Contains(one.Name))],
+                ByHand = [.. _content.ByHand.Where(one => !names.Contains(one.Database))],
+                Configured = [.. (_content.Configured ?? []).Except(names)],
+                Identities = (_content.Identities ?? []).Where(one => !names.Contains(one.Key)).ToDictionary(),
             });
         }
     }

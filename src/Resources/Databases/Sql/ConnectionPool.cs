@@ -18,6 +18,7 @@ internal sealed class ConnectionPool : IAsyncDisposable
     private readonly Func<DbConnection, CancellationToken, Task> _admit;
     private readonly TimeProvider _time;
     private readonly ITimer _idle;
+    private volatile bool _isDisposed;
 
     /// <summary>No connection is opened yet.</summary>
     /// <param name="make">Makes one that is not open.</param>
@@ -32,6 +33,9 @@ internal sealed class ConnectionPool : IAsyncDisposable
             Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>Null unless the database shares a limit with others.</summary>
+    public ServerGate? Gate { get; init; }
+
     /// <summary>Uses a connection. It is not kept where <paramref name="isBroken"/> says so of the result.</summary>
     public async Task<T> UseAsync<T>(
         Func<DbConnection, Task<T>> use, Func<T, bool>? isBroken, CancellationToken cancel)
@@ -39,6 +43,7 @@ internal sealed class ConnectionPool : IAsyncDisposable
         await _free.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
+            using IDisposable? entry = Gate is null ? null : await Gate.EnterAsync(cancel).ConfigureAwait(false);
             DbConnection connection = _resting.TryTake(out DbConnection? rested)
                 ? rested
                 : await OpenAsync(_admit, cancel).ConfigureAwait(false);
@@ -54,7 +59,8 @@ internal sealed class ConnectionPool : IAsyncDisposable
                 if (keep)
                 {
                     _resting.Add(connection);
-                    _idle.Change(DatabaseLimits.Rest, Timeout.InfiniteTimeSpan);
+                    _idle.Change(Gate is null ? DatabaseLimits.Rest : ServerGate.Rest, Timeout.InfiniteTimeSpan);
+                    await (_isDisposed ? CloseRestingAsync() : Task.CompletedTask).ConfigureAwait(false);
                 }
                 else
                 {
@@ -72,6 +78,7 @@ internal sealed class ConnectionPool : IAsyncDisposable
     /// <summary>Uses a connection of its own, whatever server it leads to.</summary>
     public async Task<T> UseAnyAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel)
     {
+        using IDisposable? entry = Gate is null ? null : await Gate.EnterAsync(cancel).ConfigureAwait(false);
         DbConnection connection = await OpenAsync(static (_, _) => Task.CompletedTask, cancel).ConfigureAwait(false);
         await using (connection.ConfigureAwait(false))
         {
@@ -82,6 +89,7 @@ internal sealed class ConnectionPool : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        _isDisposed = true;
         await _idle.DisposeAsync().ConfigureAwait(false);
         await CloseRestingAsync().ConfigureAwait(false);
         _free.Dispose();

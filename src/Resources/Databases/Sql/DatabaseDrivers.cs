@@ -12,16 +12,20 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
 {
     private readonly ConcurrentDictionary<(DatabaseDefinition, string?), Lazy<Func<DbConnection>>> _connectors = [];
     private readonly ConcurrentDictionary<(string Driver, string Path), DbProviderFactory> _loaded = [];
-    private readonly ConcurrentBag<DbDataSource> _sources = [];
+    private readonly ConcurrentDictionary<DbDataSource, DatabaseDefinition> _sources = [];
 
     /// <summary>A database that is not connected to yet.</summary>
     /// <exception cref="DriverException">There is no such kind or driver; the message says what to do.</exception>
     public IDatabase Open(DatabaseDefinition definition, NodeName node)
     {
         XaDialect dialect = KindOf(definition).Dialect;
+        ServerGate? gate = GateOf(definition);
+        Func<DbConnection> connector = Connector(definition, node, null);
+
+        // A tenant's data source is disposed of when the tenant is forgotten, which may happen just now.
         return new SqlDatabase(
-            dialect, Connector(definition, node, null), ProgramOf(node), time,
-            dialect.Neighbour is { } other ? Connector(definition, node, other) : null);
+            dialect, gate is null ? connector : () => Connector(definition, node, null)(), ProgramOf(node), time,
+            dialect.Neighbour is { } other ? () => Connector(definition, node, other)() : null, gate);
     }
 
     /// <summary>Makes connections that are not open.</summary>
@@ -68,6 +72,8 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
         DatabaseDefinition definition, NodeName node,
         Func<DatabaseKind, DbConnection, CancellationToken, Task<T>> ask, CancellationToken cancel)
     {
+        using IDisposable? entry =
+            GateOf(definition) is { } gate ? await gate.EnterAsync(cancel).ConfigureAwait(false) : null;
         using CancellationTokenSource late = new(DatabaseLimits.ConnectTimeout, time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         DbConnection connection = await ConnectAsync(definition, node, null, either.Token).ConfigureAwait(false);
@@ -77,12 +83,37 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
         }
     }
 
-    /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
+    /// <summary>Disposes of the data sources of these tenants. They are made again when they are needed.</summary>
+    public Task ForgetTenantsAsync(Func<DatabaseDefinition, bool> isUnused)
     {
-        while (_sources.TryTake(out DbDataSource? source))
+        bool IsForgotten(DatabaseDefinition one) => options.IsTenant(one.Name) && isUnused(one);
+        DbDataSource[] sources = [.. _sources.Where(one => IsForgotten(one.Value)).Select(one => one.Key)];
+        _connectors.Keys.Where(key => IsForgotten(key.Item1)).ToList()
+            .ForEach(key => _connectors.TryRemove(key, out _));
+        return DisposeOfAsync(sources);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => new(DisposeOfAsync(_sources.Keys));
+
+    private async Task DisposeOfAsync(IEnumerable<DbDataSource> sources)
+    {
+        foreach (DbDataSource source in sources.Where(one => _sources.TryRemove(one, out _)))
         {
             await source.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private ServerGate? GateOf(DatabaseDefinition definition)
+    {
+        try
+        {
+            return !options.IsTenant(definition.OwnName ?? definition.Name) ? null : options.Tenants!.GateOf(
+                string.Join('/', ProgramDatabases.AddressOf(definition, options.Drivers[definition.Kind])[..2]));
+        }
+        catch (Exception e) when (e is ArgumentException or KeyNotFoundException)
+        {
+            return null; // opening it says what is wrong
         }
     }
 
@@ -94,14 +125,15 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
         DatabaseKind kind = KindOf(definition);
         DbProviderFactory factory = FactoryOf(definition, kind);
         string connection = Tuned(factory, definition, node, database);
-        if (options.Sources.GetValueOrDefault(definition.OwnName ?? definition.Name) is { } maker
+        string name = definition.OwnName ?? definition.Name;
+        if ((options.Sources.GetValueOrDefault(name) ?? options.Tenants?.SourceOf(name)) is { } maker
             && maker.Kind == kind.Name)
         {
             try
             {
                 string text = ConnectionUrl.ToConnectionString(definition.Connection, definition.Kind);
                 DbDataSource source = maker.Make(text, settings => Tune(settings, node, database));
-                _sources.Add(source);
+                _sources[source] = definition;
                 return source.CreateConnection;
             }
             catch (Exception e) when (e is NotSupportedException or ArgumentException)

@@ -17,14 +17,15 @@ internal sealed class SqlDatabase : IDatabase
     /// <param name="program">What the connections call themselves, where the database keeps that.</param>
     /// <param name="time">The clock of waits.</param>
     /// <param name="neighbour">Makes one to another database of the server; null where that says nothing.</param>
+    /// <param name="gate">Null unless it is a tenant's.</param>
     public SqlDatabase(
         XaDialect dialect, Func<DbConnection> make, string program, TimeProvider time,
-        Func<DbConnection>? neighbour = null)
+        Func<DbConnection>? neighbour = null, ServerGate? gate = null)
     {
         _dialect = dialect;
         _neighbour = neighbour;
         _timeline = new TimelineWatch(dialect);
-        _pool = new ConnectionPool(make, AdmitAsync, time);
+        _pool = new ConnectionPool(make, AdmitAsync, time) { Gate = gate };
         Decisions = dialect.DecisionsOf(make) is { } store
             ? new SqlDecisions(_pool, store, program) { DecidesAssisted = dialect.CanDecide }
             : null;

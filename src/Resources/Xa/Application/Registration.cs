@@ -13,6 +13,8 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
 {
     private static readonly ConcurrentDictionary<(ManagerIdentity, string), Entry> Entries = [];
 
+    private static readonly ConcurrentDictionary<string, bool> Deciding = new(StringComparer.Ordinal);
+
     private volatile Entry? _at;
 
     public string ConnectionString => connection;
@@ -23,6 +25,9 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
     /// <summary>A manager is about to forget a database. False if this process has not registered it.</summary>
     public static bool Revoke(ManagerIdentity manager, string name) =>
         Entries.TryRemove((manager, name), out Entry? entry) && (entry.IsRevoked = true);
+
+    /// <summary>True when this process has registered a database of this name that may decide.</summary>
+    public static bool MayDecide(string name) => Deciding.ContainsKey(name);
 
     /// <exception cref="CcrRefusedException">The database cannot be used; the message says what to do.</exception>
     public Task EnsureAsync(CcrClient client, CancellationToken cancellation) =>
@@ -55,6 +60,11 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
 
     private async Task RegisterAsync(CcrClient client, CancellationToken cancellation)
     {
+        if (!database.IsTenant)
+        {
+            Deciding[database.Name] = true;
+        }
+
         CcrDatabase asked = new(database.Name, driver.DecidingKind, connection);
         Entry? entry = client.Manager is { } before ? EntryAt(before) : null;
         string? doubts = null;

@@ -126,6 +126,9 @@ public sealed class XaDatabase
     /// <summary>A created connection has executed a statement.</summary>
     internal bool IsInUse { get; set; }
 
+    /// <summary>A callback has found it. The manager's log decides all its transactions (ADR 0032).</summary>
+    internal bool IsTenant { get; set; }
+
     internal PoolQueue Pool { get; }
 
     /// <summary>All databases of its application. A deadlock between replicas can pass through any of them.</summary>

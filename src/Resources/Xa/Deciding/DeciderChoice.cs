@@ -55,7 +55,7 @@ internal sealed class DeciderChoice(XaDatabase database) : IDeciderChoice
 
     /// <summary>Null where the chosen database says it itself, or is only not ready yet.</summary>
     private string? WhyNot(AtomicAction action, XaDatabase[] changed) =>
-        changed.Length == 0 ? null
+        changed.Length == 0 || changed.Any(one => one.IsTenant) ? null
         : action.AtManager.IsExtended || action.Enlisted.All.Any(one => one is not XaBranch)
             ? "a service or another resource takes part, for which no database can decide."
         : Array.Find(changed, one => !one.SharesDecisions) is { } apart

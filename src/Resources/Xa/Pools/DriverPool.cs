@@ -34,6 +34,8 @@ internal sealed class DriverPool
         CreateUnpooled = UnpooledNpgsql.FactoryFor(database.Source);
     }
 
+    public string Database => _database.Name;
+
     /// <summary>Equal for pools that share a server's connections, if their connection strings agree.</summary>
     public string Server { get; }
 

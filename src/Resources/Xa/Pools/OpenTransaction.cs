@@ -47,6 +47,15 @@ internal sealed class OpenTransaction(object owner)
 
     public static OpenTransaction? Find(object owner) => ByOwner.GetValueOrDefault(owner);
 
+    /// <summary>The names of the databases in which a transaction has a connection, or waits for one.</summary>
+    public static HashSet<string> Databases()
+    {
+        lock (Lock)
+        {
+            return [.. All.SelectMany(one => one.Tickets).Select(ticket => ticket.Pool.Driver.Database)];
+        }
+    }
+
     public static OpenTransaction Of(object owner)
     {
         WaitMonitor.Start();

@@ -18,8 +18,12 @@ internal sealed class PoolQueue(DriverPool driver)
 
     private readonly LinkedList<PoolTicket> _admitted = [], _starting = [], _continuing = [];
     private (int Count, long UntilMs) _reserve, _serverLimit;
+    private long _usedAtMs;
 
     public DriverPool Driver => driver;
+
+    /// <summary>When a transaction last asked for a connection, or returned one.</summary>
+    public long UsedAtMs => Volatile.Read(ref _usedAtMs);
 
     /// <summary>The tickets that have a place in the pool.</summary>
     public IEnumerable<PoolTicket> Admitted => _admitted;
@@ -37,6 +41,7 @@ internal sealed class PoolQueue(DriverPool driver)
     public async ValueTask<(DbConnection, PoolTicket)> OpenAsync(object owner, CancellationToken cancellation)
     {
         long began = Environment.TickCount64;
+        Volatile.Write(ref _usedAtMs, began);
         PoolTicket ticket = Enqueue(owner);
         try
         {
@@ -62,6 +67,7 @@ internal sealed class PoolQueue(DriverPool driver)
 
     public void Return(PoolTicket ticket)
     {
+        Volatile.Write(ref _usedAtMs, Environment.TickCount64);
         bool endsBurst;
         lock (OpenTransaction.Lock)
         {

@@ -1,0 +1,238 @@
+using System.Collections.Concurrent;
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Protocol;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// Keeps only the tenants that are in use in the list of a process's own manager (ADR 0032). A branch gets its place in
+/// the pool, and then checks its registration. This class revokes the registration, and then checks the pool. So either
+/// the database stays, or the branch registers it again.
+/// </summary>
+internal sealed class RegisteredTenants(
+    TenantDirectory directory, DatabaseSet databases, WorkerParts parts, ILogOwner log)
+{
+    /// <summary>Registrations wait while one batch is scanned.</summary>
+    private const int BatchMax = 32;
+
+    /// <summary>When the list is full, a database has to be unused only for so long.</summary>
+    private const int IdleMinMs = 1_000;
+    private const int LookMs = 5_000;
+
+    private readonly ConcurrentDictionary<string, long> _registeredAtMs = new(StringComparer.Ordinal);
+    private readonly long _startedAtMs = Environment.TickCount64;
+    private volatile string[] _closed = [];
+
+    /// <summary>Forgets unused databases until it is told to stop.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        try
+        {
+            for (bool isListKnown = false; ;)
+            {
+                // A directory's list has the connection strings, so no callback was asked for them at the start.
+                isListKnown = isListKnown || await directory.RecallAsync(parts.Registry.All.Select(one => one.Name)
+                    .Where(name => !parts.Options.Databases.ContainsKey(name) && !directory.Has(name)))
+                    .WaitAsync(stop).ConfigureAwait(false);
+                await Task.Delay(Math.Min(directory.KeptMs, LookMs), stop).ConfigureAwait(false);
+                await ForgetUnusedAsync(directory.KeptMs, stop).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The next owner of the slot gets the list.
+        }
+    }
+
+    /// <summary>A database that cannot be shown to be finished stays.</summary>
+    public async Task ForgetUnusedAsync(int idleMs, CancellationToken cancel)
+    {
+        foreach (DatabaseServer[] batch in Unused(idleMs).Chunk(BatchMax))
+        {
+            await databases.Changing.WaitAsync(cancel).ConfigureAwait(false);
+            try
+            {
+                await ForgetAsync([.. batch.Intersect(Unused(idleMs))], cancel).ConfigureAwait(false);
+            }
+            finally
+            {
+                Reopen();
+                databases.Changing.Release();
+            }
+        }
+    }
+
+    /// <summary>A registration waits here while its database is being forgotten or replaced.</summary>
+    public async Task WaitUntilOpenAsync(string name, CancellationToken cancel)
+    {
+        if (_closed.Contains(name))
+        {
+            await databases.Changing.WaitAsync(cancel).ConfigureAwait(false);
+            databases.Changing.Release();
+        }
+    }
+
+    /// <summary>The caller holds <see cref="DatabaseSet.Changing"/>, and calls <see cref="Reopen"/> at last.</summary>
+    /// <param name="asked">The database that is about to be registered.</param>
+    /// <param name="unreachable">Why it did not answer, or null.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    /// <exception cref="CcrRefusedException">It cannot be registered now.</exception>
+    public async Task AdmitAsync(DatabaseDefinition asked, string? unreachable, CancellationToken cancel)
+    {
+        if (!directory.Has(asked.Name))
+        {
+            return;
+        }
+
+        if (databases.Find(asked.Name) is { Definition: var old } served)
+        {
+            bool hasMoved = old.Kind != asked.Kind
+                || !ProgramDatabases.HaveOneAddress(old, asked, parts.Options.Drivers[old.Kind]);
+            if (hasMoved && Close([served]).Length == 0)
+            {
+                throw Later($"{asked.Name} has a new address, and transactions are still open at the old one.");
+            }
+
+            return;
+        }
+
+        if (unreachable is not null)
+        {
+            // It could not be forgotten, so one server that is down would fill the list.
+            throw Later($"{asked.Name} cannot be reached: {Printable.Clause(unreachable)}.");
+        }
+
+        foreach (DatabaseServer[] batch in Unused(IdleMinMs).Chunk(BatchMax).TakeWhile(_ => IsFull))
+        {
+            await ForgetAsync(batch, cancel).ConfigureAwait(false);
+        }
+
+        _registeredAtMs[asked.Name] = !IsFull ? Environment.TickCount64 : throw Later(
+            $"{DatabaseLimits.DatabasesMax} databases are in use, unfinished or unreachable, which is the limit for "
+            + $"one process. {asked.Name} can be used when one of them is idle.");
+    }
+
+    public void Reopen() => _closed = [];
+
+    /// <summary>True for a tenant that is being registered or forgotten, or was since its Server was found.</summary>
+    public bool IsChanging(string name, DatabaseServer? found) => directory.Has(name)
+        && ((found is null && databases.Changing.CurrentCount == 0) || databases.Find(name) != found
+            || parts.Registry.All.All(one => one.Name != name));
+
+    /// <summary>True for a database that holds no decision of this log, and has no branch that needs one.</summary>
+    public bool IsOnlyDecidedByLog(string name) => !IsInherited(name) && !Registration.MayDecide(name);
+
+    private bool IsFull => databases.All.Count >= DatabaseLimits.DatabasesMax;
+
+    private static CcrRefusedException Later(string why) => new(new Refusal(RefusalCode.RetryLater, why));
+
+    /// <summary>The least recently used come first.</summary>
+    private DatabaseServer[] Unused(int idleMs) =>
+    [
+        .. from server in databases.All
+           let name = server.Definition.Name
+           where directory.Has(name) && server.Worker.Unreachable is null
+           // An earlier owner's PREPARE may still be on its way.
+           where !IsInherited(name) || (server.Worker.IsSettled && !directory.IsEndingSessions())
+           let usedAtMs = Math.Max(directory.UsedAtMs(name), _registeredAtMs.GetValueOrDefault(name, _startedAtMs))
+           where Environment.TickCount64 - usedAtMs >= idleMs
+           orderby usedAtMs
+           select server,
+    ];
+
+    private bool IsInherited(string name) => !_registeredAtMs.ContainsKey(name);
+
+    /// <summary>Returns those in which no branch is open, and none can begin before <see cref="Reopen"/>.</summary>
+    private DatabaseServer[] Close(DatabaseServer[] servers)
+    {
+        _closed = [.. _closed, .. servers.Select(one => one.Definition.Name)];
+        Array.ForEach(servers, one => Registration.Revoke(parts.Self, one.Definition.Name));
+        HashSet<string> open = OpenTransaction.Databases();
+        return Array.FindAll(servers, one => !open.Contains(one.Definition.Name));
+    }
+
+    private async Task ForgetAsync(DatabaseServer[] batch, CancellationToken cancel)
+    {
+        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        late.CancelAfter(DatabaseLimits.Patience);
+        string[] names;
+        try
+        {
+            DatabaseServer[] closed = Close(batch);
+            bool[] areClean =
+                await Task.WhenAll(closed.Select(one => IsCleanAsync(one, late.Token))).ConfigureAwait(false);
+            if (!areClean.Contains(true))
+            {
+                return;
+            }
+
+            // After a restart, a commit record waits for each database that it names.
+            Func<string, bool> isNeeded = await log.FindNeededServersAsync(late.Token).ConfigureAwait(false);
+            names = [.. closed.Where((one, i) => areClean[i] && one.IsIdle && !isNeeded(one.Definition.Name))
+                .Select(one => one.Definition.Name)];
+            if (names.Length == 0)
+            {
+                return;
+            }
+
+            parts.Registry.Remove(names);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            cancel.ThrowIfCancellationRequested();
+            return; // the log store is down, which is reported
+        }
+
+        await Task.WhenAll(names.Select(async name =>
+        {
+            await databases.RemoveAsync(name, parts.Registry.Incarnation, CancellationToken.None).ConfigureAwait(false);
+            _registeredAtMs.TryRemove(name, out _);
+            DatabasesLog.TenantForgotten(parts.Logger, name);
+        })).ConfigureAwait(false);
+    }
+
+    /// <summary>True when a scan has shown no branch of this log, and no other database needs its decisions.</summary>
+    private async Task<bool> IsCleanAsync(DatabaseServer server, CancellationToken cancel)
+    {
+        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        late.CancelAfter(DatabaseLimits.ConnectTimeout);
+        string name = server.Definition.Name;
+        try
+        {
+            // MySQL lists the branches of its whole server. Those of running commits are gone a moment later.
+            string[] branches = await OwnBranchesAsync(server, late.Token).ConfigureAwait(false);
+            if (branches.Length > 0)
+            {
+                await Task.Delay(DatabaseLimits.OrdersGapMs, late.Token).ConfigureAwait(false);
+                if (branches.Intersect(await OwnBranchesAsync(server, late.Token).ConfigureAwait(false)).Any())
+                {
+                    server.Worker.LookSoon();
+                    return false;
+                }
+            }
+
+            await server.Database.AwaitStandbysAsync(late.Token).ConfigureAwait(false);
+            if (!IsOnlyDecidedByLog(name))
+            {
+                await new Dependents(databases, parts).RequireNoneAsync(server, null, late.Token).ConfigureAwait(false);
+            }
+
+            return true;
+        }
+        catch (Exception)
+        {
+            server.Worker.LookSoon(); // its worker reports what is wrong
+            return false;
+        }
+    }
+
+    private async Task<string[]> OwnBranchesAsync(DatabaseServer server, CancellationToken cancel) =>
+    [
+        .. (await server.Database.ScanAsync(cancel).ConfigureAwait(false))
+            .Where(one => one.IsHere && StoreBranches.EpochOf(one, parts.Self.Log) is not null)
+            .Select(one => one.NativeName),
+    ];
+}

@@ -1,0 +1,141 @@
+using System.Collections.Concurrent;
+using Ccr.Client.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>One of the program's callbacks that find a tenant's database.</summary>
+/// <param name="Kind">The kind of the databases that it finds.</param>
+/// <param name="FindAsync">Returns the connection string for a name, or null.</param>
+/// <param name="RecoverySource">Null where the connection string is all that recovery needs.</param>
+internal sealed record TenantFinder(
+    string Kind, Func<string, CancellationToken, Task<string?>> FindAsync, SourceMaker? RecoverySource);
+
+/// <summary>What a callback has answered, and when.</summary>
+internal sealed record Tenant(DatabaseDefinition Definition, TenantFinder Finder, long FoundAtMs);
+
+/// <summary>The tenants' databases that the program's callbacks have found, for all its managers (ADR 0032).</summary>
+internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, ILogger logger)
+{
+    /// <summary>Long enough for a takeover, and for the scans that look for a fenced owner's late branch.</summary>
+    private const int WatchedMs = 60_000;
+    private const int CallsAtOnce = 8;
+
+    private readonly ConcurrentDictionary<string, Tenant> _found = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<DatabaseDefinition, long> _watchedUntilMs = [];
+    private readonly ConcurrentDictionary<DatabaseRegistry, bool> _registries = [];
+    private readonly ConcurrentDictionary<string, ServerGate> _gates = new(StringComparer.Ordinal);
+
+    /// <summary>How long an answer is used, and how long an unused database stays registered.</summary>
+    public int KeptMs { get; set; } = 30_000;
+
+    /// <summary>When a transaction of this process last used a database; 0: never.</summary>
+    public Func<string, long> UsedAtMs { get; set; } = static _ => 0;
+
+    /// <summary>True while a replica that was taken over may still have open transactions.</summary>
+    public Func<bool> IsEndingSessions { get; set; } = static () => false;
+
+    /// <summary>Those that a manager of this process serves, has just served, or is about to.</summary>
+    public IEnumerable<DatabaseDefinition> InUse
+    {
+        get
+        {
+            foreach (KeyValuePair<DatabaseDefinition, long> watched in _watchedUntilMs)
+            {
+                _ = watched.Value < Environment.TickCount64 && _watchedUntilMs.TryRemove(watched);
+            }
+
+            return _registries.Keys.SelectMany(TenantsOf)
+                .Concat(_watchedUntilMs.ToArray().OrderByDescending(one => one.Value).Select(one => one.Key));
+        }
+    }
+
+    /// <summary>True once a callback has known the name, also if the tenant has left since.</summary>
+    public bool Has(string name) => _found.ContainsKey(name);
+
+    public SourceMaker? SourceOf(string name) => _found.GetValueOrDefault(name)?.Finder.RecoverySource;
+
+    /// <summary>All tenants on one server share it.</summary>
+    public ServerGate GateOf(string server) => _gates.GetOrAdd(server, static _ => new ServerGate());
+
+    /// <summary>A recent answer, or null.</summary>
+    public Tenant? Recent(string name) =>
+        _found.GetValueOrDefault(name) is { } known && Environment.TickCount64 - known.FoundAtMs < KeptMs
+            ? known
+            : null;
+
+    /// <summary>Null when no callback knows the name. It throws what a callback throws.</summary>
+    public async Task<Tenant?> FindAsync(string name, CancellationToken cancel)
+    {
+        if (Recent(name) is { } recent)
+        {
+            return recent;
+        }
+
+        foreach (TenantFinder finder in finders)
+        {
+            if (await CallAsync(finder, name, cancel).WaitAsync(cancel).ConfigureAwait(false) is [_, ..] text)
+            {
+                DatabaseDefinition found =
+                    new(name, finder.Kind, ConnectionUrl.ToConnectionString(text, finder.Kind), "", "");
+                return _found[name] = new Tenant(found, finder, Environment.TickCount64);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Finds the databases of a slot for recovery. False when a callback has failed.</summary>
+    public async Task<bool> RecallAsync(IEnumerable<string> names)
+    {
+        using CancellationTokenSource late = new(DatabaseLimits.Patience);
+        Tuple<string, Exception>? failure = null;
+        await Parallel.ForEachAsync(names, new ParallelOptions { MaxDegreeOfParallelism = CallsAtOnce }, RecallOneAsync)
+            .ConfigureAwait(false);
+        if (failure is var (name, cause))
+        {
+            DatabasesLog.TenantNotFound(
+                logger, name, cause is OperationCanceledException ? "It has not returned in time." : cause.Message);
+        }
+
+        return failure is null;
+
+        async ValueTask RecallOneAsync(string name, CancellationToken _)
+        {
+            try
+            {
+                if (await FindAsync(name, late.Token).ConfigureAwait(false) is { } tenant)
+                {
+                    Watch(tenant.Definition);
+                }
+            }
+            catch (Exception e)
+            {
+                Interlocked.CompareExchange(ref failure, new(name, e), null);
+            }
+        }
+    }
+
+    /// <summary>A manager has started with this list.</summary>
+    public void Hold(DatabaseRegistry registry) => _registries[registry] = true;
+
+    /// <summary>If that manager was fenced, this process may still prepare a branch in its databases.</summary>
+    public void Release(DatabaseRegistry registry)
+    {
+        TenantsOf(registry).ToList().ForEach(Watch);
+        _registries.TryRemove(registry, out _);
+    }
+
+    /// <summary>The callback may block, and must not work in the caller's transaction.</summary>
+    private static Task<string?> CallAsync(TenantFinder finder, string name, CancellationToken cancel)
+    {
+        using AsyncFlowControl? suppressed =
+            ExecutionContext.IsFlowSuppressed() ? null : ExecutionContext.SuppressFlow();
+        return Task.Run(() => finder.FindAsync(name, cancel), cancel);
+    }
+
+    private void Watch(DatabaseDefinition tenant) => _watchedUntilMs[tenant] = Environment.TickCount64 + WatchedMs;
+
+    private IEnumerable<DatabaseDefinition> TenantsOf(DatabaseRegistry registry) =>
+        registry.All.Where(one => one is { Connection.Length: > 0, OwnName: null } && Has(one.Name));
+}

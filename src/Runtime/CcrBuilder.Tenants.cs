@@ -1,0 +1,48 @@
+using System.Diagnostics.CodeAnalysis;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+using MySqlConnector;
+using Npgsql;
+
+namespace Ccr;
+
+/// <content>Databases that a callback finds when they are needed (ADR 0032).</content>
+public sealed partial class CcrBuilder
+{
+    /// <summary>Each callback, with a nameless database that says how to connect to those that it finds.</summary>
+    internal List<(TenantFinder Finder, NamedDatabase Template)> Tenants { get; } = [];
+
+    /// <summary>
+    /// Adds any number of PostgreSQL databases, such as one for each tenant. <see cref="CcrRuntime.Database"/> and
+    /// recovery call <paramref name="find"/> for a name that was not added. Ccr forgets those that are not in use.
+    /// </summary>
+    /// <param name="find">
+    /// Returns the connection string for a name, or null if there is no such database. All replicas must give the same
+    /// answer. It runs outside any transaction, also while Ccr starts, so it must not use Ccr's connections.
+    /// </param>
+    /// <param name="configure">Sets up each data source, as for <see cref="AddPostgreSql"/>.</param>
+    [DynamicDependency(ByName, typeof(NpgsqlFactory))]
+    [DynamicDependency(ByName, typeof(NpgsqlConnection))]
+    [DynamicDependency(ByName, typeof(NpgsqlBatch))]
+    [DynamicDependency(ByName, typeof(PostgresException))]
+    public CcrBuilder AddPostgreSqlTenants(
+        Func<string, CancellationToken, Task<string?>> find, Action<NpgsqlDataSourceBuilder>? configure = null) =>
+        AddTenants(find, PostgreSqlDatabase("", null, configure));
+
+    /// <summary>Adds any number of MariaDB databases; otherwise as <see cref="AddPostgreSqlTenants"/>.</summary>
+    [DynamicDependency(ByName, typeof(MySqlConnectorFactory))]
+    [DynamicDependency(ByName, typeof(MySqlConnection))]
+    [DynamicDependency(ByName, typeof(MySqlException))]
+    public CcrBuilder AddMariaDbTenants(Func<string, CancellationToken, Task<string?>> find) =>
+        AddTenants(find, new NamedDatabase("", UsualDriver.MySqlConnector, null));
+
+    /// <summary>Adds any number of MySQL databases; otherwise as <see cref="AddPostgreSqlTenants"/>.</summary>
+    public CcrBuilder AddMySqlTenants(Func<string, CancellationToken, Task<string?>> find) => AddMariaDbTenants(find);
+
+    private CcrBuilder AddTenants(Func<string, CancellationToken, Task<string?>> find, NamedDatabase template)
+    {
+        ArgumentNullException.ThrowIfNull(find);
+        Tenants.Add((new TenantFinder(template.Driver.Kind, find, template.RecoverySource), template));
+        return this;
+    }
+}

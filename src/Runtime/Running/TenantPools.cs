@@ -1,0 +1,128 @@
+using System.Collections.Concurrent;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr;
+
+/// <summary>
+/// The program's objects for its tenants' databases (ADR 0032). It closes the connections of unused tenants, because
+/// the drivers would keep them for minutes. It disposes of no object before the end: the program may still hold it.
+/// </summary>
+internal sealed class TenantPools : IAsyncDisposable
+{
+    /// <summary>The most recently used tenants keep their connections for longer than <see cref="IdleMs"/>.</summary>
+    private const int RecentMax = 32;
+    private const int IdleMs = 1_000;
+
+    private readonly ConcurrentDictionary<string, Entry> _all = new(StringComparer.Ordinal);
+    private readonly PeriodicTimer _timer = new(TimeSpan.FromMilliseconds(IdleMs / 2));
+    private readonly Lock _lock = new();
+    private readonly CcrSetup _setup;
+    private readonly XaDatabase[] _configured;
+    private ManagerHost? _manager;
+    private Task _closing = Task.CompletedTask;
+
+    public TenantPools(CcrSetup setup)
+    {
+        (_setup, _configured) = (setup, [.. setup.Databases.Values]);
+        Directory = new TenantDirectory([.. setup.Code.Tenants.Select(one => one.Finder)], setup.Logger)
+        {
+            UsedAtMs = name => _all.GetValueOrDefault(name)?.Database.Pool.UsedAtMs ?? 0,
+        };
+    }
+
+    public TenantDirectory Directory { get; }
+
+    /// <param name="manager">Null where a node's manager is used.</param>
+    public void Start(ManagerHost? manager)
+    {
+        lock (_lock)
+        {
+            _manager = manager;
+            _all.Values.ToList().ForEach(one => Attach(one.Database));
+        }
+
+        _closing = CloseUnusedAsync();
+    }
+
+    /// <summary>Null when no callback knows the name. It completes at once after a recent answer.</summary>
+    public async ValueTask<XaDatabase?> FindAsync(string name, CancellationToken cancellation)
+    {
+        if ((Directory.Recent(name) ?? await Directory.FindAsync(name, cancellation).ConfigureAwait(false))
+            is not { } tenant)
+        {
+            return null;
+        }
+
+        Entry entry = _all.GetValueOrDefault(name) is { } known && known.Definition == tenant.Definition
+            ? known
+            : Add(tenant);
+        Volatile.Write(ref entry.AskedAtMs, Environment.TickCount64);
+        return entry.Database;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _timer.Dispose();
+        await _closing.ConfigureAwait(false);
+        foreach (Entry entry in _all.Values)
+        {
+            entry.Database.Pool.Driver.CloseUnpooled();
+            await entry.Database.Source.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private Entry Add(Tenant tenant)
+    {
+        (string name, _, string connection, _, _) = tenant.Definition;
+        NamedDatabase template = _setup.Code.Tenants.Find(one => one.Finder == tenant.Finder).Template;
+        lock (_lock)
+        {
+            Entry? before = _all.GetValueOrDefault(name);
+            if (before?.Definition == tenant.Definition)
+            {
+                return before;
+            }
+
+            XaDatabase made = template.Driver.Make(
+                name, connection, databasesDecide: false,
+                DatabaseStore.Tagged(template.MakeSource, template.Driver, _setup.Recovery.SessionTag));
+            (made.IsTenant, made.Related) = (true, _configured);
+            Attach(made);
+            before?.Database.Pool.Driver.Clear();
+            return _all[name] = new Entry(tenant.Definition, made);
+        }
+    }
+
+    private void Attach(XaDatabase database) => (database.Host, database.SessionTag) =
+        (_manager, _manager is { MayBeAbsent: true } ? _setup.Recovery.SessionTag : null);
+
+    private async Task CloseUnusedAsync()
+    {
+        while (await _timer.WaitForNextTickAsync().ConfigureAwait(false))
+        {
+            long now = Environment.TickCount64;
+            IEnumerable<Entry> open = _all.Select(one => one.Value).Where(one => one.UsedAtMs >= one.ClosedAtMs);
+            foreach (Entry unused in open.OrderByDescending(one => one.UsedAtMs)
+                .Where((one, rank) => now - one.UsedAtMs >= (rank < RecentMax ? Directory.KeptMs : IdleMs)))
+            {
+                unused.ClosedAtMs = now;
+                unused.Database.Pool.Driver.Clear();
+                unused.Database.Pool.Driver.CloseUnpooled();
+            }
+        }
+    }
+
+    private sealed class Entry(DatabaseDefinition definition, XaDatabase database)
+    {
+        public long AskedAtMs = Environment.TickCount64;
+
+        public DatabaseDefinition Definition => definition;
+
+        public XaDatabase Database => database;
+
+        public long ClosedAtMs { get; set; }
+
+        public long UsedAtMs => Math.Max(Volatile.Read(ref AskedAtMs), database.Pool.UsedAtMs);
+    }
+}
