@@ -135,6 +135,20 @@ internal sealed class Upward : NodeBranch
         }
     }
 
+    /// <summary>
+    /// A commit record stays until this branch has confirmed it. So a superior that has ended without a live record has
+    /// not committed, and each later start would answer "unknown" (SEM-3).
+    /// </summary>
+    internal void SuperiorFinished(ManagerIdentity last)
+    {
+        if (IsToRecover && last.Node == Superior.Node && last.Log == Superior.Log && last.Epoch >= Superior.Epoch)
+        {
+            Note = "";
+            Apply(SubordinateEvent.RecoverUp);
+            Apply(SubordinateEvent.RecoverRcUnknown, apdu: RecoverRcOf(RecoveryState.Unknown));
+        }
+    }
+
     /// <summary>C-RECOVER-RI(commit) came on an association of the superior.</summary>
     internal void RecoverCommit(Association association)
     {

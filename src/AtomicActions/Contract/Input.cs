@@ -56,6 +56,9 @@ public sealed record LinkUp(
 /// <summary>The lane is to end one of its own associations as soon as that is idle, with the code Asked.</summary>
 internal sealed record ReleaseRequested(LinkId Link, long Association) : Input;
 
+/// <summary>A start of another node's log has ended without a live record (every lane is told; SEM-3).</summary>
+internal sealed record PeerFinished(ManagerIdentity Last) : Input;
+
 /// <summary>A connection ended: LOSS for every association on it (SEM-15).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LinkDown(LinkId Link, string Reason) : Input;

@@ -270,6 +270,9 @@ public sealed class Lane
             case RecoveryAsked asked:
                 Recovery.RetryNow(asked.Action, null);
                 break;
+            case PeerFinished finished:
+                Array.ForEach([.. Actions.All], coordinator => coordinator.Up?.SuperiorFinished(finished.Last));
+                break;
             case Admission admission:
                 Clients.Closed = admission.Why;
                 break;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Links;
 using Ccr.CcrManager.Sessions;
 using Ccr.Protocol;
@@ -113,6 +114,18 @@ internal sealed class ReplicaLinks : IDisposable
         if (announce.Wanted is { } node)
         {
             _store.AskForOwner(node);
+            if (_store.FinishedStartOf(node) is { } last)
+            {
+                link.Connection!.Send(new Announce([]) { Finished = last });
+                link.Connection.Flush();
+            }
+        }
+
+        if (announce.Finished is { } finished && IsReplica(finished) && IsReplica(link.Peer!)
+            && SlotNames.AreOfOneApplication(link.Peer!.Node, finished.Node))
+        {
+            _location.Lanes!.PostAll(new PeerFinished(finished));
+            _dialer.Answered(finished);
         }
 
         if (announce.Roster is { } roster)

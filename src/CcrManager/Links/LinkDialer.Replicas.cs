@@ -33,6 +33,18 @@ internal sealed partial class LinkDialer
         }
     }
 
+    /// <summary>Another replica has answered for a slot. It is wanted again if a lane still asks for it.</summary>
+    public void Answered(ManagerIdentity finished)
+    {
+        lock (_lock)
+        {
+            if (_targets.GetValueOrDefault(finished.Node) is { } target && target.Finished != finished)
+            {
+                (target.Finished, target.WantedUntil) = (finished, 0);
+            }
+        }
+    }
+
     /// <summary>A roster says where a slot's owner is: a link is opened, unless one is up.</summary>
     /// <param name="node">The slot.</param>
     /// <param name="address">Its owner's.</param>

@@ -36,6 +36,8 @@ internal sealed partial class LinkDialer : IAsyncDisposable
 
         public long WantedUntil { get; set; }
 
+        public ManagerIdentity? Finished { get; set; }
+
         public bool IsDialing { get; set; }
 
         public Task Dialing { get; set; } = Task.CompletedTask;

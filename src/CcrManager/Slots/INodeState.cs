@@ -54,6 +54,9 @@ internal interface ILogHome : INodeState
     {
     }
 
+    /// <inheritdoc cref="ISlotStore.FinishedStartOf"/>
+    ManagerIdentity? FinishedStartOf(NodeName node) => null;
+
     /// <summary>
     /// A branch shows that the log has had another owner. The manager is stopped at once. If the store knows of no
     /// other owner, it is an old copy (SEM-6).

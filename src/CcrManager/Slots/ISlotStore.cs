@@ -40,6 +40,9 @@ internal interface ISlotStore : IAsyncDisposable
     void AskForOwner(string node)
     {
     }
+
+    /// <summary>Of a slot that can get no owner, a start that has ended with nothing unfinished; or null.</summary>
+    ManagerIdentity? FinishedStartOf(string node) => null;
 }
 
 /// <param name="Name">The subject of its problems: "orders".</param>

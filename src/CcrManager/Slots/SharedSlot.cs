@@ -78,6 +78,8 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public void AskForOwner(NodeName node) => _store.AskForOwner(node.Value);
 
+    public ManagerIdentity? FinishedStartOf(NodeName node) => _store.FinishedStartOf(node.Value);
+
     public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Home = this };
 
     public void OnLost(Action<string> stop)

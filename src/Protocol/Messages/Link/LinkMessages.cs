@@ -102,6 +102,9 @@ public sealed record Announce(IReadOnlyList<Announcement> Nodes) : LinkMessage
     /// <summary>A slot of the receiver's application that the sender needs for recovery, and cannot reach.</summary>
     public NodeName? Wanted { get; init; }
 
+    /// <summary>A start of a wanted slot that has ended with nothing unfinished. The slot gets no owner.</summary>
+    public ManagerIdentity? Finished { get; init; }
+
     private protected override int Alternative => 9;
 
     private protected override void WriteFields(BerWriter writer)
@@ -109,12 +112,14 @@ public sealed record Announce(IReadOnlyList<Announcement> Nodes) : LinkMessage
         writer.WriteList(C0, Nodes);
         Roster?.Write(writer, C1);
         writer.WriteOptionalNode(C2, Wanted);
+        writer.WriteOptionalIdentity(C3, Finished);
     }
 
     internal static Announce Read(ref BerReader reader) => new(reader.ReadList(C0, Announcement.Read))
     {
         Roster = reader.NextIs(C1) ? Roster.Read(ref reader, C1) : null,
         Wanted = reader.ReadOptionalNode(C2),
+        Finished = reader.ReadOptionalIdentity(C3),
     };
 }
 

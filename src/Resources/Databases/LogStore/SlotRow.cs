@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
+using System.Buffers.Text;
 using System.Data.Common;
 using System.Globalization;
 using System.Security.Cryptography;
+using System.Text;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -77,6 +79,11 @@ internal sealed record SlotRow(
 
     public static long NewMark() =>
         (BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1;
+
+    /// <summary>A value of the state that is text. Empty if it is missing or damaged.</summary>
+    public string[] WordsOf(string name) => State.GetValueOrDefault(name) is { } value && Base64.IsValid(value)
+        ? Encoding.UTF8.GetString(Convert.FromBase64String(value)).Split(' ')
+        : [];
 
     /// <exception cref="InvalidDataException">Some are missing.</exception>
     public IEnumerable<byte[]> BatchesOf(List<(long Position, byte[] Batch)> read) =>

@@ -196,6 +196,11 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             }
 
             _state.TryRemove(ReplicaReport.StateName, out _); // a free slot has no owner to report on
+            if (isFree)
+            {
+                _state[FinishedSlots.StateName] = FinishedSlots.NoteOf(Log.Self);
+            }
+
             _store.Table.Release(
                 Node, Mark, isFree ? SlotRow.Free : SlotRow.Unfinished, _closing.Token,
                 isFree ? SlotRow.TextOf(_state.ToArray()) : null);

@@ -44,7 +44,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         Heartbeat = new SqlHeartbeat(databases, Table, Reports, time);
         _watch = new(this, databases, logger) { Reports = Reports, Sweep = new FreeSlotSweep(this).RunAsync };
         Heartbeat.Failover.Moved = _watch.ScanNow;
-        Retirement = new SlotRetirement(this, time);
+        (Retirement, Finished) = (new SlotRetirement(this, time), new FinishedSlots(time));
     }
 
     public StoreInfo Info { get; }
@@ -58,6 +58,8 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     public SqlHeartbeat Heartbeat { get; }
 
     public SlotRetirement Retirement { get; }
+
+    public FinishedSlots Finished { get; }
 
     /// <summary>Makes the directory of a manager's socket. The flag is true for the process's own slot.</summary>
     public Func<bool, SocketDirectory> DirectoryOf { get; init; } = static _ => SocketDirectory.Create();
@@ -162,10 +164,14 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         if (Heartbeat.Seen.Rows.FirstOrDefault(row => row.Node == node) is { Status: not SlotRow.Taken } idle)
         {
             _wanted[node] = idle;
+            Finished.Asked(node);
         }
     }
 
-    public bool IsWanted(SlotRow row) => _wanted.GetValueOrDefault(row.Node)?.Mark == row.Mark;
+    public ManagerIdentity? FinishedStartOf(string node) => Finished.Of(node);
+
+    public bool IsWanted(SlotRow row) =>
+        _wanted.GetValueOrDefault(row.Node)?.Mark == row.Mark && !Finished.Suffices(row);
 
     /// <summary>Claims pass over this free slot until it changes.</summary>
     public void KeepForPeers(SlotRow row) => _kept[row.Node] = row.Version;

@@ -41,6 +41,16 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
             return null; // the next heartbeat may prove that nothing was lost
         }
 
+        if (!isTrusted)
+        {
+            store.Finished.Read(row);
+            if (!IsOwn && row.Status == SlotRow.Free && store.Finished.Suffices(row)
+                && !_watch.HasBranches(row.Identity))
+            {
+                return null; // only a peer has asked for it, and is told the note
+            }
+        }
+
         if (IsOwn && row.Status == SlotRow.Free && HasPeers
             && (!isTrusted || (HasFencedOwner && row.Resources.Keys.Except(store.Databases.Places.Keys).Any())))
         {

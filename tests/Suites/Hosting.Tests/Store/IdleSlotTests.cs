@@ -26,7 +26,17 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
 
         Assert.Empty(store.Problems);
         store.AskForOwner(First);
-        await ReportedAsync(store, StoreProblemKind.SlotInOldCopy);
+        Assert.Equal(stopped.Log.Self, store.FinishedStartOf(First));
+        Assert.Empty(store.Abandoned);
+        store.Finished.Patience = TimeSpan.FromSeconds(2);
+        await Until.TrueAsync(
+            async () =>
+            {
+                store.AskForOwner(First); // this peer has a transaction of a later start
+                return await store.TryTakeAsync(First, false, Wait.Token()) is null
+                    && store.Problems.Any(one => one.Kind == StoreProblemKind.SlotInOldCopy);
+            },
+            "a peer that keeps asking is reported", 60_000);
         await AcceptAsync(orders);
         Assert.Equal(stopped.Log.Self.Log, (await TakeOverAsync(First, store)).Log.Self.Log);
     }
@@ -62,6 +72,10 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
         Assert.Equal(
             $"free {stopped.Log.Self.Log}", await orders.AskAsync("SELECT status || ' ' || log_id FROM ccr.slots"));
         Assert.Empty(store.Problems);
+        await Until.TrueAsync(() => store.Seen.Any(one => one.Status == SlotStatus.Free), "a heartbeat has seen it");
+        store.AskForOwner(First);
+        await ReportedAsync(store, StoreProblemKind.SlotInOldCopy);
+        Assert.Null(store.FinishedStartOf(First)); // the copy may lack its owner's last records
     }
 
     [Theory]

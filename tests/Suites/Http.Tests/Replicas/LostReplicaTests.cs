@@ -1,6 +1,8 @@
 using Ccr.Databases.Testing;
 using Ccr.Demo;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
@@ -87,6 +89,33 @@ public sealed class LostReplicaTests(World world, ITestOutputHelper output) : Re
         await StartServiceAsync(nginx.Ports[1]);
 
         await ExpectAsync(row, 0, 0);
+    }
+
+    /// <summary>No replica of the caller runs through the change, so its store may be an old copy.</summary>
+    [Fact]
+    public async Task A_service_rolls_back_without_a_free_slot_whose_store_has_changed()
+    {
+        (LoadBalancer nginx, int row) = await LoseBothAsync("before-force:log-commit");
+        await StopAsync(await StartCallerAsync(nginx.Address));
+        string slot = "SELECT concat_ws(' ', status, epoch) FROM ccr.slots WHERE node = 'shop-r1'";
+        string stopped = await AskAsync(Shop, slot);
+        Assert.Equal(("free", 1), (stopped.Split(' ')[0], await PreparedAsync(Depot)));
+        await AskAsync(
+            Shop,
+            "CREATE TABLE ccr.copy (LIKE ccr.log INCLUDING ALL); INSERT INTO ccr.copy TABLE ccr.log; "
+            + "DROP TABLE ccr.log; ALTER TABLE ccr.copy RENAME TO log");
+
+        WebApplication caller = await StartCallerAsync(nginx.Address);
+        WebApplication service = await StartServiceAsync(nginx.Ports[1]);
+
+        await ExpectAsync(row, 0, 0);
+        Assert.Equal(stopped, await AskAsync(Shop, slot));
+        foreach (HealthCheckService health in new[] { caller, service }
+            .Select(one => one.Services.GetRequiredService<HealthCheckService>()))
+        {
+            await Until.TrueAsync(
+                async () => (await health.CheckHealthAsync()).Status == HealthStatus.Healthy, "it is Healthy", 90_000);
+        }
     }
 
     /// <summary>It would confirm the commit of a branch that it has never seen.</summary>

@@ -1,0 +1,52 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Text;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// Answers the peers of slots that this process must not run, because the store may be a copy (ADR 0030). An owner that
+/// frees a slot notes its epoch there. No later start can commit a transaction of that epoch or an earlier one. So the
+/// note is true in every copy of the store.
+/// </summary>
+internal sealed class FinishedSlots(TimeProvider time)
+{
+    public const string StateName = "finished";
+
+    private readonly ConcurrentDictionary<string, (string Version, ManagerIdentity Last)> _notes = [];
+    private readonly ConcurrentDictionary<string, (long First, long Last)> _asked = [];
+
+    /// <summary>A peer that keeps asking for so long needs more than the note.</summary>
+    public TimeSpan Patience { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The value for the slot's state. Its first word is its version.</summary>
+    public static string NoteOf(ManagerIdentity owner) => Convert.ToBase64String(
+        Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"1 {owner.Log} {owner.Epoch}")));
+
+    /// <summary>Takes the note from a row that is not trusted.</summary>
+    public void Read(SlotRow row)
+    {
+        if (row.WordsOf(StateName) is ["1", string log, string epoch, ..] && log == row.Log.ToString()
+            && uint.TryParse(epoch, CultureInfo.InvariantCulture, out uint number))
+        {
+            _notes[row.Node] = (row.Version, row.Identity with { Epoch = number });
+        }
+    }
+
+    public ManagerIdentity? Of(string node) => _notes.GetValueOrDefault(node).Last;
+
+    /// <summary>A peer asks once a second.</summary>
+    public void Asked(string node)
+    {
+        long now = time.GetTimestamp();
+        _asked.AddOrUpdate(node, (now, now), (_, before) => (IsRecent(before.Last) ? before.First : now, now));
+    }
+
+    /// <summary>True when the slot has a note, and no peer keeps asking after it was told.</summary>
+    public bool Suffices(SlotRow row) => _notes.GetValueOrDefault(row.Node).Version == row.Version
+        && !(_asked.TryGetValue(row.Node, out (long First, long Last) asked) && IsRecent(asked.Last)
+            && time.GetElapsedTime(asked.First, asked.Last) >= Patience);
+
+    private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp) < Patience;
+}
