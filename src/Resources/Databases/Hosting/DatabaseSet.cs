@@ -18,8 +18,11 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
 
     public LogGuard Guard { get; init; } = new(null);
 
-    /// <summary>The log is that of a lost node, and the connection strings are this node's (ADR 0027).</summary>
-    public bool IsOfOtherNode { get; init; }
+    /// <summary>Null where no manager runs.</summary>
+    public IDatabaseSlot? Slot { get; init; }
+
+    /// <inheritdoc cref="IDatabaseSlot.IsOfOtherNode"/>
+    public bool IsOfOtherNode => Slot is { IsOfOtherNode: true };
 
     /// <summary>It is held while a database is added, replaced or removed.</summary>
     public SemaphoreSlim Changing { get; } = new(1);
@@ -82,6 +85,7 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
 
         Admit(definition.Name, identity);
         DatabaseServer server = new(definition, database, parts, socket, incarnation);
+        server.Worker.Slot = Slot;
         server.Worker.Deciders = new Deciders(this);
         server.Worker.Admit = found => Admit(definition.Name, found);
         server.Worker.Inspect = (shown, cancel) => Guard.InspectAsync(definition.Name, shown, cancel);

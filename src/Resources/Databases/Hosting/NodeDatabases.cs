@@ -95,7 +95,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         _databases = new DatabaseSet(parts, drivers, socket)
         {
             Guard = slot.GuardOf(parts, drivers, surroundings),
-            IsOfOtherNode = slot.IsOfOtherNode,
+            Slot = slot,
         };
         options.Tenants?.Hold(registry);
         _databases.Tenants = options.Tenants is { } tenants && surroundings is { IsAdopted: false, Log: { } log }

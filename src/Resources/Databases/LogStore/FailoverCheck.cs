@@ -10,7 +10,8 @@ namespace Ccr.Resources.Databases;
 internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports reports)
 {
     private volatile Look? _last;
-    private long? _timeline;
+    private volatile LosslessFailover? _lossless;
+    private long _timeline;
     private bool _wasInterrupted;
 
     /// <summary>The operator has declared that a promoted server has all confirmed writes.</summary>
@@ -19,11 +20,17 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
     /// <summary>Called when the origin has changed. The identities of the databases may have changed too.</summary>
     public Action? Moved { get; set; }
 
+    /// <summary>The server's timeline at the last heartbeat. It is 0 where that is not known.</summary>
+    public long Timeline => Volatile.Read(ref _timeline);
+
+    /// <summary>The last change of the timeline, if it has lost nothing. It is set before the timeline.</summary>
+    public LosslessFailover? Lossless => _lossless;
+
     /// <summary>True until a heartbeat has looked at a change to this origin.</summary>
     public bool IsPending(string origin) => _last is { } last && !Fingerprint.AreSame(last.Origin, origin);
 
     /// <summary>The store has lost something.</summary>
-    public void Forget() => _last = null;
+    public void Forget() => (_last, _lossless) = (null, null);
 
     /// <summary>The heartbeat's session has ended.</summary>
     public void Interrupted() => _wasInterrupted = true;
@@ -38,23 +45,26 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         _wasInterrupted = false;
         if (_last is { } last && !Fingerprint.AreSame(last.Origin, origin))
         {
+            long timeline = own.Length == 0 ? 0 : sql.TimelineOf(query => Ask(query, cancel));
             if (last.Own.Any(old => own.Any(now => HasLastBeat(old, now))))
             {
                 string? proof = ProofOf(last, origin, wasInterrupted, cancel);
+                bool isNew = proof is not null && Timeline > 0 && timeline > Timeline;
+                _lossless = isNew ? new LosslessFailover(Timeline, timeline) : _lossless;
                 foreach (SlotRow row in rows.Where(row => proof is not null && IsOf(row, last.Origin)))
                 {
-                    table.SetOrigin(row, origin, cancel);
+                    table.SetOrigin(row, origin, isNew ? _lossless : null, cancel);
                 }
 
                 reports.FailedOver(proof);
             }
 
-            _timeline = null;
+            Volatile.Write(ref _timeline, timeline);
             Moved?.Invoke();
         }
-        else if (own.Length > 0)
+        else if (own.Length > 0 && _last is not { Own: [_, ..] })
         {
-            _timeline ??= sql.TimelineOf(query => Ask(query, cancel));
+            Volatile.Write(ref _timeline, sql.TimelineOf(query => Ask(query, cancel)));
         }
 
         _last = new Look(origin, table.Server.IsSynchronous, own);
@@ -73,7 +83,7 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         : table.ReadOrigin(isHeartbeat: true, cancel) != origin ? null // the two connections lead to two servers
         : !wasInterrupted && table.IsDirect && Fingerprint.HaveOneMachine(last.Origin, origin)
             ? "It is the same server, and only its tables were rebuilt"
-        : _timeline is > 0 and long timeline && sql.FollowsShutdown(timeline, query => Ask(query, cancel))
+        : Timeline > 0 && sql.FollowsShutdown(Timeline, query => Ask(query, cancel))
             ? "The standby had replayed the clean shutdown of the old primary"
         : null;
 
@@ -82,7 +92,7 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
     {
         try
         {
-            return table.Ask(query, cancel);
+            return table.Ask(query, isHeartbeat: true, cancel);
         }
         catch (IOException e) when (e.InnerException is DbException { IsTransient: false })
         {

@@ -24,9 +24,9 @@ internal static class PostgreSqlSwitchover
         FROM pg_catalog.pg_last_wal_replay_lsn() lsn, pg_catalog.pg_walfile_name_offset(lsn)
         """;
 
-    /// <summary>0 where the user may not read the WAL.</summary>
-    public static long TimelineOf(Func<string, string> ask) => ask(MayRead) == "true"
-        && long.TryParse(ask(Timeline), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long number)
+    /// <summary>0 where the server rejects the WAL functions.</summary>
+    public static long TimelineOf(Func<string, string> ask) =>
+        long.TryParse(ask(Timeline), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long number)
             ? number
             : 0;
 

@@ -100,9 +100,9 @@ internal sealed class SlotTable(
         $"status = '{SlotRow.Free}', epoch = {seen.Epoch + 1}, mark = {mark}",
         $"{Is(seen.Node, seen.Mark)} AND beat = {seen.Beat} AND position = {seen.Position}", cancel);
 
-    /// <summary>The text that a query returns, by the heartbeat's connection.</summary>
-    public string Ask(string query, CancellationToken cancel) =>
-        _heartbeat.Run(query, row => row.Text(0), cancel).FirstOrDefault("");
+    /// <summary>The text that a query returns.</summary>
+    public string Ask(string query, bool isHeartbeat, CancellationToken cancel) =>
+        (isHeartbeat ? _heartbeat : _writer).Run(query, row => row.Text(0), cancel).FirstOrDefault("");
 
     /// <summary>Keeps everybody from recovering a slot. False when the row has another mark.</summary>
     public bool TryDistrust(string node, long mark, string why, CancellationToken cancel) =>
@@ -113,8 +113,13 @@ internal sealed class SlotTable(
         $"origin = '{SlotRow.OldCopy}'", $"application = '{application}' AND format = {SlotRow.CurrentFormat}", cancel);
 
     /// <summary>Replaces the origin of a slot, unless its mark or its origin has changed.</summary>
-    public void SetOrigin(SlotRow row, string origin, CancellationToken cancel) =>
-        Update($"origin = '{origin}'", $"{Is(row.Node, row.Mark)} AND origin = '{row.Origin}'", cancel);
+    public void SetOrigin(SlotRow row, string origin, LosslessFailover? failover, CancellationToken cancel)
+    {
+        // Of two values with one name, the first counts.
+        string state = failover is null ? ""
+            : $", state = concat('{SlotRow.TextOf([new(LosslessFailover.StateName, failover.Value)])} ', state)";
+        Update($"origin = '{origin}'{state}", $"{Is(row.Node, row.Mark)} AND origin = '{row.Origin}'", cancel);
+    }
 
     /// <summary>Closes the connections. The next statement opens one again.</summary>
     public void Dispose()

@@ -45,6 +45,11 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     /// <summary>Nothing was left in the databases that this program lacks.</summary>
     public bool WasFree { get; init; }
 
+    public bool IsFirstLook { get; init; }
+
+    /// <summary>A failover from before this process took the slot.</summary>
+    public LosslessFailover? Inherited { get; init; }
+
     public bool IsOfOtherProgram => Found is not null;
 
     public override bool LacksDatabases => Found?.Count < _taken.Resources.Count;
@@ -156,6 +161,19 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     }
 
     public bool TakesOrders => true;
+
+    public (long Timeline, bool MayChange) FollowFailovers(DatabaseRegistry registry, string database, long timeline)
+    {
+        if (!_store.Databases.IsOnServerOfStore(registry, database))
+        {
+            return (timeline, false);
+        }
+
+        (long seen, LosslessFailover? own) = (_store.Heartbeat.Failover.Timeline, _store.Heartbeat.Failover.Lossless);
+        timeline = Inherited?.Covers(timeline) == true ? Inherited.To : timeline;
+        timeline = own?.Covers(timeline) == true ? own.To : timeline;
+        return (timeline, seen == timeline);
+    }
 
     public DatabaseRegistry OpenRegistry(DatabasesOptions options) => Found is null
         ? DatabaseRegistry.Open(this, options, listed => _listed = listed)

@@ -123,6 +123,8 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         {
             Found = _found,
             WasFree = row.Status == SlotRow.Free,
+            IsFirstLook = row.Status != SlotRow.Unfinished,
+            Inherited = LosslessFailover.Of(row, ReadTimeline),
         };
         store.Heartbeat.Add(slot);
         return slot;
@@ -139,6 +141,18 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
     {
         _taken = Next(kept, origin);
         return store.Heartbeat.HasPendingOldCopyMark ? null : TryTake(IsOwn, cancel);
+    }
+
+    private long ReadTimeline()
+    {
+        try
+        {
+            return store.Databases.StoreSql.TimelineOf(query => store.Table.Ask(query, isHeartbeat: false, cancel));
+        }
+        catch (IOException)
+        {
+            return 0; // some cloud databases reject the WAL functions
+        }
     }
 
     private SqlSlot? Keep()

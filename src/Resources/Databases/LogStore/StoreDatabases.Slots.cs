@@ -26,6 +26,12 @@ internal sealed partial class StoreDatabases
         where own is not null
         select (listed.Key, own)).ToDictionary();
 
+    /// <summary>Servers from one image share the system identifier. Those behind a pooler share an address.</summary>
+    public bool IsOnServerOfStore(DatabaseRegistry registry, string name) =>
+        registry.IdentityOf(name)?.Split('/')[0] is { } system
+        && system == registry.IdentityOf(StoreName)?.Split('/')[0]
+        && registry.All.Any(one => one.Name == name && AddressOf(one, neighbor: "") == AddressOf(_store, neighbor: ""));
+
     /// <summary>A server lists the branches of all its databases, also of those that this program lacks.</summary>
     public async Task<SlotScan> ScanAsync(SlotRow slot, CancellationToken cancel)
     {

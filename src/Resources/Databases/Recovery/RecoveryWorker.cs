@@ -260,6 +260,11 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
         foreach ((PendingOrder order, ManualResolution? byHand) in part)
         {
             TransactionFate fate = OrderEnding.DependsOnFate(order, byHand) ? fates[next++] : TransactionFate.Unknown;
+            if (fate == TransactionFate.Doubtful && order.Commits)
+            {
+                fate = await ResolveDoubtAsync(order, stop).ConfigureAwait(false);
+            }
+
             Ending? found = database is GoneDatabase
                 ? GoneDatabase.EndingOf(order)
                 : OrderEnding.OfAbsent(order, database.Product, byHand, fate);

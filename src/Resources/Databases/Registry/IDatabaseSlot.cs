@@ -14,6 +14,14 @@ internal interface IDatabaseSlot
     /// <summary>The log is that of a program with other databases. This one leaves their list as it is.</summary>
     bool IsOfOtherProgram => false;
 
+    /// <summary>The slot was just taken from its owner. The store reports a missing database afterwards.</summary>
+    bool IsFirstLook => false;
+
+    /// <summary>Follows a database's timeline through the failovers that are known to have lost nothing.</summary>
+    /// <returns>The last such timeline, and whether the store has yet to notice a failover from that one.</returns>
+    (long Timeline, bool MayChange) FollowFailovers(DatabaseRegistry registry, string database, long timeline) =>
+        (timeline, false);
+
     /// <summary>Directories are implemented in a project that knows no databases, so they are adapted here.</summary>
     static IDatabaseSlot Of(ManagerSurroundings manager) => manager.Home as IDatabaseSlot ?? new InDirectory(manager);
 

@@ -26,6 +26,7 @@ public sealed class ChangedDatabaseTests(Servers servers, ITestOutputHelper outp
 
         await RecoveredAsync(orders, stock);
         await AssertEndedAsync(1, isDecided, orders, stock);
+        Assert.DoesNotContain("audit", await HealthAsync(other));
         await FreeAsync(orders);
         await BecomesAsync(other, HealthStatus.Healthy);
     }

@@ -17,12 +17,16 @@ public sealed class SwitchoverTests(Servers servers, ITestOutputHelper output) :
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
         Db logs = await DatabaseAsync("logs", cluster: primary);
-        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        Db stock = await DatabaseAsync("stock");
+
+        // Its branch is committed before the failover, and recovery finds its transaction ID on another timeline.
+        Db orders = await DatabaseAsync("orders", cluster: primary) with { Gate = logs.Gate };
         await using PostgreSqlStandby standby = await PostgreSqlStandby.StartAsync(primary, isSynchronous: false);
         string[] settings = [.. SettingsOf(logs, orders, stock), InLog, $"Ccr:FailoversLoseNothing={isDeclared}"];
         await using Worker killed = await StartProcessAsync(settings);
         IHost survivor = await StartReplicaAsync(settings);
         await HoldSecondPhaseAsync(killed, orders, stock);
+        await Until.TrueAsync(() => orders.HasAsync(1), "orders has committed", 60_000);
         await BeatsAsync(logs);
 
         // The gate keeps the survivor from a heartbeat that the standby would lack.
@@ -48,6 +52,9 @@ public sealed class SwitchoverTests(Servers servers, ITestOutputHelper output) :
 
         await TimedAsync("The locks are free", RecoveredAsync(orders, stock));
         await AssertEndedAsync(1, isThere: true, orders, stock);
+        await Until.TrueAsync(
+            async () => await logs.AskAsync("SELECT status FROM ccr.slots WHERE node = 'shop-r1'") == "free",
+            "the slot is free, so it has no damage", 60_000);
         await BecomesAsync(survivor, HealthStatus.Healthy);
         await survivor.StopAsync();
     }
