@@ -141,21 +141,10 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             _sweeping = Task.WhenAll(_sweeping, orders.RunAsync(_stopping.Token));
         }
 
-        if (surroundings.IsAdopted)
+        // An adopted log's databases are those of its own process, whose configuration is not here.
+        if (!surroundings.IsAdopted)
         {
-            return; // its databases are those of its own process, whose configuration is not here
-        }
-
-        DatabaseDefinition[] changed = [.. configured.Where(c => !registry.All.Contains(c))];
-        HasReplacements = changed.Length > 0;
-        string[] takenOut =
-            [.. registry.Configured.Where(name => !options.Databases.ContainsKey(name) && !options.IsTenant(name))];
-        registry.AreConfigured([.. options.Databases.Keys, .. takenOut]);
-        if (changed.Length + takenOut.Length > 0)
-        {
-            _configuring = Task.Run(
-                () => Task.WhenAll(changed.Select(ReplaceAsync).Concat(takenOut.Select(TakeOutAsync))),
-                CancellationToken.None);
+            ApplyConfiguration(registry, configured);
         }
     }
 
@@ -231,6 +220,21 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         await Task.WhenAny(
             Task.WhenAll(registered), Task.Delay(DatabaseLimits.Patience, _around!.Time, cancellation))
             .ConfigureAwait(false);
+    }
+
+    private void ApplyConfiguration(DatabaseRegistry registry, DatabaseDefinition[] configured)
+    {
+        DatabaseDefinition[] changed = [.. configured.Where(c => !registry.All.Contains(c))];
+        HasReplacements = changed.Length > 0;
+        string[] takenOut =
+            [.. registry.Configured.Where(name => !options.Databases.ContainsKey(name) && !options.IsTenant(name))];
+        registry.AreConfigured([.. options.Databases.Keys, .. takenOut]);
+        if (changed.Length + takenOut.Length > 0)
+        {
+            _configuring = Task.Run(
+                () => Task.WhenAll(changed.Select(ReplaceAsync).Concat(takenOut.Select(TakeOutAsync))),
+                CancellationToken.None);
+        }
     }
 
     /// <summary>The configuration names another database under a known name: as soon as the old one is clean.</summary>

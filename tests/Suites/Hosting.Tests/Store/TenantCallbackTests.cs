@@ -129,7 +129,7 @@ public sealed class TenantCallbackTests(Servers servers, ITestOutputHelper outpu
                 int row = Interlocked.Increment(ref rows);
                 await SellAsync(ccr, false, row, [orders, tenant]);
                 await AssertEndedAsync(row, isThere: true, tenant);
-                await Task.Delay(row * 37 % 250); // some begin during each step of forgetting
+                await Until.PassedAsync(TimeSpan.FromMilliseconds(row * 37 % 250)); // to meet each step of forgetting
                 Assert.DoesNotContain($"database {tenant.Name} does not", await HealthAsync(host));
                 return Seen.Values(TenantForgotten, "Name").Count(name => name == tenant.Name) >= 5;
             },
