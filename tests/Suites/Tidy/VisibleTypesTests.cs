@@ -35,6 +35,9 @@ public sealed partial class VisibleTypesTests
         "CcrManagerServiceCollectionExtensions", "CcrManagerOptions", "EmbeddedCcrManager", "EmbeddedCcrManagerOptions",
         "DatabasesServiceCollectionExtensions", "DatabasesOptions", "DatabaseOptions",
 
+        // Brokers and message libraries
+        "CcrWolverineExtensions", "CcrCapExtensions",
+
         // Clusters
         "CcrClusterExtensions", "ClusterOptions",
 

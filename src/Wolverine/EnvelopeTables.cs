@@ -1,0 +1,115 @@
+using System.Data.Common;
+using Microsoft.Extensions.DependencyInjection;
+using Wolverine;
+using Wolverine.RDBMS;
+using Wolverine.Runtime;
+using static Wolverine.RDBMS.DatabaseConstants;
+
+namespace Ccr.Messaging;
+
+/// <summary>Wolverine's inbox and outbox tables, written in the current Ccr transaction.</summary>
+internal sealed class EnvelopeTables(MessageBus bus, string database)
+{
+    public CcrRuntime Ccr { get; } = bus.Runtime.Services.GetRequiredService<CcrRuntime>();
+
+    private IMessageDatabase Store => bus.Storage as IMessageDatabase ?? throw new InvalidOperationException(
+        $"UseCcrTransactions needs Wolverine's message store in the database {database} alone, but it is a "
+        + $"{bus.Storage.GetType().Name}.");
+
+    public Task AddIncomingAsync(Envelope envelope) =>
+        ExecuteAsync(DatabasePersistence.BuildIncomingStorageCommand([envelope], Store));
+
+    public async Task AddOutgoingAsync(Envelope envelope)
+    {
+        await ExecuteAsync(DatabasePersistence.BuildOutgoingStorageCommand(envelope, envelope.OwnerId, Store))
+            .ConfigureAwait(false);
+        envelope.WasPersistedInOutbox = true;
+    }
+
+    /// <summary>
+    /// Returns false for a message that was handled. Wolverine's own statement has no such condition, but its recovery
+    /// can read a row while the transaction that marks it is prepared. This one waits for that transaction.
+    /// </summary>
+    public async Task<bool> TryMarkHandledAsync(Envelope envelope, CancellationToken cancellation)
+    {
+        DurabilitySettings settings = bus.Runtime.Options.Durability;
+        Envelope handled = Envelope.ForPersistedHandled(envelope, DateTimeOffset.UtcNow, settings);
+        string table = Store.TableNameFor(IncomingTable), row = $"{Id} = @id"
+            + (settings.MessageIdentity == MessageIdentity.IdOnly ? "" : $" AND {ReceivedAt} = @uri");
+        (string, object)[] values =
+            [("id", envelope.Id), ("uri", envelope.Destination!.ToString()), ("keep", handled.KeepUntil!)];
+        string mark = $"UPDATE {table} SET {Status} = '{EnvelopeStatus.Handled}', {KeepUntil} = @keep "
+            + $"WHERE {row} AND {Status} <> '{EnvelopeStatus.Handled}'";
+        if (await RunAsync(mark, values, one => one.ExecuteNonQueryAsync(cancellation)).ConfigureAwait(false) > 0)
+        {
+            return true;
+        }
+
+        if (await RunAsync($"SELECT 1 FROM {table} WHERE {row}", values, one => one.ExecuteScalarAsync(cancellation))
+            .ConfigureAwait(false) is not null)
+        {
+            return false;
+        }
+
+        try
+        {
+            await AddIncomingAsync(handled).ConfigureAwait(false); // the listener has no durable inbox
+            return true;
+        }
+        catch (DbException e) when (e.SqlState is "23505" or "23000")
+        {
+            throw new ConcurrentDuplicateException(envelope.Id, e);
+        }
+    }
+
+    /// <summary>Leaves to Wolverine's recovery those of these messages that were committed.</summary>
+    public async Task DisownAsync(IReadOnlyList<Envelope> envelopes, CancellationToken cancellation)
+    {
+        foreach (Envelope envelope in envelopes)
+        {
+            string table = Store.TableNameFor(envelope.WasPersistedInOutbox ? OutgoingTable : IncomingTable);
+            await RunAsync(
+                $"UPDATE {table} SET {OwnerId} = 0 WHERE {Id} = @id", [("id", envelope.Id)],
+                one => one.ExecuteNonQueryAsync(cancellation)).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Wolverine builds a command of the driver, which accepts no managed connection.</summary>
+    private async Task ExecuteAsync(DbCommand built)
+    {
+        await using (built.ConfigureAwait(false))
+        {
+            DbParameter[] parameters = [.. built.Parameters.Cast<DbParameter>()];
+            built.Parameters.Clear();
+            await RunAsync(built.CommandText, [], one =>
+            {
+                one.Parameters.AddRange(parameters);
+                return one.ExecuteNonQueryAsync();
+            }).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<T> RunAsync<T>(string sql, (string Name, object Value)[] values, Func<DbCommand, Task<T>> run)
+    {
+        DbCommand command = (await Ccr.OpenAsync(database).ConfigureAwait(false)).CreateCommand();
+        await using (command.ConfigureAwait(false))
+        {
+            command.CommandText = sql;
+            foreach ((string name, object value) in values)
+            {
+                DbParameter parameter = command.CreateParameter();
+                (parameter.ParameterName, parameter.Value) = (name, value);
+                command.Parameters.Add(parameter);
+            }
+
+            return await run(command).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>RunAsync retries it, and the next attempt finds the row.</summary>
+    private sealed class ConcurrentDuplicateException(Guid id, DbException inner)
+        : DbException($"Another transaction has just handled the message {id}.", inner)
+    {
+        public override bool IsTransient => true;
+    }
+}
