@@ -46,6 +46,7 @@ internal sealed class BatchLog : IAtomicActionLog
     private const int LiveOctetsMax = 4 << 20, BatchOctetsMax = 1 << 20;
     private const int BatchesPerSnapshot = 512;
     private const int RecordFormat = 2;
+    private const int WriteWaitMs = 1_000;
 
     private readonly Lock _lock = new();
     private readonly IBatchStore _store;
@@ -87,6 +88,26 @@ internal sealed class BatchLog : IAtomicActionLog
     public (long Bytes, long Limit) LiveSize => (_live.Octets, LiveOctetsMax);
 
     public bool HasUnfinished => _live.HasTransactions;
+
+    /// <summary>The records of transactions. Null while a write is stuck, or a commit record is not stored.</summary>
+    public LogContent[]? StoredTransactions()
+    {
+        if (!_lock.TryEnter(WriteWaitMs))
+        {
+            return null;
+        }
+
+        try
+        {
+            return _commits.Count > 0 || _isOver
+                ? null
+                : [.. _live.Snapshot().Where(one => one is not OutcomeHorizon)];
+        }
+        finally
+        {
+            _lock.Exit();
+        }
+    }
 
     public void Append(LogContent content)
     {

@@ -27,7 +27,7 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
     public bool TryRetire(SlotRow row, bool isTrusted, SlotScan scan, CancellationToken cancel)
     {
         if (scan.HasBranches || LiveRecordsOf(row, cancel) is not { } live
-            || !live.All(one => ConcernsOnlyDatabases(one, row)))
+            || !live.All(one => ConcernsOnlyDatabases(one, row.Resources)))
         {
             return false;
         }
@@ -62,9 +62,9 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
     public bool HasNoRecords(SlotRow row, CancellationToken cancel) => LiveRecordsOf(row, cancel) is [];
 
     /// <summary>The record that forgets a commit is not flushed, so the last commit usually seems unfinished.</summary>
-    private static bool ConcernsOnlyDatabases(LogContent record, SlotRow row) =>
+    public static bool ConcernsOnlyDatabases(LogContent record, IReadOnlyDictionary<string, string> databases) =>
         record is LogCommit { Superior: null, Subordinates.Count: 0 } commit
-            && commit.Servers.All(one => row.Resources.ContainsKey(one.Server));
+            && commit.Servers.All(one => databases.ContainsKey(one.Server));
 
     /// <summary>Null for a log that is damaged, or has changed since the row was read.</summary>
     private LogContent[]? LiveRecordsOf(SlotRow row, CancellationToken cancel)

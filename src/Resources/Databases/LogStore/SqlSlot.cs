@@ -265,13 +265,17 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         return write.Snapshot is null ? BatchFate.NeedsSnapshot : null;
     }
 
+    /// <summary>The log learns of a transaction's end a moment after its caller, who may empty the store.</summary>
+    private bool HasOnlyCommitsOfDatabases() => !Log.HasUnfinished || Log.StoredTransactions()
+        ?.All(one => SlotRetirement.ConcernsOnlyDatabases(one, _store.Databases.Places)) == true;
+
     private void LoseTo(SlotRow? row)
     {
         if (!IsLost && (row is null || row.Epoch <= _taken.Epoch))
         {
             // Tests empty or recreate their database. A scan still reports any branch of a log that is gone.
             bool isGone = row?.Log != _taken.Log;
-            _store.Heartbeat.SawOldCopy(isGone && !Log.HasUnfinished && _store.Heartbeat.HasSeenNoOrphan
+            _store.Heartbeat.SawOldCopy(isGone && _store.Heartbeat.HasSeenNoOrphan && HasOnlyCommitsOfDatabases()
                 ? null
                 : $"it does not know that this process had taken the slot {Node}");
             Lose(SlotLossKind.Vanished);

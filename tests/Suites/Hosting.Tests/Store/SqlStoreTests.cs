@@ -1,5 +1,7 @@
 using System.Globalization;
 using Ccr.CcrManager;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Npgsql;
@@ -31,6 +33,26 @@ public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : S
                 && await orders.AskAsync($"SELECT origin FROM {Slots(orders)}") != "old copy",
             "the owner has written its log again");
         Assert.Equal([1ul, 2ul], (await SuspectAsync(orders, owner)).Recovered);
+    }
+
+    /// <summary>A scan would report a database's prepared branch, but not that of another Server.</summary>
+    [Theory]
+    [InlineData("orders", false)]
+    [InlineData("files", true)]
+    public async Task A_store_may_be_emptied_before_a_commit_of_databases_is_forgotten(string server, bool isReported)
+    {
+        Db orders = await DatabaseAsync("orders");
+        SqlSlotStore store = StoreIn(orders);
+        Owner owner = await ClaimAsync(store);
+        BranchId branch = new(AeTitle.Of(owner.Log.Self.Node), Suffix.OfCounter(1, 1));
+        owner.Log.Append(new LogCommit(owner.Action(1), null, null, [], [new ServerBranch(server, branch)]));
+        owner.Log.Force();
+        await Until.TrueAsync(() => store.Heartbeat.HasSeenNoOrphan, "a heartbeat has ended");
+
+        await orders.AskAsync($"DELETE FROM {Slots(orders)}");
+
+        await Until.TrueAsync(() => ((SqlSlot)owner.Slot).IsLost, "the slot is lost");
+        Assert.Equal(isReported, store.Problems.Any(one => one.Kind == StoreProblemKind.OldCopy));
     }
 
     [Theory]
