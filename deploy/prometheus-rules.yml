@@ -272,6 +272,31 @@ groups:
           runbook: TROUBLESHOOTING.md#manager-failed
           runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#manager-failed{{ end }}"
 
+      - alert: CcrOutboxBacklog
+        expr: ccr:problems{ccr_kind="outbox-backlog"} > 0
+        labels: { severity: "{{ $labels.ccr_severity }}" }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: The outbox has messages that are not being sent."
+          runbook: TROUBLESHOOTING.md#outbox-backlog
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#outbox-backlog{{ end }}"
+
+      - alert: CcrDeadLetters
+        expr: ccr:problems{ccr_kind="dead-letters"} > 0
+        labels: { severity: "{{ $labels.ccr_severity }}" }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: The outbox has dead letters."
+          runbook: TROUBLESHOOTING.md#dead-letters
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#dead-letters{{ end }}"
+
+      - alert: CcrMessagesHeld
+        expr: ccr:problems{ccr_kind="messages-held"} > 0
+        for: 1m
+        labels: { severity: "{{ $labels.ccr_severity }}" }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: The outbox holds messages after a clone, a restore or a failover."
+          runbook: TROUBLESHOOTING.md#messages-held
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#messages-held{{ end }}"
+
       - alert: CcrCheckFailed
         expr: ccr:problems{ccr_kind="check-failed"} > 0
         for: 2m

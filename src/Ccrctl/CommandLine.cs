@@ -97,6 +97,7 @@ public static class CommandLine
             HeuristicCommands.Resolve(context),
             HeuristicCommands.ResolveOrphan(context),
             HeuristicCommands.Forget(context),
+            new MessageCommands(context).Create(),
             DrainCommand.Create(context),
             PeerCommands.Create(context),
             NodeCommands.Create(context),

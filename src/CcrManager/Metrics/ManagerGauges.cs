@@ -30,6 +30,7 @@ internal static class ManagerGauges
             {
                 s_isPublished = true;
                 PublishHealth();
+                PublishOutbox();
                 PublishCounters();
             }
         }
@@ -70,6 +71,16 @@ internal static class ManagerGauges
             "Time until the certificate expires.", "ccr.certificate");
         Gauge(ReadingNames.GroupProtected, "ccr.artemis.protected", null, "1 if the group is protected.", "ccr.group");
         Gauge(ReadingNames.Draining, "ccr.draining", null, "1 while the node is drained.");
+    }
+
+    private static void PublishOutbox()
+    {
+        const string Messages = "{message}";
+        Gauge(ReadingNames.OutboxBacklog, "ccr.outbox.backlog", Messages, "Messages yet to be sent.", Database);
+        Gauge(ReadingNames.OutboxBacklogAgeMs, "ccr.outbox.backlog.age", "s", "Age of the oldest of them.", Database);
+        Gauge(ReadingNames.OutboxDeadLetters, "ccr.outbox.dead_letters", Messages, "Dead letters.", Database);
+        Gauge(ReadingNames.OutboxHeld, "ccr.outbox.held", Messages, "Messages of another copy.", Database);
+        Gauge(ReadingNames.OutboxBlocked, "ccr.outbox.blocked", Messages, "Behind a dead or held message.", Database);
     }
 
     private static void PublishCounters()

@@ -70,6 +70,9 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
         },
         cancel);
 
+    /// <summary>Runs queries without a transaction, so that the server may reject one of them.</summary>
+    public Task<T> AskAsync<T>(Func<DbConnection, Task<T>> ask, CancellationToken cancel) => UseAsync(ask, cancel);
+
     /// <summary>Runs statements in one transaction, and commits it.</summary>
     public Task<T> WriteAsync<T>(Func<DbConnection, Task<T>> write, CancellationToken cancel) => UseAsync(
         async connection =>

@@ -7,7 +7,9 @@ using Ccr.Clustering;
 namespace Ccr.Ccrctl.Store;
 
 /// <summary>The options with which a command reads a log store instead of asking a node.</summary>
-internal sealed class StoreOptions(CommandContext context)
+/// <param name="context">The command's terminal and options.</param>
+/// <param name="meaning">What the command takes instead of a log store, or null.</param>
+internal sealed class StoreOptions(CommandContext context, string? meaning = null)
 {
     public const string Name = "--store", Variable = "CCR_STORE";
 
@@ -16,8 +18,8 @@ internal sealed class StoreOptions(CommandContext context)
 
     private readonly Option<string?> _store = new(Name)
     {
-        Description = "use the logs in this store: a database's connection string or URL, etcd's URL, "
-            + $"'{OfNode}' for the node's etcd, or '-' for the standard input; else ${Variable}",
+        Description = (meaning ?? "use the logs in this store: a database's connection string or URL, etcd's URL, "
+            + $"'{OfNode}' for the node's etcd") + $", or '-' for the standard input; else ${Variable}",
         HelpName = "STRING",
     };
 

@@ -25,6 +25,9 @@ internal static class ProblemKinds
     public const string ServerLost = "server-lost";
     public const string Draining = "draining";
     public const string ManagerFailed = "manager-failed";
+    public const string OutboxBacklog = "outbox-backlog";
+    public const string DeadLetters = "dead-letters";
+    public const string MessagesHeld = "messages-held";
     public const string CheckFailed = "check-failed";
 
     public static IReadOnlyList<string> All { get; } =
@@ -32,7 +35,7 @@ internal static class ProblemKinds
         InDoubt, Unconfirmed, HeuristicDamage, Quarantined, PreparedBranches, OrphanedBranches, DatabaseUnreachable,
         PeerUnreachable, LogSpace, LogFull, DiskSpace, DiskFull, CertificateExpiry, ArtemisUnprotected,
         StoreUnreachable, StoreDegraded, TakeoverFailed, ServerLost, Draining, ManagerFailed, CheckFailed,
-        ForeignBranches, TransactionsFailing,
+        ForeignBranches, TransactionsFailing, OutboxBacklog, DeadLetters, MessagesHeld,
     ];
 
     /// <summary>True if a node with this problem cannot take new transactions.</summary>
@@ -42,7 +45,8 @@ internal static class ProblemKinds
     /// <summary>True if several parts of a node can notice the same problem. A report lists it once.</summary>
     public static bool IsShared(string kind) =>
         kind is DatabaseUnreachable or PeerUnreachable or DiskSpace or DiskFull or StoreUnreachable
-            or PreparedBranches or ForeignBranches or TransactionsFailing;
+            or PreparedBranches or ForeignBranches or TransactionsFailing
+            or OutboxBacklog or DeadLetters or MessagesHeld;
 
     /// <summary>True if the subject is a database, a peer or a service.</summary>
     public static bool IsOfDatabaseOrPeer(string kind) => kind is DatabaseUnreachable or PeerUnreachable

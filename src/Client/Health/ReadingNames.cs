@@ -21,6 +21,13 @@ internal static class ReadingNames
     public const string PreparedAgeMs = "preparedAgeMs";
     public const string Orphaned = "orphaned";
 
+    // For the database of an outbox
+    public const string OutboxBacklog = "outboxBacklog";
+    public const string OutboxBacklogAgeMs = "outboxBacklogAgeMs";
+    public const string OutboxDeadLetters = "outboxDeadLetters";
+    public const string OutboxHeld = "outboxHeld";
+    public const string OutboxBlocked = "outboxBlocked";
+
     // For each transaction that is prepared at the file Server
     public const string FileWaiters = "fileWaiters";
 

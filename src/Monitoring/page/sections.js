@@ -64,6 +64,23 @@ function databases(state) {
 
 const none = (state, sentence) => isComplete(state) ? empty(sentence) : failure('See the problems above.');
 
+function outbox(state) {
+  const rows = readings(state, 'outboxBacklog').map(({ subject, value }) => {
+    const marked = (kind, text) => {
+      const problem = problemOf(state, [kind], subject);
+      return problem ? badge(problem.level, text) : text;
+    };
+    const of = name => known(reading(state, name, subject));
+    return [
+      subject, number(value),
+      value === 0 ? '–' : marked('outbox-backlog', age(reading(state, 'outboxBacklogAgeMs', subject))),
+      marked('dead-letters', of('outboxDeadLetters')), marked('messages-held', of('outboxHeld')), of('outboxBlocked'),
+    ];
+  });
+  const columns = ['Database', 'Backlog', 'Oldest', 'Dead letters', 'Held', 'Blocked by their keys'];
+  return rows.length > 0 && card('Outbox', '', table('Table of outboxes', columns, rows));
+}
+
 function groups(state) {
   const rows = readings(state, 'groupProtected').map(({ subject, value }) => {
     const problem = problemOf(state, ['artemis-unprotected'], subject);
@@ -104,5 +121,5 @@ const further = ({ title, error, columns, rows }) => card(title, '',
 
 export const sections = state => [
   failedTransactions(state), openTransactions(state), held(state), endedProblems(state), nodes(state),
-  state.tables.map(further), databases(state), hasGroups(state) && groups(state), capacity(state),
+  state.tables.map(further), databases(state), outbox(state), hasGroups(state) && groups(state), capacity(state),
 ];

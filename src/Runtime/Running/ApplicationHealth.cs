@@ -27,6 +27,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             Timeout = NodeTimeout + TimeSpan.FromSeconds(2),
         };
         monitor.Add(new ApplicationHealth(runtime));
+        monitor.Add(runtime.Setup.Code is { Outbox: null, Inbox: null } ? null : new OfMessages(runtime));
         return monitor;
     }
 
@@ -154,5 +155,15 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             }
         })).ConfigureAwait(false);
         return findings.ToReport();
+    }
+
+    /// <summary>Messages are also reported while there is no manager.</summary>
+    private sealed class OfMessages(CcrRuntime runtime) : IHealthSource
+    {
+        public string Subject => "the inbox and the outbox";
+
+        public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation) =>
+            await (await runtime.PartsAsync(cancellation).ConfigureAwait(false)).Messages!.Health
+                .CheckAsync(findings, cancellation).ConfigureAwait(false);
     }
 }

@@ -29,6 +29,9 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
     public TransactionJournal Journal { get; } = new(
         TimeProvider.System, setup.Container is { } container ? OptionalHttp.Support?.RouteOf(container) : null);
 
+    /// <summary>The inbox and the outbox, or null. An embedded manager reports them too.</summary>
+    public IHealthSource? Messages { get; set; }
+
     public string Subject => "the other replicas";
 
     /// <summary>What the owner of a slot had written at the last check, or null.</summary>
@@ -41,6 +44,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
     public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
         Journal.Check(findings);
+        await (Messages?.CheckAsync(findings, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         if (runner is not { Own.Slot: SharedSlot own, Store: { Heartbeat.Failure: null } store })
         {
             return; // there is no store, or that is the problem

@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Messaging;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -38,12 +39,16 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
 
     public ReplicaHealth Health { get; private set; } = null!;
 
+    /// <summary>Null unless the program has an inbox or an outbox.</summary>
+    public MessagingParts? Messages { get; private set; }
+
     /// <summary>Null where the program serves nobody.</summary>
     public IAsyncDisposable? Service { get; private set; }
 
     /// <summary>Whatever it throws, <see cref="StopAsync"/> has to follow.</summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
+        MessagingParts.Check(setup);
         Task<bool>[] reached = [];
         StoreSurvey survey = Keep(new StoreSurvey(setup.Recovery, setup.Program));
         StoreChoice choice = StoreChoice.Of(setup.Store);
@@ -83,6 +88,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             Keep(new SignalDrain(Client));
         }
 
+        Messages = setup.Code is { Outbox: null, Inbox: null } ? null : Keep(new MessagingParts(setup, this));
         ServiceNetwork.Attach(setup, this, lifetime);
         if (setup.Settings.ServeAs is { } name)
         {

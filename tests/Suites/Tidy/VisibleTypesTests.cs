@@ -27,6 +27,9 @@ public sealed partial class VisibleTypesTests
         "CcrOutcomeUnknownException", "CcrDamageException", "CcrDamagedEventArgs", "XaSessionEndedException",
         "DriverException", "Refusal", "RefusalCode", "Damage", "DamageKind",
 
+        // Messages
+        "Inbox", "Outbox", "IMessageSender", "OutboxMessage", "RejectedMessage",
+
         // Services
         "CcrHttpExtensions", "CcrGrpcExtensions", "CcrActionHandler", "CcrClientInterceptor", "CcrService",
         "CcrServiceOptions", "RequestContext", "ActionRequest",

@@ -27,4 +27,7 @@ public sealed record DatabaseKind(string Name, XaDialect Dialect)
 
     /// <summary>The statements of a log store (ADR 0021); null: it cannot hold one.</summary>
     internal StoreSql? Store { get; init; }
+
+    /// <summary>The statements of the inbox and the outbox (ADR 0034); null: it cannot hold them.</summary>
+    internal MessageSql? Messages { get; init; }
 }

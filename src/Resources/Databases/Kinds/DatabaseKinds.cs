@@ -14,6 +14,7 @@ internal sealed class DatabaseKinds
             OtherNames = ["pgsql", "postgres", "pg", "npgsql"],
             LogLocks = (connection, log, start) => new PostgreSqlLogLocks(connection, log, start),
             Store = new PostgreSqlStore(),
+            Messages = new PostgreSqlMessages(),
             Rows = new DecisionRows("ccr.decisions", "table_schema = 'ccr' AND table_name = 'decisions'", "\"C\""),
         },
         new("mysql", MySqlDialect.Instance)
@@ -21,6 +22,7 @@ internal sealed class DatabaseKinds
             OtherNames = ["mariadb", "maria", "mysqlconnector", UsualDriver.MySqlConnector.DecidingKind],
             LogLocks = (connection, log, start) => new MySqlLogLocks(connection, log, start),
             Store = new MySqlStore(),
+            Messages = new MySqlMessages(),
             Rows = new DecisionRows(
                 "ccr_decisions", "table_schema = DATABASE() AND table_name = 'ccr_decisions'", null),
         },

@@ -12,6 +12,9 @@ internal static class Fingerprint
     public static string Of(string identity, string machine, string address) =>
         $"{HashOf(identity)}-{HashOf(machine)}-{HashOf(address)}";
 
+    /// <summary>Without the machine and the address, it is the same as any with that identity.</summary>
+    public static string IdentityOf(string place) => $"{place.Split('-')[0]}--";
+
     /// <summary>True when the server has answered.</summary>
     public static bool IsKnown(string place) => !place.StartsWith('-');
 

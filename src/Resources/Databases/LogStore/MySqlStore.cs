@@ -80,17 +80,23 @@ internal sealed class MySqlStore : StoreSql
         await Sql.ExecuteAsync(connection, $"DO GET_LOCK({presence}, {(isHeartbeat ? 1 : 0)})", cancel)
             .ConfigureAwait(false);
         await CreateAsync(connection, cancel).ConfigureAwait(false);
-
-        // A restored dump has new table numbers. A replica has another server_id.
-        string origin = $"""
-            SELECT CONCAT_WS('/', @@server_{(isMariaDb ? "id" : "uuid")}, @@port, HEX(DATABASE()), COALESCE(
-                (SELECT SUM(table_id) FROM information_schema.innodb_{(isMariaDb ? "sys_" : "")}tables
-                 WHERE HEX(name) IN (HEX(CONCAT(DATABASE(), '/ccr_slots')), HEX(CONCAT(DATABASE(), '/ccr_log')))),
-                (SELECT TO_SECONDS(CONVERT_TZ(create_time, @@time_zone, '+00:00')) FROM information_schema.tables
-                 WHERE table_schema = DATABASE() AND table_name = 'ccr_slots'))), @@hostname
-            """;
+        string origin = await OriginQueryAsync(connection, Slots, Log, cancel).ConfigureAwait(false);
         await ExecuteOrDenyAsync(connection, origin, cancel).ConfigureAwait(false);
         return new StoreSession(IsDirect: true, origin);
+    }
+
+    /// <summary>A restored dump has new table numbers. A replica has another server_id.</summary>
+    public override Task<string> OriginQueryAsync(
+        DbConnection connection, string first, string second, CancellationToken cancel)
+    {
+        bool isMariaDb = connection.ServerVersion.Contains("MariaDB", StringComparison.OrdinalIgnoreCase);
+        return Task.FromResult($"""
+            SELECT CONCAT_WS('/', @@server_{(isMariaDb ? "id" : "uuid")}, @@port, HEX(DATABASE()), COALESCE(
+                (SELECT SUM(table_id) FROM information_schema.innodb_{(isMariaDb ? "sys_" : "")}tables
+                 WHERE HEX(name) IN (HEX(CONCAT(DATABASE(), '/{first}')), HEX(CONCAT(DATABASE(), '/{second}')))),
+                (SELECT TO_SECONDS(CONVERT_TZ(create_time, @@time_zone, '+00:00')) FROM information_schema.tables
+                 WHERE table_schema = DATABASE() AND table_name = '{first}'))), @@hostname
+            """);
     }
 
     public override bool IsMissing(Exception error) =>

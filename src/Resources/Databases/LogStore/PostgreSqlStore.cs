@@ -36,11 +36,15 @@ internal sealed class PostgreSqlStore : StoreSql
         GROUP BY n.oid
         """;
 
-    // The first column is what EF Core's EnsureCreated asks.
-    private const string Surroundings = """
-        SELECT NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-                WHERE c.relkind IN ('r', 'v', 'm', 'f', 'p') AND n.nspname NOT IN ('pg_catalog', 'information_schema')
-                AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')),
+    /// <summary>What EF Core's EnsureCreated asks.</summary>
+    public const string IsEmpty = """
+        NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+            WHERE c.relkind IN ('r', 'v', 'm', 'f', 'p') AND n.nspname NOT IN ('pg_catalog', 'information_schema')
+            AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e'))
+        """;
+
+    private const string Surroundings = $"""
+        SELECT {IsEmpty},
             current_setting('transaction_read_only') = 'on', EXISTS (SELECT FROM pg_publication WHERE puballtables),
             to_regclass('pg_catalog.pg_publication_namespace') IS NOT NULL
         """;
@@ -140,17 +144,22 @@ internal sealed class PostgreSqlStore : StoreSql
     {
         Catalog catalog = await CatalogAsync(connection, cancel).ConfigureAwait(false);
         await CreateAsync(connection, catalog, cancel).ConfigureAwait(false);
-
-        // A restored dump has new table numbers. A promoted standby and a recovered backup have a new timeline.
-        string timeline = await HasTimelineAsync(connection, cancel).ConfigureAwait(false) ? Timeline : "''";
         return new StoreSession(
             await PostgreSqlDialect.Instance.KeepsStatementsAsync(connection, cancel).ConfigureAwait(false),
-            $"""
-            SELECT concat_ws('/', {Identity}, 'ccr.slots'::regclass::oid, 'ccr.log'::regclass::oid, {timeline},
+            await OriginQueryAsync(connection, Slots, Log, cancel).ConfigureAwait(false),
+            catalog.IsPlain ? "" : Begin, catalog.IsPlain ? "" : Commit);
+    }
+
+    /// <summary>A restored dump has new table numbers. A promoted standby or a backup has a new timeline.</summary>
+    public override async Task<string> OriginQueryAsync(
+        DbConnection connection, string first, string second, CancellationToken cancel)
+    {
+        string timeline = await HasTimelineAsync(connection, cancel).ConfigureAwait(false) ? Timeline : "''";
+        return $"""
+            SELECT concat_ws('/', {Identity}, '{first}'::regclass::oid, '{second}'::regclass::oid, {timeline},
                     current_setting('port')),
                 nullif(nullif(host(inet_server_addr()), '127.0.0.1'), '::1')
-            """,
-            catalog.IsPlain ? "" : Begin, catalog.IsPlain ? "" : Commit);
+            """;
     }
 
     public override string Update(string set, string where) =>

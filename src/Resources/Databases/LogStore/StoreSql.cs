@@ -62,6 +62,10 @@ internal abstract class StoreSql
     public abstract Task<StoreSession> OpenAsync(
         DbConnection connection, string tag, bool isHeartbeat, CancellationToken cancel);
 
+    /// <summary>Makes the query for the identity and the machine of two tables (<see cref="Fingerprint"/>).</summary>
+    public abstract Task<string> OriginQueryAsync(
+        DbConnection connection, string first, string second, CancellationToken cancel);
+
     /// <summary>Updates rows of <see cref="Slots"/> durably. It returns one row with their number.</summary>
     public abstract string Update(string set, string where);
 

@@ -1,0 +1,154 @@
+using System.Data.Common;
+using Ccr.Ccrctl.Store;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Ccrctl.Messages;
+
+/// <summary>One application's outbox as an operator sees it. It needs no running replica.</summary>
+internal sealed class StoredOutbox
+{
+    private readonly ReadOnlyDatabase _database;
+    private readonly OutboxTable _table;
+    private readonly OutboxServers _servers;
+    private readonly MessageSql _sql;
+    private string _origin = "";
+    private string[] _held = [];
+    private List<OutboxServer> _known = [];
+
+    private StoredOutbox(ReadOnlyDatabase database, string application)
+    {
+        (_database, _sql) = (database, database.Kind.Messages!);
+        _table = new OutboxTable(_sql, application);
+        _servers = new OutboxServers(_table, database.Kind.Store!);
+    }
+
+    public string Application => _table.Application;
+
+    public OutboxCounts Counts { get; private set; } = null!;
+
+    private string IsHeld => OutboxTable.HasOrigin(_held);
+
+    /// <summary>The outboxes in a database, or the one of an application.</summary>
+    public static async Task<List<StoredOutbox>> ReadAllAsync(
+        ReadOnlyDatabase database, string? application, CancellationToken cancel)
+    {
+        MessageSql sql = database.Kind.Messages!;
+        List<string> names = await database.ReadAsync(
+            async connection => await sql.OutboxTables.ExistAsync(connection, cancel)
+                ? await Sql.RowsAsync(
+                    connection, $"SELECT DISTINCT application FROM {sql.Servers} ORDER BY 1", row => row.Text(0),
+                    cancel)
+                : throw new CommandFailedException(
+                    ExitCodes.Refused, $"The database {database.Name} has no outbox. Name the one of AddOutbox."),
+            cancel);
+        if (application is not null && !names.Contains(application))
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused, $"'{application}' has no outbox here. These have one: {string.Join(", ", names)}.");
+        }
+
+        List<StoredOutbox> outboxes = [.. names.Where(one => one == (application ?? one) && OutboxTable.IsPlain(one))
+            .Select(one => new StoredOutbox(database, one))];
+        foreach (StoredOutbox outbox in outboxes)
+        {
+            outbox.Counts = await database.AskAsync(connection => outbox.CountAsync(connection, cancel), cancel);
+        }
+
+        return outboxes;
+    }
+
+    /// <summary>The oldest dead letters and held messages.</summary>
+    public Task<List<StuckMessage>> ListAsync(int limit, CancellationToken cancel) => _database.ReadAsync(
+        connection => Sql.RowsAsync(
+            connection,
+            $"SELECT id, {IsHeld}, destination, message_key, {_sql.AgeMs("created_at")}, attempts, error, "
+            + $"octet_length(body) FROM {_sql.Outbox} WHERE {_table.Own} AND (dead OR {IsHeld}) ORDER BY seq "
+            + $"LIMIT {limit}",
+            row => new StuckMessage(
+                Application, MessageSql.TextOf(row, 0)!, row.Number(1) != 0 ? "held" : "dead",
+                MessageSql.TextOf(row, 2)!, MessageSql.TextOf(row, 3), row.Number(4), row.Number(5),
+                MessageSql.TextOf(row, 6), row.Number(7)),
+            cancel),
+        cancel);
+
+    /// <summary>Returns how many messages a replica will now try again.</summary>
+    public async Task<long> ResendAsync(MessageChoice choice, CancellationToken cancel)
+    {
+        long count = await ChangeAsync(
+            choice with { Held = false },
+            rows => $"UPDATE {_sql.OutboxByNumber} SET dead = false, attempts = 0, retry_at = NULL, "
+                + $"origin = '{_origin}' WHERE {rows}", cancel);
+        return count + (!choice.Held ? 0 : await _database.WriteAsync(ReleaseAsync, cancel));
+
+        // By their origins, so that it also covers messages whose transactions are still prepared.
+        async Task<long> ReleaseAsync(DbConnection connection)
+        {
+            foreach (string origin in _held.Union(_known.Select(one => one.Origin)).Where(one => one != _origin))
+            {
+                await _servers.AddAsync(connection, origin, cancel);
+                await _servers.SetSuccessorAsync(connection, origin, _origin, cancel);
+            }
+
+            return Counts.Held;
+        }
+    }
+
+    /// <summary>Returns how many messages were deleted.</summary>
+    public Task<long> DiscardAsync(MessageChoice choice, CancellationToken cancel) =>
+        ChangeAsync(choice, _sql.DeleteMessages, cancel);
+
+    /// <summary>Changes rows by their numbers, so that it waits for no transaction of the application.</summary>
+    private async Task<long> ChangeAsync(MessageChoice choice, Func<string, string> change, CancellationToken cancel)
+    {
+        Parameter[] ids = [.. choice.Ids.Select((id, index) => new Parameter($"id{index}", id))];
+        string names = string.Join(", ", ids.Select(id => $"@{id.Name}"));
+        string chosen = $"({choice.Dead} AND dead AND NOT {IsHeld}) OR ({choice.Held} AND {IsHeld})"
+            + (ids is [] ? "" : $" OR ((dead OR {IsHeld}) AND id IN ({names}))");
+        for ((long count, long after) = (0, 0); ;)
+        {
+            List<long> page = await _database.WriteAsync(
+                async connection =>
+                {
+                    List<long> rows = await MessageSql.NumbersAsync(
+                        connection,
+                        $"SELECT seq FROM {_sql.Outbox} WHERE {_table.Own} AND seq > {after} AND ({chosen}) "
+                        + $"ORDER BY seq LIMIT {OutboxTable.PageRows}", ids, cancel);
+                    _ = rows is [] ? 0 : await Sql.ExecuteAsync(connection, change(_table.Numbered(rows)), cancel);
+                    return rows;
+                },
+                cancel);
+            if (page is [])
+            {
+                return count;
+            }
+
+            (count, after) = (count + page.Count, page[^1]);
+        }
+    }
+
+    /// <summary>
+    /// An operator reaches the server by another address than the application. So the current origin is the one with
+    /// this server's identity that had the last heartbeat.
+    /// </summary>
+    private async Task<OutboxCounts> CountAsync(DbConnection connection, CancellationToken cancel)
+    {
+        await _sql.OutboxTables.CheckVersionAsync(connection, cancel);
+        string identity = Fingerprint.IdentityOf(await _servers.ReadOriginAsync(connection, "", cancel));
+        _known = await _servers.ListAsync(connection, cancel);
+        _origin = _known.Where(one => Fingerprint.AreSame(one.Origin, identity) && OutboxTable.IsPlain(one.Origin))
+            .MaxBy(one => one.Beat)?.Origin ?? identity;
+        List<OutboxGroup> groups = await _table.GroupsAsync(connection, cancel);
+        _held = [.. groups.Select(one => one.Origin).Distinct()
+            .Where(one => OutboxServer.IsHeld(one, _origin, _known))];
+        return await _table.CountAsync(connection, groups, _held.Contains, cancel);
+    }
+}
+
+/// <summary>The messages that a command is for: some by their IDs, all dead letters, or all held ones.</summary>
+internal sealed record MessageChoice(string[] Ids, bool Dead, bool Held);
+
+/// <summary>A message that is not sent without an operator. Its state is "dead" or "held".</summary>
+internal sealed record StuckMessage(
+    string Application, string Id, string State, string Destination, string? Key, long AgeMs, long Attempts,
+    string? Error, long Bytes);

@@ -1,0 +1,140 @@
+using System.Data.Common;
+using System.Text;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// The statements of the inbox and the outbox that differ between kinds of databases (ADR 0034). Users' text is always
+/// a parameter. Methods throw what the driver throws.
+/// </summary>
+internal abstract class MessageSql
+{
+    /// <summary>How long a replica waits for the one that is sending.</summary>
+    protected const int LockTimeoutSeconds = 2;
+
+    /// <summary>The server then ends the session of a sender that is paused or cut off.</summary>
+    protected const int IdleTimeoutSeconds = 60;
+
+    protected const string InsertColumns =
+        "application, first_seq, id, destination, message_key, key_hash, headers, body, action, origin, created_at";
+
+    protected const string InsertValues =
+        "@application, @first, @id, @destination, @key, @hash, @headers, @body, @action, @origin";
+
+    /// <summary>Goes before the name of a table.</summary>
+    public abstract string Prefix { get; }
+
+    public string Outbox => $"{Prefix}outbox";
+
+    public string Servers => $"{Prefix}outbox_servers";
+
+    /// <summary>The outbox in a statement that names rows by their numbers, and must lock no others.</summary>
+    public virtual string OutboxByNumber => Outbox;
+
+    public abstract MessageTables OutboxTables { get; }
+
+    public abstract MessageTables InboxTables { get; }
+
+    /// <summary>An expression for the server's time.</summary>
+    public abstract string Now { get; }
+
+    /// <summary>The same in milliseconds since 1970.</summary>
+    public abstract string NowMs { get; }
+
+    /// <summary>Begins a read-committed transaction that may write.</summary>
+    public abstract string Begin { get; }
+
+    /// <summary>The same, with the limits of a sender.</summary>
+    public virtual string BeginSending => Begin;
+
+    /// <summary>Deletes up to @limit expired rows of the inbox, and returns their number.</summary>
+    public abstract string DeleteExpired { get; }
+
+    public abstract string InSeconds(string seconds);
+
+    public abstract string AgeMs(string time);
+
+    /// <summary>Follows an INSERT, so that an existing row is no error.</summary>
+    public abstract string UnlessPresent(string column);
+
+    /// <summary>
+    /// Returns how many of the tables exist, and whether the database is empty, publishes new tables, and has Ccr's
+    /// schema.
+    /// </summary>
+    public abstract string Catalog(IEnumerable<string> tables);
+
+    public abstract string Create(string definitions, bool hasSchema);
+
+    /// <summary>Adds a message, after it has locked @lock if there is a key. The last row has its number.</summary>
+    /// <param name="database">That of the connection string: a program may have said USE since.</param>
+    /// <param name="hasKey">The lock lasts until the commit, so a key's numbers are in commit order.</param>
+    public abstract string AddMessage(string database, bool hasKey);
+
+    /// <summary>Returns those of the keys that have a row in this range of numbers.</summary>
+    public abstract string KeysBetween(IEnumerable<long> hashes, long first, long last);
+
+    public abstract string DeleteMessages(string where);
+
+    /// <summary>Adds a row to the inbox, or returns false. It waits for a concurrent duplicate.</summary>
+    public abstract Task<bool> TryAddToInboxAsync(
+        DbConnection connection, string database, Parameter[] parameters, CancellationToken cancel);
+
+    public abstract bool IsLockTimeout(DbException error);
+
+    public virtual Task SetUpSessionAsync(DbConnection connection, string? tag, CancellationToken cancel) =>
+        Task.CompletedTask;
+
+    public static bool IsMissingTable(Exception error) =>
+        error is DbException { SqlState: "42P01" or "3F000" or "42S02" };
+
+    /// <summary>Returns the rows of all statements.</summary>
+    public static async Task<List<T>> RowsAsync<T>(
+        DbConnection connection, string text, Parameter[] parameters, Func<DbDataReader, T> read,
+        CancellationToken cancel)
+    {
+        List<T> rows = [];
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
+        DbCommand command = connection.CreateCommand();
+        await using (command.ConfigureAwait(false))
+        {
+            command.CommandText = text;
+            foreach ((string name, object? value) in parameters)
+            {
+                DbParameter parameter = command.CreateParameter();
+                (parameter.ParameterName, parameter.Value) = (name, value ?? DBNull.Value);
+                command.Parameters.Add(parameter);
+            }
+
+            DbDataReader reader = await command.ExecuteReaderAsync(cancel).ConfigureAwait(false);
+            await using (reader.ConfigureAwait(false))
+            {
+                do
+                {
+                    while (await reader.ReadAsync(cancel).ConfigureAwait(false))
+                    {
+                        rows.Add(read(reader));
+                    }
+                }
+                while (await reader.NextResultAsync(cancel).ConfigureAwait(false));
+            }
+        }
+
+        return rows;
+    }
+
+    /// <summary>Returns the first column of the rows of all statements.</summary>
+    public static Task<List<long>> NumbersAsync(
+        DbConnection connection, string text, Parameter[] parameters, CancellationToken cancel) =>
+        RowsAsync(connection, text, parameters, static row => row.Number(0), cancel);
+
+    /// <summary>MySQL stores users' text as bytes, so that no collation changes or confuses it.</summary>
+    public static string? TextOf(DbDataReader row, int column) => row.GetValue(column) switch
+    {
+        byte[] bytes => Encoding.UTF8.GetString(bytes),
+        var value => value as string,
+    };
+}
+
+/// <summary>The value of @NAME in a statement.</summary>
+internal readonly record struct Parameter(string Name, object? Value);

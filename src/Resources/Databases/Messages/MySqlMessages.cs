@@ -1,0 +1,108 @@
+using System.Data.Common;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// The inbox and the outbox in MySQL and MariaDB. The sender reads without locks, and changes rows only by their
+/// numbers, so it never waits for a row of an open or prepared transaction.
+/// </summary>
+internal sealed class MySqlMessages : MessageSql
+{
+    private const string Versions = """
+        CREATE TABLE IF NOT EXISTS ccr_message_tables (name varchar(16) PRIMARY KEY, version int NOT NULL)
+        ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin;
+
+        """;
+
+    private const string OutboxDefinitions = Versions + """
+        CREATE TABLE IF NOT EXISTS ccr_outbox (
+            application varchar(64) NOT NULL, seq bigint AUTO_INCREMENT PRIMARY KEY, first_seq bigint,
+            id varbinary(200) NOT NULL, destination varbinary(200) NOT NULL, message_key varbinary(200),
+            key_hash bigint, headers mediumblob NOT NULL, body mediumblob NOT NULL, action blob NOT NULL,
+            origin varchar(64) NOT NULL, created_at datetime(3) NOT NULL, retry_at datetime(3),
+            attempts int NOT NULL DEFAULT 0, dead boolean NOT NULL DEFAULT false, error blob,
+            KEY (application, seq), KEY outbox_key (key_hash, seq))
+        ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin;
+        CREATE TABLE IF NOT EXISTS ccr_outbox_keys (bucket int PRIMARY KEY, uses bigint NOT NULL) ENGINE = InnoDB;
+        CREATE TABLE IF NOT EXISTS ccr_outbox_servers (
+            application varchar(64), origin varchar(64), beat bigint NOT NULL, successor varchar(64),
+            PRIMARY KEY (application, origin))
+        ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin
+        """;
+
+    private const string InboxDefinitions = Versions + """
+        CREATE TABLE IF NOT EXISTS ccr_inbox (
+            consumer varbinary(200), id varbinary(200), expires_at datetime(3) NOT NULL,
+            PRIMARY KEY (consumer, id), KEY (expires_at))
+        ENGINE = InnoDB
+        """;
+
+    private const int LockWaitTimeout = 1205;
+
+    /// <summary>Keys share about a million rows, so that table is bounded without any deletion.</summary>
+    private const string Bucket = "@lock & 1048575";
+
+    public override string Prefix => "ccr_";
+
+    public override string OutboxByNumber => "ccr_outbox FORCE INDEX (PRIMARY)";
+
+    public override MessageTables OutboxTables => new(
+        this, "outbox", OutboxDefinitions, ("outbox", "attempts"), ("outbox_keys", "uses"), ("outbox_servers", "beat"));
+
+    public override MessageTables InboxTables => new(this, "inbox", InboxDefinitions, ("inbox", "id"));
+
+    public override string Now => "UTC_TIMESTAMP(3)";
+
+    public override string NowMs => AgeMs("'1970-01-01'");
+
+    public override string Begin => "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; START TRANSACTION READ WRITE";
+
+    public override string DeleteExpired =>
+        $"DELETE FROM ccr_inbox WHERE expires_at < {Now} ORDER BY expires_at LIMIT @limit; SELECT ROW_COUNT()";
+
+    public override string InSeconds(string seconds) => $"{Now} + INTERVAL {seconds} SECOND";
+
+    public override string AgeMs(string time) => $"TIMESTAMPDIFF(MICROSECOND, {time}, {Now}) DIV 1000";
+
+    public override string UnlessPresent(string column) => $"ON DUPLICATE KEY UPDATE {column} = {column}";
+
+    public override string Catalog(IEnumerable<string> tables) => $"""
+        SELECT COALESCE(SUM(engine = 'InnoDB' AND table_name IN ('{string.Join("', '", tables)}')), 0), COUNT(*) = 0,
+            0, 1
+        FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'
+        """;
+
+    public override string Create(string definitions, bool hasSchema) => definitions;
+
+    /// <summary>The key's row has to change: XA PREPARE can release the locks of rows that have not.</summary>
+    public override string AddMessage(string database, bool hasKey) =>
+        (!hasKey ? ""
+            : $"INSERT INTO {In(database)}outbox_keys VALUES ({Bucket}, 1) ON DUPLICATE KEY UPDATE uses = uses + 1; ")
+        + $"INSERT INTO {In(database)}outbox ({InsertColumns}) VALUES ({InsertValues}, {Now}); SELECT LAST_INSERT_ID()";
+
+    public override string KeysBetween(IEnumerable<long> hashes, long first, long last) => string.Join(
+        " UNION ALL ",
+        hashes.Select(hash => $"(SELECT key_hash FROM ccr_outbox FORCE INDEX (outbox_key) WHERE key_hash = {hash} "
+            + $"AND seq BETWEEN {first} AND {last} LIMIT 1)"));
+
+    public override string DeleteMessages(string where) => $"DELETE ccr_outbox FROM {OutboxByNumber} WHERE {where}";
+
+    public override async Task<bool> TryAddToInboxAsync(
+        DbConnection connection, string database, Parameter[] parameters, CancellationToken cancel) =>
+        await NumbersAsync(
+            connection,
+            $"INSERT IGNORE INTO {In(database)}inbox VALUES (@consumer, @id, {InSeconds("@seconds")}); "
+            + "SELECT ROW_COUNT()", parameters, cancel).ConfigureAwait(false) is [1];
+
+    public override bool IsLockTimeout(DbException error) => DriverTraits.NumberOf(error) == LockWaitTimeout;
+
+    /// <summary>The tag lets a replica that takes over end this session.</summary>
+    public override Task SetUpSessionAsync(DbConnection connection, string? tag, CancellationToken cancel) =>
+        Sql.ExecuteAsync(
+            connection,
+            $"SET SESSION innodb_lock_wait_timeout = {LockTimeoutSeconds}, wait_timeout = {IdleTimeoutSeconds}"
+            + (tag is null ? "" : $"; {MySqlDialect.Tagging(tag)}"), cancel);
+
+    private static string In(string database) => $"`{database.Replace("`", "``", StringComparison.Ordinal)}`.ccr_";
+}

@@ -1,0 +1,81 @@
+using System.Data.Common;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>A committed message, as a sender reads it.</summary>
+internal sealed class OutboxRow
+{
+    /// <summary>A larger body is only read when its message is about to be sent.</summary>
+    private const int InlineBytes = 8 * 1024;
+
+    /// <summary>Within one key, the numbers are in commit order.</summary>
+    public long Seq { get; private init; }
+
+    /// <summary>The number of its transaction's first message.</summary>
+    public long FirstSeq { get; private init; }
+
+    public string Id { get; private init; } = "";
+
+    public string Destination { get; private init; } = "";
+
+    public string? Key { get; private init; }
+
+    /// <summary>The hash of the application and the key; null without a key.</summary>
+    public long? KeyHash { get; private init; }
+
+    /// <summary>A JSON object.</summary>
+    public string Headers { get; private init; } = "";
+
+    public long BodyBytes { get; private init; }
+
+    public byte[]? Body { get; set; }
+
+    /// <summary>The ID of its transaction; empty once that is known to have committed everywhere.</summary>
+    public string Action { get; private init; } = "";
+
+    /// <summary>The <see cref="Fingerprint"/> of the database in which it was written.</summary>
+    public string Origin { get; private init; } = "";
+
+    public long AgeMs { get; private init; }
+
+    /// <summary>How often the broker has rejected it.</summary>
+    public int Attempts { get; private init; }
+
+    /// <summary>False for a dead letter, and during the pause after a rejection.</summary>
+    public bool IsDue { get; private init; }
+
+    public static string Columns(MessageSql sql) =>
+        "seq, COALESCE(first_seq, seq), id, destination, message_key, key_hash, headers, octet_length(body), "
+        + $"CASE WHEN octet_length(body) <= {InlineBytes} THEN body END, action, origin, {sql.AgeMs("created_at")}, "
+        + $"attempts, NOT dead AND (retry_at IS NULL OR retry_at <= {sql.Now})";
+
+    public static OutboxRow Read(DbDataReader row) => new()
+    {
+        Seq = row.Number(0),
+        FirstSeq = row.Number(1),
+        Id = MessageSql.TextOf(row, 2)!,
+        Destination = MessageSql.TextOf(row, 3)!,
+        Key = MessageSql.TextOf(row, 4),
+        KeyHash = row.IsDBNull(5) ? null : row.Number(5),
+        Headers = MessageSql.TextOf(row, 6)!,
+        BodyBytes = row.Number(7),
+        Body = row.GetValue(8) as byte[],
+        Action = MessageSql.TextOf(row, 9)!,
+        Origin = row.Text(10),
+        AgeMs = row.Number(11),
+        Attempts = (int)row.Number(12),
+        IsDue = row.Number(13) != 0,
+    };
+}
+
+/// <summary>The rows of an application that have one origin, and are all dead letters or all not.</summary>
+internal sealed record OutboxGroup(string Origin, bool IsDead, long Count, long OldestAgeMs);
+
+/// <summary>What an outbox holds. Each message is in one of the four numbers.</summary>
+/// <param name="Waiting">Messages that will be sent without an operator.</param>
+/// <param name="OldestAgeMs">The age of the oldest of those.</param>
+/// <param name="Dead">Dead letters.</param>
+/// <param name="Held">Messages that were written in another database than this copy.</param>
+/// <param name="Blocked">Messages that have the key of a dead letter or of a held message.</param>
+internal sealed record OutboxCounts(long Waiting, long OldestAgeMs, long Dead, long Held, long Blocked);

@@ -1,0 +1,63 @@
+using System.Data.Common;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// The origins that an application's outbox has had (ADR 0034). Each has a heartbeat, and perhaps a successor that may
+/// send its messages. The row with the empty origin is the sender's lock.
+/// </summary>
+internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
+{
+    private readonly MessageSql _sql = outbox.Statements;
+
+    /// <summary>Returns the <see cref="Fingerprint"/> of the connection's database.</summary>
+    public async Task<string> ReadOriginAsync(DbConnection connection, string address, CancellationToken cancel) =>
+        (await Sql.RowsAsync(
+            connection,
+            await store.OriginQueryAsync(connection, _sql.Outbox, _sql.Servers, cancel).ConfigureAwait(false),
+            row => Fingerprint.Of(row.Text(0), row.Text(1), address), cancel).ConfigureAwait(false))[0];
+
+    public Task<List<OutboxServer>> ListAsync(DbConnection connection, CancellationToken cancel) => Sql.RowsAsync(
+        connection, $"SELECT origin, beat, successor FROM {_sql.Servers} WHERE {outbox.Own} AND origin <> ''",
+        row => new OutboxServer(row.Text(0), row.Number(1), row.Text(2)), cancel);
+
+    /// <summary>Adds the row of an origin, or with the empty one the lock's, unless it exists.</summary>
+    public async Task AddAsync(DbConnection connection, string origin, CancellationToken cancel)
+    {
+        // MySQL's INSERT would wait for the process that holds the lock.
+        Parameter[] parameters = [new("origin", origin)];
+        if (await MessageSql.NumbersAsync(
+            connection, $"SELECT 1 FROM {_sql.Servers} WHERE {outbox.Own} AND origin = @origin", parameters, cancel)
+            .ConfigureAwait(false) is [])
+        {
+            await MessageSql.NumbersAsync(
+                connection,
+                $"INSERT INTO {_sql.Servers} (application, origin, beat) VALUES ('{outbox.Application}', @origin, 0) "
+                + _sql.UnlessPresent("beat"), parameters, cancel).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Raises an origin's beat to a time. Returns false if the row lacks the last one.</summary>
+    public async Task<bool> TryBeatAsync(
+        DbConnection connection, string origin, long last, long next, CancellationToken cancel) =>
+        await Sql.ExecuteAsync(
+            connection,
+            $"UPDATE {_sql.Servers} SET beat = GREATEST(beat + 1, {next}) "
+            + $"WHERE {outbox.Own} AND origin = '{origin}' AND beat >= {last}", cancel).ConfigureAwait(false) > 0;
+
+    /// <summary>Lets the database with the second origin send the messages of the first.</summary>
+    public Task SetSuccessorAsync(DbConnection connection, string origin, string successor, CancellationToken cancel) =>
+        MessageSql.NumbersAsync(
+            connection, $"UPDATE {_sql.Servers} SET successor = @successor WHERE {outbox.Own} AND origin = @origin",
+            [new("origin", origin), new("successor", successor)], cancel);
+}
+
+/// <summary>A row of <see cref="OutboxServers"/>.</summary>
+internal sealed record OutboxServer(string Origin, long Beat, string Successor)
+{
+    /// <summary>True unless the database with the current origin may send a message of this one.</summary>
+    public static bool IsHeld(string origin, string current, IEnumerable<OutboxServer> servers) =>
+        origin != current && !Fingerprint.AreSame(origin, current) && !servers.Any(
+            one => Fingerprint.AreSame(one.Origin, origin) && Fingerprint.AreSame(one.Successor, current));
+}

@@ -1,0 +1,156 @@
+using System.Data.Common;
+using System.Globalization;
+using System.Text;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>The messages of one application. Methods throw what the driver throws.</summary>
+/// <param name="sql">The database's statements.</param>
+/// <param name="application">A name that needs no escaping (<see cref="IsPlain"/>).</param>
+internal sealed class OutboxTable(MessageSql sql, string application)
+{
+    public const int PageRows = 500;
+
+    /// <summary>The pause after a rejection doubles from one second, so the last attempt is after a minute.</summary>
+    public const int AttemptsMax = 7;
+
+    private const int ErrorCharsMax = 500;
+
+    public MessageSql Statements => sql;
+
+    public string Application { get; } =
+        IsPlain(application) ? application : throw new ArgumentException("It needs escaping.", nameof(application));
+
+    /// <summary>The condition for this application's rows.</summary>
+    public string Own => $"application = '{Application}'";
+
+    /// <summary>Locks the row of <see cref="MessageSql.Servers"/> that lets one process send at a time.</summary>
+    public string Lock => $"SELECT 1 FROM {sql.Servers} WHERE {Own} AND origin = '' FOR UPDATE";
+
+    /// <summary>True for the names of applications, and for origins.</summary>
+    public static bool IsPlain(string text) => text.All(c => char.IsAsciiLetterOrDigit(c) || c == '-');
+
+    public static string ListOf(IEnumerable<long> numbers) =>
+        string.Join(',', numbers.Select(one => one.ToString(CultureInfo.InvariantCulture)));
+
+    /// <summary>It is not negative, so that no culture's minus sign gets into a statement.</summary>
+    public long HashOf(string key) => (long)(StableHash.Of64(Encoding.UTF8.GetBytes($"{Application}/{key}")) >> 1);
+
+    /// <summary>The highest number of a message, or 0; and the server's time.</summary>
+    public async Task<(long Last, long NowMs)> PollAsync(DbConnection connection, CancellationToken cancel) =>
+        (await Sql.RowsAsync(
+            connection, $"SELECT max(seq), {sql.NowMs} FROM {sql.Outbox} WHERE {Own}",
+            row => (row.Number(0), row.Number(1)), cancel).ConfigureAwait(false))[0];
+
+    /// <summary>
+    /// Begins a transaction, takes the sender's lock, and reads the first rows of a range. Returns null, without a
+    /// transaction, if another process keeps the lock. <see cref="EndPageAsync"/> has to follow otherwise.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The lock's row was deleted.</exception>
+    public async Task<List<OutboxRow>?> BeginPageAsync(
+        DbConnection connection, long after, long last, CancellationToken cancel)
+    {
+        try
+        {
+            List<OutboxRow?> rows = await MessageSql.RowsAsync(
+                connection,
+                $"{sql.BeginSending}; {Lock}; SELECT {OutboxRow.Columns(sql)} FROM {sql.Outbox} "
+                + $"WHERE {Own} AND seq > {after} AND seq <= {last} ORDER BY seq LIMIT {PageRows}",
+                [], row => row.FieldCount == 1 ? null : OutboxRow.Read(row), cancel).ConfigureAwait(false);
+            return rows is [null, ..] ? [.. rows.OfType<OutboxRow>()]
+                : throw new InvalidDataException($"A row of {sql.Servers} was deleted.");
+        }
+        catch (DbException e) when (sql.IsLockTimeout(e))
+        {
+            await Sql.ExecuteAsync(connection, "ROLLBACK", cancel).ConfigureAwait(false);
+            return null;
+        }
+    }
+
+    /// <summary>Those of the keys that have a message in this range of numbers.</summary>
+    public async Task<HashSet<long>> KeysBetweenAsync(
+        DbConnection connection, HashSet<long> keys, long first, long last, CancellationToken cancel) =>
+        keys.Count == 0 || first > last ? []
+            : [.. await MessageSql.NumbersAsync(connection, sql.KeysBetween(keys, first, last), [], cancel)
+                .ConfigureAwait(false)];
+
+    /// <summary>Reads the bodies that were too large for the page.</summary>
+    public async Task ReadBodiesAsync(DbConnection connection, IEnumerable<OutboxRow> rows, CancellationToken cancel)
+    {
+        Dictionary<long, OutboxRow> large = rows.Where(one => one.Body is null).ToDictionary(one => one.Seq);
+        if (large.Count > 0)
+        {
+            await Sql.RowsAsync(
+                connection, $"SELECT seq, body FROM {sql.Outbox} WHERE {Numbered(large.Keys)}",
+                row => large[row.Number(0)].Body = (byte[])row.GetValue(1), cancel).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Records that the transactions of these rows have committed everywhere.</summary>
+    public Task MarkFinishedAsync(DbConnection connection, List<OutboxRow> rows, CancellationToken cancel) =>
+        rows.Count == 0 ? Task.CompletedTask : Sql.ExecuteAsync(
+            connection, $"UPDATE {sql.OutboxByNumber} SET action = '' WHERE {Numbered(rows.Select(row => row.Seq))}",
+            cancel);
+
+    /// <summary>Deletes the confirmed messages, counts an attempt for the rejected ones, and commits.</summary>
+    public Task EndPageAsync(
+        DbConnection connection, IReadOnlyCollection<long> confirmed, IEnumerable<(OutboxRow Row, string Why)> rejected,
+        CancellationToken cancel)
+    {
+        List<string> statements = confirmed.Count == 0 ? [] : [sql.DeleteMessages(Numbered(confirmed))];
+        List<Parameter> reasons = [];
+        foreach (IGrouping<(int Attempts, string Why), long> alike in
+            rejected.GroupBy(one => (one.Row.Attempts + 1, Storable(one.Why)), one => one.Row.Seq))
+        {
+            (int attempts, string why) = alike.Key;
+            statements.Add(
+                $"UPDATE {sql.OutboxByNumber} SET attempts = {attempts}, dead = {attempts >= AttemptsMax}, "
+                + $"retry_at = {sql.InSeconds($"{1 << Math.Clamp(attempts - 1, 0, AttemptsMax)}")}, "
+                + $"error = @why{reasons.Count} WHERE {Numbered(alike)}");
+            reasons.Add(new Parameter($"why{reasons.Count}", why));
+        }
+
+        return MessageSql.NumbersAsync(connection, string.Join("; ", [.. statements, "COMMIT"]), [.. reasons], cancel);
+    }
+
+    public Task<List<OutboxGroup>> GroupsAsync(DbConnection connection, CancellationToken cancel) => Sql.RowsAsync(
+        connection,
+        $"SELECT origin, dead, count(*), {sql.AgeMs("min(created_at)")} FROM {sql.Outbox} WHERE {Own} "
+        + "GROUP BY origin, dead",
+        row => new OutboxGroup(row.Text(0), row.Number(1) != 0, row.Number(2), row.Number(3)), cancel);
+
+    /// <summary>Sorts the messages of these groups by what they wait for.</summary>
+    public async Task<OutboxCounts> CountAsync(
+        DbConnection connection, List<OutboxGroup> groups, Func<string, bool> isHeld, CancellationToken cancel)
+    {
+        long held = groups.Where(one => isHeld(one.Origin)).Sum(one => one.Count);
+        long dead = groups.Where(one => one.IsDead && !isHeld(one.Origin)).Sum(one => one.Count);
+        OutboxGroup[] others = [.. groups.Where(one => !one.IsDead && !isHeld(one.Origin))];
+        long count = others.Sum(one => one.Count);
+        if (count == 0 || held + dead == 0)
+        {
+            return new OutboxCounts(count, others.Select(one => one.OldestAgeMs).Append(0).Max(), dead, held, 0);
+        }
+
+        string stuck = $"(dead OR NOT {HasOrigin(others.Select(one => one.Origin))})";
+        (long waiting, long ageMs) = (await Sql.RowsAsync(
+            connection,
+            $"SELECT count(*), {sql.AgeMs("min(created_at)")} FROM {sql.Outbox} m LEFT JOIN (SELECT DISTINCT key_hash "
+            + $"FROM {sql.Outbox} WHERE {Own} AND {stuck}) s ON s.key_hash = m.key_hash "
+            + $"WHERE {Own} AND NOT {stuck} AND s.key_hash IS NULL",
+            row => (row.Number(0), row.Number(1)), cancel).ConfigureAwait(false))[0];
+        return new OutboxCounts(waiting, Math.Max(0, ageMs), dead, held, Math.Max(0, count - waiting));
+    }
+
+    /// <summary>A condition that is false for an empty list.</summary>
+    public static string HasOrigin(IEnumerable<string> origins) =>
+        $"(origin IN ('{string.Join("', '", origins.Where(IsPlain).Append("none"))}'))";
+
+    public string Numbered(IEnumerable<long> numbers) => $"{Own} AND seq IN ({ListOf(numbers)})";
+
+    /// <summary>Any encoding of a database can store the result.</summary>
+    private static string Storable(string why) =>
+        string.Concat(why.Take(ErrorCharsMax).Select(c => c is >= ' ' and <= '~' ? c : char.IsControl(c) ? ' ' : '?'));
+}

@@ -1,0 +1,24 @@
+namespace Ccr.Messaging;
+
+/// <summary>Hands the messages of an <see cref="Outbox"/> to a broker.</summary>
+public interface IMessageSender
+{
+    /// <summary>
+    /// Sends a batch, and returns when the broker has stored each message durably or has rejected it. Throw if the
+    /// broker is unavailable: the batch is then sent again, and no message counts as failed.
+    /// </summary>
+    /// <remarks>
+    /// A batch has at most one message of each key, so its order does not matter. An outbox makes one call at a time,
+    /// outside any transaction.
+    /// </remarks>
+    /// <param name="messages">At least one message.</param>
+    /// <param name="cancellationToken">Cancelled when the call takes too long, or the program stops.</param>
+    /// <returns>The messages that the broker rejected; usually none. Ccr deletes all others from the outbox.</returns>
+    Task<IReadOnlyList<RejectedMessage>> SendAsync(
+        IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken);
+}
+
+/// <summary>A message that a working broker did not take. It is retried, and then becomes a dead letter.</summary>
+/// <param name="Message">One of the batch's messages.</param>
+/// <param name="Reason">What the broker said. Operators see it.</param>
+public sealed record RejectedMessage(OutboxMessage Message, string Reason);

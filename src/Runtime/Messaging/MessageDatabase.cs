@@ -1,0 +1,88 @@
+using System.Data.Common;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Messaging;
+
+/// <summary>
+/// Connections of the inbox or the outbox to one database. They are not from the application's pool, which its
+/// transactions can fill.
+/// </summary>
+internal sealed class MessageDatabase : IAsyncDisposable
+{
+    private static readonly NodeName SessionName = NodeName.Parse("messages");
+
+    private readonly DatabaseDrivers _drivers;
+    private readonly ConnectionPool _pool;
+    private readonly string? _tag;
+    private int _opened;
+
+    public MessageDatabase(CcrSetup setup, string name)
+    {
+        Application = setup.Databases[name];
+        DatabaseOptions options = setup.Recovery.Databases[Name];
+        Kind = setup.Recovery.Kinds.Find(options.Kind)!;
+        DatabaseDefinition definition = new(Name, Kind.Name, options.Connection, "", "");
+        Address = string.Join('/', ProgramDatabases.AddressOf(definition, setup.Recovery.Drivers[Kind.Name]));
+        (_drivers, _tag) = (new DatabaseDrivers(setup.Recovery, TimeProvider.System), setup.Recovery.SessionTag);
+        _pool = new ConnectionPool(
+            () => _drivers.Connector(definition, SessionName, null)(), AdmitAsync, TimeProvider.System);
+    }
+
+    /// <summary>The database as the application's transactions use it.</summary>
+    public XaDatabase Application { get; }
+
+    public string Name => Application.Name;
+
+    /// <summary>Its name on the server, once a connection was opened.</summary>
+    public string NameOnServer { get; private set; } = "";
+
+    public DatabaseKind Kind { get; }
+
+    public MessageSql Statements => Kind.Messages!;
+
+    /// <summary>The third part of a <see cref="Fingerprint"/>.</summary>
+    public string Address { get; }
+
+    /// <summary>Counts the connections that were opened. Each may lead to another server.</summary>
+    public int Opened => Volatile.Read(ref _opened);
+
+    /// <summary>An exception closes the connection, and so ends its transaction.</summary>
+    public Task<T> UseAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel) =>
+        _pool.UseAsync(use, null, cancel);
+
+    /// <summary>The same for a caller whose transaction must not be joined. It survives a broken connection.</summary>
+    public async Task<T> UseApartAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel)
+    {
+        T result = default!;
+        await DetachedTask.Run(async () =>
+        {
+            int opened = Opened;
+            try
+            {
+                result = await UseAsync(use, cancel).ConfigureAwait(false);
+            }
+            catch (Exception e) when (XaDialect.IsOfDriver(e) && opened == Opened && opened > 0)
+            {
+                result = await UseAsync(use, cancel).ConfigureAwait(false);
+            }
+        }).ConfigureAwait(false);
+        return result;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _pool.DisposeAsync().ConfigureAwait(false);
+        await _drivers.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task AdmitAsync(DbConnection connection, CancellationToken cancel)
+    {
+        await Kind.Dialect.SetUpOwnSessionAsync(connection, cancel).ConfigureAwait(false);
+        await Kind.Dialect.RequirePrimaryAsync(connection, cancel).ConfigureAwait(false);
+        await Statements.SetUpSessionAsync(connection, _tag, cancel).ConfigureAwait(false);
+        NameOnServer = connection.Database;
+        Interlocked.Increment(ref _opened);
+    }
+}

@@ -1,0 +1,86 @@
+using Ccr.Protocol;
+
+namespace Ccr.Messaging;
+
+/// <summary>The running inbox and outbox. A program that has added neither has none of this.</summary>
+internal sealed class MessagingParts : IAsyncDisposable
+{
+    /// <summary>How long a program that stops may still send its last messages.</summary>
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<string, MessageDatabase> _databases = [];
+    private readonly CancellationTokenSource _closing = new(), _stopping = new();
+    private readonly Task _running;
+
+    /// <summary>Starts them. The caller has no ambient transaction.</summary>
+    public MessagingParts(CcrSetup setup, RunningParts parts)
+    {
+        if (setup.Code.Outbox is { } outbox)
+        {
+            MessageDatabase own = DatabaseOf(outbox.Database);
+            UnfinishedTransactions unfinished =
+                new([.. setup.Databases.Keys.Select(DatabaseOf).Where(one => one != own)], parts)
+                {
+                    AsksManager = !setup.Services.IsEmpty || setup.Tenants is not null,
+                };
+            Outbox = new OutboxRelay(
+                own, LogPlace.NameOf(LogPlace.ApplicationOf(setup)), new Delivery(() => outbox.Sender(setup.Container)),
+                unfinished, setup.Logger);
+        }
+
+        if (setup.Code.Inbox is { } inbox)
+        {
+            Inbox = new InboxKeeper(DatabaseOf(inbox.Database), inbox.Retention, setup.Logger);
+        }
+
+        parts.Health.Messages = Health = new MessagingHealth(Outbox, Inbox);
+        _running = Task.WhenAll(
+            Task.Run(() => Outbox?.RunAsync(_closing.Token, _stopping.Token) ?? Task.CompletedTask),
+            Task.Run(() => Inbox?.RunAsync(_closing.Token) ?? Task.CompletedTask));
+
+        MessageDatabase DatabaseOf(string name) => _databases.GetValueOrDefault(name = setup.Databases[name].Name)
+            ?? (_databases[name] = new MessageDatabase(setup, name));
+    }
+
+    public OutboxRelay? Outbox { get; }
+
+    public InboxKeeper? Inbox { get; }
+
+    public MessagingHealth Health { get; }
+
+    /// <exception cref="Microsoft.Extensions.Options.OptionsValidationException">A call is wrong.</exception>
+    public static void Check(CcrSetup setup)
+    {
+        Require("AddOutbox", setup.Code.Outbox?.Database);
+        Require("AddInbox", setup.Code.Inbox?.Database);
+        if (setup is { Code.Outbox.NeedsContainer: true, Container: null })
+        {
+            throw CcrSetup.Wrong("Without a host there is no container: give AddOutbox the sender itself.");
+        }
+
+        void Require(string call, string? name)
+        {
+            if (name is not null && !setup.Databases.ContainsKey(name))
+            {
+                throw CcrSetup.Wrong(NearestWord.Sentence(
+                    $"{call} names the database '{name}', and there is none", name, [.. setup.Databases.Keys],
+                    "name one that was added with AddPostgreSql, AddMariaDb or AddMySql."));
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _stopping.CancelAfter(StopTimeout);
+        await _closing.CancelAsync().ConfigureAwait(false);
+        await _running.WaitAsync(2 * StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        foreach (MessageDatabase database in _databases.Values)
+        {
+            await database.DisposeAsync().ConfigureAwait(false);
+        }
+
+        _closing.Dispose();
+        _stopping.Dispose();
+    }
+}

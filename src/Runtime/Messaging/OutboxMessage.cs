@@ -1,0 +1,18 @@
+using System.Collections.ObjectModel;
+
+namespace Ccr.Messaging;
+
+/// <summary>A message for a broker.</summary>
+/// <param name="Destination">Where it goes, such as a queue's name. Only the sender interprets it.</param>
+/// <param name="Body">Its content.</param>
+public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body)
+{
+    /// <summary>The same in every delivery, so that consumers can drop duplicates. By default a new GUID.</summary>
+    public string Id { get; init; } = Guid.CreateVersion7().ToString();
+
+    /// <summary>Messages with the same key first arrive in commit order. Null: no order.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>Ccr adds "traceparent" and "tracestate" of the current activity, unless the first is there.</summary>
+    public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+}

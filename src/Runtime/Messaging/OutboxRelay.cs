@@ -1,0 +1,276 @@
+using System.Data.Common;
+using System.Diagnostics;
+using System.Threading.Channels;
+using Ccr.Protocol;
+using Ccr.Resources.Databases;
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.Messaging;
+
+/// <summary>
+/// Sends the outbox's messages (ADR 0034). Those of this process go right after their commit. A sweep finds all others:
+/// those of dead replicas, and those that had to wait.
+/// </summary>
+internal sealed class OutboxRelay
+{
+    /// <summary>An idle outbox makes one statement in this time.</summary>
+    public const int SweepMs = 1_200;
+
+    private const int SoonMs = 50, PauseMsMin = 100, PauseMsMax = 1_500, SweepMsMax = 30_000, CommittedMax = 10_000;
+
+    private readonly Delivery _delivery;
+    private readonly UnfinishedTransactions _unfinished;
+    private readonly ILogger _logger;
+    private readonly Channel<WrittenMessages> _committed = Channel.CreateBounded<WrittenMessages>(
+        new BoundedChannelOptions(CommittedMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
+
+    private OutboxPass? _own, _sweep;
+    private long _sweepDueMs, _sweepEarliestMs, _serverTimeMs, _wastedMs;
+    private int _failures;
+    private bool _isEmpty;
+
+    public OutboxRelay(
+        MessageDatabase database, string application, Delivery delivery, UnfinishedTransactions unfinished,
+        ILogger logger)
+    {
+        (Database, _delivery, _unfinished, _logger) = (database, delivery, unfinished, logger);
+        Table = new OutboxTable(database.Statements, application);
+        Origin = new OutboxOrigin(database, Table, logger);
+    }
+
+    public MessageDatabase Database { get; }
+
+    public OutboxTable Table { get; }
+
+    public OutboxOrigin Origin { get; }
+
+    /// <summary>What has last kept this process from sending, or null.</summary>
+    public string? WhyWaiting => SenderFailure is { } failure ? $"The sender fails: {failure}" : _unfinished.WhyUnknown;
+
+    private string? SenderFailure { get; set; }
+
+    private static long NowMs => Environment.TickCount64;
+
+    /// <summary>A transaction has committed in this program's databases. If too many wait, a sweep finds it.</summary>
+    public async Task CommittedAsync(WrittenMessages messages, bool hasServices)
+    {
+        if (!hasServices || await _unfinished.WaitForServicesAsync(messages.Action).ConfigureAwait(false))
+        {
+            _committed.Writer.TryWrite(messages);
+        }
+    }
+
+    /// <summary>Runs until the first token is cancelled, and this process's own messages are sent.</summary>
+    public async Task RunAsync(CancellationToken closing, CancellationToken stop)
+    {
+        while (!closing.IsCancellationRequested || _own is not null || _committed.Reader.Count > 0)
+        {
+            bool isWorking = await TryStepAsync(sweeps: !closing.IsCancellationRequested, stop).ConfigureAwait(false);
+            if (isWorking)
+            {
+                _failures = 0;
+                await WaitForWorkAsync(closing).ConfigureAwait(false);
+            }
+            else if (closing.IsCancellationRequested)
+            {
+                return;
+            }
+            else
+            {
+                (_own, _sweep, _sweepDueMs, _sweepEarliestMs) = (null, null, 0, 0);
+                await Task.Delay(Math.Min(PauseMsMin << Math.Min(_failures++, 5), PauseMsMax), closing)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private async Task WaitForWorkAsync(CancellationToken closing)
+    {
+        if (_own is null && _sweep is null && _committed.Reader.Count == 0 && _sweepDueMs - NowMs is > 0 and var left)
+        {
+            using CancellationTokenSource due = CancellationTokenSource.CreateLinkedTokenSource(closing);
+            due.CancelAfter((int)left);
+            await ((Task)_committed.Reader.WaitToReadAsync(due.Token).AsTask())
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Sends a page of the sweep, and one of this process's commits, so that neither starves.</summary>
+    private async Task<bool> TryStepAsync(bool sweeps, CancellationToken stop)
+    {
+        try
+        {
+            return await Database.UseAsync(
+                async connection => (!sweeps || await SweepAsync(connection, stop).ConfigureAwait(false))
+                    && await SendOwnAsync(connection, stop).ConfigureAwait(false), stop).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            if (e is InvalidDataException || MessageSql.IsMissingTable(e))
+            {
+                Origin.Forget();
+            }
+
+            // One failure may be only a broken connection. A migration may be yet to create the database.
+            if (_failures == 1 && !stop.IsCancellationRequested && !Database.Kind.Store!.IsMissing(e))
+            {
+                MessagingLog.TablesFailing(_logger, "outbox", Database.Name, e.Message);
+            }
+
+            return false;
+        }
+    }
+
+    private async Task<bool> SendOwnAsync(DbConnection connection, CancellationToken stop)
+    {
+        if (_own is null && _committed.Reader.Count > 0)
+        {
+            (HashSet<string> actions, long first, long last) = ([], long.MaxValue, 0);
+            while (actions.Count < CommittedMax && _committed.Reader.TryRead(out WrittenMessages? one))
+            {
+                actions.Add($"{one.Action}");
+                (first, last) = (Math.Min(first, one.First!.Value), Math.Max(last, one.Last));
+            }
+
+            _own = new OutboxPass(first - 1, last, actions);
+        }
+
+        if (_own is not { } pass)
+        {
+            return true;
+        }
+
+        Delivered? result = await SendPageAsync(connection, pass, stop).ConfigureAwait(false);
+        _own = result is null || pass.IsOver ? null : pass;
+        if (result is null || pass.HasLeftReady)
+        {
+            _sweepDueMs = Math.Min(_sweepDueMs, _sweepEarliestMs);
+        }
+
+        return result?.Failure is null;
+    }
+
+    private async Task<bool> SweepAsync(DbConnection connection, CancellationToken stop)
+    {
+        if (_sweep is null && NowMs >= _sweepDueMs)
+        {
+            (_sweepDueMs, _wastedMs) = (NowMs + SweepMs, 0);
+            _sweep = await BeginSweepAsync(connection, stop).ConfigureAwait(false);
+        }
+
+        if (_sweep is not { } pass)
+        {
+            return true;
+        }
+
+        long start = Stopwatch.GetTimestamp();
+        Delivered? result = await SendPageAsync(connection, pass, stop).ConfigureAwait(false);
+        if (result is { Confirmed.Count: 0 } && !pass.IsOver)
+        {
+            _wastedMs += (long)Stopwatch.GetElapsedTime(start).TotalMilliseconds;
+        }
+
+        if (result is null || pass.IsOver)
+        {
+            // Walking over a great many blocked or held rows takes at most a fifth of the time.
+            (_sweep, _sweepEarliestMs) = (null, NowMs + Math.Clamp(4 * _wastedMs, SoonMs, SweepMsMax));
+            _sweepDueMs = pass.HasLeftReady ? _sweepEarliestMs : Math.Max(_sweepDueMs, _sweepEarliestMs);
+        }
+
+        return result?.Failure is null;
+    }
+
+    /// <summary>Null if there is nothing to sweep. In an empty outbox the heartbeat replaces a poll.</summary>
+    private async Task<OutboxPass?> BeginSweepAsync(DbConnection connection, CancellationToken stop)
+    {
+        if (!await Origin.ExistsAsync(connection, stop).ConfigureAwait(false))
+        {
+            return null;
+        }
+
+        if (Origin.IsBeatDue)
+        {
+            await Origin.BeatAsync(connection, _serverTimeMs, stop).ConfigureAwait(false);
+            if (_isEmpty || !await Origin.ExistsAsync(connection, stop).ConfigureAwait(false))
+            {
+                return null;
+            }
+        }
+
+        (long last, _serverTimeMs) = await Table.PollAsync(connection, stop).ConfigureAwait(false);
+        if (_isEmpty = last == 0)
+        {
+            return null;
+        }
+
+        await Origin.RenewAsync(connection, stop).ConfigureAwait(false);
+        return new OutboxPass(0, last, null);
+    }
+
+    /// <summary>Null if another process keeps the sender's lock.</summary>
+    private async Task<Delivered?> SendPageAsync(DbConnection connection, OutboxPass pass, CancellationToken stop)
+    {
+        if (await Table.BeginPageAsync(connection, pass.After, pass.Last, stop).ConfigureAwait(false) is not { } page)
+        {
+            return null;
+        }
+
+        Func<OutboxRow, bool> isReady = row => row.IsDue && pass.IsOfCommitted(row);
+        if (pass.IsSweep)
+        {
+            HashSet<string> held =
+                await Origin.HeldAsync(connection, page.Select(row => row.Origin), stop).ConfigureAwait(false);
+            HashSet<string> unfinished = await _unfinished
+                .FindAsync(page.FindAll(row => row.IsDue && !held.Contains(row.Origin)), stop).ConfigureAwait(false);
+            isReady = row => row.IsDue && !held.Contains(row.Origin) && !unfinished.Contains(row.Action);
+        }
+
+        HashSet<long> blocked = await Table.KeysBetweenAsync(
+            connection, [.. page.Where(isReady).Select(row => row.KeyHash).OfType<long>()],
+            pass.FirstPredecessorOf(page), pass.After, stop).ConfigureAwait(false);
+        List<OutboxRow> chosen = pass.Choose(page, blocked, isReady), fitting = OutboxPass.Fitting(chosen);
+        await Table.ReadBodiesAsync(connection, fitting, stop).ConfigureAwait(false);
+        Delivered result = await _delivery.SendAsync(fitting, stop).ConfigureAwait(false);
+        if (_unfinished.AsksManager)
+        {
+            // Only this replica knows that. The one that sends a key's earlier message can then go on with these.
+            await Table.MarkFinishedAsync(
+                connection,
+                page.FindAll(row => isReady(row) && row.Action.Length > 0 && !result.Confirmed.Contains(row.Seq)), stop)
+                .ConfigureAwait(false);
+        }
+
+        await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, stop).ConfigureAwait(false);
+        pass.Advance(page, chosen, result);
+        Log(result);
+        return result;
+    }
+
+    private void Log(Delivered result)
+    {
+        if (result.Failure is { } failure)
+        {
+            bool isNew = SenderFailure is null;
+            SenderFailure = Printable.Clause(failure.Message);
+            if (isNew)
+            {
+                MessagingLog.SenderFailing(_logger, SenderFailure, failure);
+            }
+        }
+        else if (SenderFailure is not null && result.Confirmed.Count + result.Rejected.Count > 0)
+        {
+            SenderFailure = null;
+            MessagingLog.SenderWorks(_logger);
+        }
+
+        if (result.Rejected.FindAll(one => one.Row.Attempts == 0) is [var first, ..] rejected)
+        {
+            MessagingLog.MessagesRejected(_logger, rejected.Count, Printable.Of(first.Row.Id), Printable.Of(first.Why));
+        }
+
+        if (result.Rejected.FindAll(one => one.Row.Attempts + 1 >= OutboxTable.AttemptsMax) is [var one, ..] dead)
+        {
+            MessagingLog.DeadLetters(_logger, dead.Count, Printable.Of(one.Row.Id), Printable.Of(one.Why));
+        }
+    }
+}

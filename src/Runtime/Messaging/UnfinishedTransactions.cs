@@ -1,0 +1,138 @@
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Protocol;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Messaging;
+
+/// <summary>
+/// Finds the transactions whose messages are visible, and whose other data may not be. Such a transaction has prepared
+/// all its branches. So it is finished if a scan that begins after its messages were read shows none of them.
+/// </summary>
+/// <param name="others">The program's other databases.</param>
+/// <param name="parts">Has the manager.</param>
+internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningParts parts)
+{
+    private const int ActionsAskedFor = 2_000;
+
+    /// <summary>A younger row's slot may have been taken since the last heartbeat.</summary>
+    private const int SlotsSeenMs = 2_500;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2), AfterFailure = TimeSpan.FromMilliseconds(200);
+
+    private Task<Func<AtomicActionId, bool>>? _scan;
+
+    /// <summary>True if transactions include services or tenants. No scan sees those: the manager is asked.</summary>
+    public bool AsksManager { get; set; }
+
+    /// <summary>Why the last scan has no result, or null.</summary>
+    public string? WhyUnknown { get; private set; }
+
+    /// <summary>Returns those of the rows' transactions that are not known to be finished.</summary>
+    public async Task<HashSet<string>> FindAsync(List<OutboxRow> rows, CancellationToken stop)
+    {
+        HashSet<string> actions = [.. rows.Select(row => row.Action).Where(action => action.Length > 0)];
+        if (actions.Count == 0 || (others.Length == 0 && !AsksManager))
+        {
+            return [];
+        }
+
+        if (_scan is { IsCompleted: false })
+        {
+            return actions; // a database that does not answer must not delay the messages that need no scan
+        }
+
+        TimeSpan patience = _scan is { IsCompletedSuccessfully: false } ? AfterFailure : Patience;
+        _scan = ScanAsync(stop);
+        try
+        {
+            Func<AtomicActionId, bool> isUnfinished = await _scan.WaitAsync(patience, stop).ConfigureAwait(false);
+            WhyUnknown = null;
+            return [.. rows.Where(row => AtomicActionId.TryParse(row.Action, out AtomicActionId? id)
+                && (isUnfinished(id) || (row.AgeMs < SlotsSeenMs && IsOfOtherManager(id)))).Select(row => row.Action)];
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            WhyUnknown = _scan.IsCompleted ? Printable.Clause(e.Message) : "A database does not answer";
+            return actions;
+        }
+    }
+
+    /// <summary>
+    /// Waits a short while until the services of a committed transaction have confirmed. Its commit can return before.
+    /// </summary>
+    /// <returns>False if a sweep has to find that out.</returns>
+    public async Task<bool> WaitForServicesAsync(AtomicActionId action)
+    {
+        AsksManager = true;
+        try
+        {
+            for (int pauseMs = 1; pauseMs < SlotsSeenMs; pauseMs *= 2)
+            {
+                if (await AtManagerAsync(action, CancellationToken.None).ConfigureAwait(false) is [])
+                {
+                    return true;
+                }
+
+                await Task.Delay(pauseMs).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is IOException or CcrException or ObjectDisposedException)
+        {
+            // The manager has ended.
+        }
+
+        return false;
+    }
+
+    private static async Task<IReadOnlyList<PreparedBranch>> ScanAsync(MessageDatabase database, CancellationToken stop)
+    {
+        try
+        {
+            return await database.UseAsync(connection => database.Kind.Dialect.ScanAsync(connection, stop), stop)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            throw new IOException($"The database {database.Name} cannot be scanned: {e.Message}", e);
+        }
+    }
+
+    private bool IsOfOtherManager(AtomicActionId action) =>
+        AsksManager && parts.Manager is { } manager && action.Owner.Node != manager.Identity?.Node;
+
+    private async Task<AtomicActionId[]> AtManagerAsync(AtomicActionId? only, CancellationToken stop)
+    {
+        Actions listed = await parts.Questions.AskAsync<Actions, AskActions>(
+            reference => new AskActions(reference, only, Held: false, ActionsAskedFor), stop).ConfigureAwait(false);
+        return listed.Total <= listed.Items.Count
+            ? [.. listed.Items.Where(one => one.State is not (WirePhrases.EndedState or WirePhrases.DamagedState))
+                .Select(one => one.Action)]
+            : throw new IOException("The manager has too many open transactions to list them.");
+    }
+
+    private async Task<Func<AtomicActionId, bool>> ScanAsync(CancellationToken stop)
+    {
+        IReadOnlyList<PreparedBranch>[] scans =
+            await Task.WhenAll(others.Select(one => ScanAsync(one, stop))).ConfigureAwait(false);
+        PreparedBranch[] branches = [.. scans.SelectMany(scan => scan)];
+        HashSet<AtomicActionId> unfinished = [.. branches.Select(one => one.Managed?.Action).OfType<AtomicActionId>()];
+
+        // An assisted branch has only the suffix of its transaction's ID in its name.
+        HashSet<Suffix> assisted = [.. branches.Select(one => one.Assisted).OfType<AssistedName>()
+            .Select(name => Suffix.OfCounter(name.Epoch, name.Counter))];
+        HashSet<NodeName> elsewhere = [];
+        if (AsksManager)
+        {
+            // A manager keeps a transaction until its services have confirmed. A free slot has no such transaction.
+            elsewhere = [.. (parts.Manager?.Runner.Store?.Seen ?? []).Where(slot => slot.Status != SlotStatus.Free)
+                .Select(slot => slot.Identity.Node).Where(node => node != parts.Manager!.Identity?.Node)];
+            unfinished.UnionWith(await AtManagerAsync(null, stop).ConfigureAwait(false));
+        }
+
+        return id => unfinished.Contains(id) || assisted.Contains(id.Suffix) || elsewhere.Contains(id.Owner.Node);
+    }
+}
