@@ -220,6 +220,11 @@ public sealed class CcrTransactions : IAsyncDisposable
             }
         }
 
+        if (Together([.. known.Distinct()]).Decider?.Decider is { } decider)
+        {
+            await decider.WaitAsync(scope.Action, cancellation).ConfigureAwait(false);
+        }
+
         await AssistedQueue.EnterAsync(scope, known, cancellation).ConfigureAwait(false);
         lock (scope)
         {

@@ -22,17 +22,29 @@ internal static class ManagerMeter
     public static void Record(string node, in ActionEnded ended)
     {
         double seconds = ended.DurationUs / 1e6;
+        RecordDuration(node, ended.IsRoot, ended.Outcome == Outcome.Committed, seconds);
         try
         {
-            Duration.Record(
-                seconds, new(NodeTag, node), new("ccr.role", ended.IsRoot ? "root" : "subordinate"),
-                new("ccr.outcome", ended.Outcome == Outcome.Committed ? "committed" : "rolled_back"));
             TransactionFeed.Publish(new EndedTransaction(
                 ended.Action, ended.IsRoot ? FeedRole.Root : FeedRole.Subordinate, ended.Outcome, seconds));
         }
         catch (Exception)
         {
             // A listener is foreign code. Its failure must not stop the manager.
+        }
+    }
+
+    public static void RecordDuration(string node, bool isRoot, bool isCommitted, double seconds)
+    {
+        try
+        {
+            Duration.Record(
+                seconds, new(NodeTag, node), new("ccr.role", isRoot ? "root" : "subordinate"),
+                new("ccr.outcome", isCommitted ? "committed" : "rolled_back"));
+        }
+        catch (Exception)
+        {
+            // Nor may it look like the failure of a committed transaction.
         }
     }
 }

@@ -26,8 +26,8 @@ internal sealed class AssistedEnd(AtomicAction action)
     /// True when a database may decide about the action. False also when this one has to show that the manager knows
     /// the databases.
     /// </summary>
-    public bool MayDoWithoutManager(string databases) =>
-        IsWithoutManager && action.AtManager.HasProven(databases);
+    public bool MayDoWithoutManager(string databases, bool areRecovered) =>
+        IsWithoutManager && (areRecovered || action.AtManager.HasProven(databases));
 
     /// <summary>The manager hears of the drivers' branches, once; before they are prepared (SEM-9).</summary>
     /// <exception cref="CcrRefusedException">The action is rolled back already.</exception>
@@ -61,12 +61,14 @@ internal sealed class AssistedEnd(AtomicAction action)
     {
         CcrOutcome? known = action.State.StartClosing();
         action.State.Telemetry?.IsDecidedByDatabase();
+        long began = action.Client.Time.GetTimestamp();
         try
         {
             CcrOutcome outcome = known
                 ?? (action.AtManager.WhyLost is { } lost ? CcrOutcome.RolledBack(lost) : askDatabase());
             action.State.End(outcome);
             action.Client.Host?.Ended();
+            action.Client.Host?.DatabaseDecided(action.Manager, outcome, action.Client.Time.GetElapsedTime(began));
             return outcome;
         }
         catch (CcrOutcomeUnknownException)

@@ -24,11 +24,12 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
         }
 
         string databases = action.Enlisted.Databases;
-        if (!action.AtManager.HasProven(databases))
+        if (!action.Enlisted.AreRecovered && !action.AtManager.HasProven(databases))
         {
             return null;
         }
 
+        long began = action.Client.Time.GetTimestamp();
         action.Enlisted.SetAside(decider);
         Refusal? why = await phases.PrepareAsync(databases, cancellation).ConfigureAwait(false);
         if (why is not null)
@@ -50,9 +51,11 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
             return null;
         }
 
-        return end.Committed == true
+        CcrOutcome outcome = end.Committed == true
             ? await CommitAsync(answer).ConfigureAwait(false)
             : await WithoutCommitAsync(decider, end).ConfigureAwait(false);
+        action.Client.Host?.DatabaseDecided(action.Manager, outcome, action.Client.Time.GetElapsedTime(began));
+        return outcome;
     }
 
     private async Task<CcrOutcome> CommitAsync(CloseAnswer answer)

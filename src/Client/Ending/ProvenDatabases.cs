@@ -5,7 +5,8 @@ namespace Ccr.Client;
 /// <summary>
 /// Sets of databases of which the manager has lately shown that it knows them all, by taking an action over them. Only
 /// then may one of them decide without it: whatever is left behind, the manager has to recover. The proof is made anew
-/// every ten seconds, by one action; the others go on meanwhile.
+/// every ten seconds, by one action; the others go on meanwhile. Databases that have registered themselves with a
+/// manager of this process need no proof (<see cref="IRegisteredBranch"/>).
 /// </summary>
 internal sealed class ProvenDatabases(TimeProvider time)
 {

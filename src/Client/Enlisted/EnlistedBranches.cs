@@ -19,6 +19,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <summary>The names of their databases.</summary>
     public string Databases => string.Join(' ', _branches.Select(b => b.Database));
 
+    /// <inheritdoc cref="IRegisteredBranch.IsRecovered"/>
+    public bool AreRecovered => _branches.TrueForAll(b => b.IsReadOnly || b is IRegisteredBranch { IsRecovered: true });
+
     /// <summary>Set once a database has decided to commit: the manager hears of a second phase that is late.</summary>
     public Func<Task, Task<bool>>? IsOverdueAsync { get; set; }
 

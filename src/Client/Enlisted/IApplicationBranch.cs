@@ -87,6 +87,13 @@ public interface IDecidingBranch : IApplicationBranch
     ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation);
 }
 
+/// <summary>A branch whose database may have registered itself with a manager of this process.</summary>
+internal interface IRegisteredBranch
+{
+    /// <summary>True if its manager is known to recover it, so that no commit through the log has to show it.</summary>
+    bool IsRecovered { get; }
+}
+
 /// <summary>How an enlisted branch voted.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ApplicationVoteKind

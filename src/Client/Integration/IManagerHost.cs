@@ -21,6 +21,9 @@ internal interface IManagerHost
     /// <summary>Why no transaction can begin now, or null.</summary>
     string? WhyUnavailable { get; }
 
+    /// <summary>The program's manager, while it has one.</summary>
+    ManagerIdentity? Identity { get; }
+
     /// <summary>The program's manager, while it has a slot that another process can take over.</summary>
     ManagerIdentity? SlotOwner { get; }
 
@@ -37,6 +40,9 @@ internal interface IManagerHost
 
     /// <summary>A transaction has ended.</summary>
     void Ended();
+
+    /// <summary>Counts a transaction that the manager has not heard of in the manager's metrics.</summary>
+    void DatabaseDecided(ManagerIdentity manager, CcrOutcome outcome, TimeSpan duration);
 
     /// <summary>
     /// How a transaction ended that this manager was asked to commit. Null while that manager's log is open.

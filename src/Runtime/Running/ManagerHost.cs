@@ -66,6 +66,9 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     public void Ended() => Runner.Tell(static owner => owner.Used());
 
+    public void DatabaseDecided(ManagerIdentity manager, CcrOutcome outcome, TimeSpan duration) =>
+        ManagerMeter.RecordDuration(manager.Node.Value, isRoot: true, outcome.IsCommitted, duration.TotalSeconds);
+
     public ValueTask PrepareAsync(bool isNeeded, CancellationToken cancellation) => IsChosen
         ? Runner.PrepareAsync(isNeeded, cancellation)
         : new ValueTask(ChooseForCallerAsync(isNeeded).WaitAsync(cancellation));

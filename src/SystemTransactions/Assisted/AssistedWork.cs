@@ -65,7 +65,7 @@ internal sealed class AssistedWork
     public void Begin()
     {
         _isDecidedHere = _decider != 0 && EnlistedDrivers.CanCount && DeciderNow() == _decider
-            && End.MayDoWithoutManager(Databases.Name);
+            && End.MayDoWithoutManager(Databases.Name, _named.TrueForAll(one => one.IsRecoveredFor(Action)));
         if (!_isDecidedHere)
         {
             Enlist();

@@ -102,8 +102,10 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
                 await MustBeCleanAsync(name, cancel).ConfigureAwait(false);
             }
 
+            Registration.Revoke(parts.Self, name); // the next branch of this process registers it again
             parts.Registry.Remove(name);
             await databases.RemoveAsync(name, parts.Registry.RaiseIncarnation(), cancel).ConfigureAwait(false);
+            Registration.Revoke(parts.Self, name); // a registration in between has found the old entry
             return $"{name} is no longer registered at {parts.Self.Node}." + (parts.Options.Databases.ContainsKey(name)
                 ? " It is also in the manager's configuration: remove it there too, or the next start adds it again."
                 : "");

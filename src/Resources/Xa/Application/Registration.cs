@@ -19,6 +19,9 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
 
     public string ConnectionString => connection;
 
+    /// <summary>The manager has denied the right to register, and may not know the database.</summary>
+    public bool IsLeftToOperator { get; private set; }
+
     /// <summary>It is repeated for each start of the manager, which may be of another version.</summary>
     public bool IsAt(ManagerIdentity? manager) => _at is { IsRevoked: false } at && at.Manager == manager;
 
@@ -83,8 +86,9 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
             {
                 asked = asked with { Driver = driver.Provider }; // an embedded manager finds the program's
             }
-            catch (CcrRefusedException e) when (IsLeftToOperator(e.Refusal))
+            catch (CcrRefusedException e) when (IsDenied(e.Refusal))
             {
+                IsLeftToOperator = true;
                 doubts = $"It can take part only if the node's operator has registered it. {e.Message}";
                 database.Decider.GiveUp("The program may not register it, so the manager may lack permissions on the "
                     + "decision table.");
@@ -105,7 +109,7 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
         refused.Message.Contains(words, StringComparison.Ordinal);
 
     /// <summary>The manager denies the right to register; a denial by the database begins with its name.</summary>
-    private bool IsLeftToOperator(Refusal refusal) => refusal.Code == RefusalCode.NotPermitted
+    private bool IsDenied(Refusal refusal) => refusal.Code == RefusalCode.NotPermitted
         && !refusal.Text.StartsWith(WirePhrases.About(database.Name), StringComparison.Ordinal);
 
     /// <summary>All objects for one database at one manager share it.</summary>

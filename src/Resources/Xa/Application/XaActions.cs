@@ -163,6 +163,7 @@ public static class XaActions
         }
 
         XaDatabase? decider = database.Choice.For(action, asked.Mode);
+        await (decider?.Decider.WaitAsync(action, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         decider?.Decider.SayWhyNot(action.Client);
         BranchId id = action.NewBranch();
         XaBranch begun = await XaBranch.BeginAsync(

@@ -5,9 +5,11 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Xa;
 
 /// <content>The branch whose COMMIT is the decision about others (ADR 0012).</content>
-public sealed partial class XaBranch
+public sealed partial class XaBranch : IRegisteredBranch
 {
     internal XaDatabase Where => _database;
+
+    bool IRegisteredBranch.IsRecovered => Action is { } action && _database.IsRecoveredFor(action);
 
     private IDecisionStore Store => _database.Decider.Store;
 

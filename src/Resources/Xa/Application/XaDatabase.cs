@@ -152,6 +152,10 @@ public sealed class XaDatabase
     /// <summary>Marks the sessions of this process, where its log is in a database (ADR 0021); else null.</summary>
     internal string? SessionTag { get; set; }
 
+    /// <summary>A manager in this process revokes the registration when it stops recovering the database.</summary>
+    internal bool IsRecoveredFor(AtomicAction action) => (action.Client.Host ?? Host)?.Identity == action.Manager
+        && Registration is { IsLeftToOperator: false } registration && registration.IsAt(action.Manager);
+
     internal bool LetsDecide(XaDatabase other) => DecidedBy == other || (SharesDecisions && other.SharesDecisions);
 
     /// <summary>True where what Ccr says may stay prepared; the first time the session is asked who it is.</summary>

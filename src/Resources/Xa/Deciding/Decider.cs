@@ -5,13 +5,15 @@ using Ccr.Protocol.Names;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// A deciding database, as the application's process knows it. Nobody waits until it is known: what begins before is
-/// decided by the manager.
+/// A deciding database, as the application's process knows it. The manager decides what begins before it is known.
 /// </summary>
 internal sealed class Decider(XaDatabase database)
 {
     /// <summary>After a failure it is tried again so much later.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(30);
+
+    /// <summary>The transactions that wait hold locks and connections, and may have all sessions of a pooler.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5), PoolWaitMax = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _lock = new();
     private Task _opening = Task.CompletedTask;
@@ -60,6 +62,19 @@ internal sealed class Decider(XaDatabase database)
         }
     }
 
+    /// <summary>Waits until it is known, so that a replica's first transaction does not need the log store.</summary>
+    public Task WaitAsync(AtomicAction action, CancellationToken cancellation)
+    {
+        if (action.Client.Host is null || Id != 0)
+        {
+            return Task.CompletedTask;
+        }
+
+        bool isShort = database.Sessions.Pins || !database.Pool.Driver.CanBypass;
+        TimeSpan left = (isShort ? PoolWaitMax : WaitMax) - database.Time.GetElapsedTime(Volatile.Read(ref _openedAt));
+        return Task.WhenAny(Opened, Task.Delay(left.Ticks > 0 ? left : default, database.Time, cancellation));
+    }
+
     /// <summary>Why it cannot decide, once for each new reason; then null.</summary>
     public string? TakeWhyNot() => Volatile.Read(ref _unsaid) is null ? null : Interlocked.Exchange(ref _unsaid, null);
 
@@ -99,7 +114,7 @@ internal sealed class Decider(XaDatabase database)
         try
         {
             using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-            DbConnection connection = await database.Source.OpenConnectionAsync().ConfigureAwait(false);
+            DbConnection connection = await ConnectAsync().ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
                 if (await Store.ProvideAsync(connection, isAskedFor: !database.SharesDecisions)
@@ -120,6 +135,28 @@ internal sealed class Decider(XaDatabase database)
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
             Object(e.Message);
+        }
+    }
+
+    /// <summary>The transactions that wait for this may have the whole pool.</summary>
+    private async Task<DbConnection> ConnectAsync()
+    {
+        DriverPool pool = database.Pool.Driver;
+        using CancellationTokenSource late = new(pool.CanBypass ? PoolWaitMax : Timeout.InfiniteTimeSpan);
+        try
+        {
+            return await pool.OpenAsync(late.Token).ConfigureAwait(false);
+        }
+        catch (Exception) when (late.IsCancellationRequested)
+        {
+            try
+            {
+                return await pool.OpenUnpooledAsync(CancellationToken.None).ConfigureAwait(false);
+            }
+            catch (DbException e) when (pool.IsServerFull(e))
+            {
+                return await pool.OpenAsync(CancellationToken.None).ConfigureAwait(false);
+            }
         }
     }
 
