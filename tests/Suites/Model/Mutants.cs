@@ -18,6 +18,9 @@ internal sealed record Mutant(int Number, string[] Rules, string Defines, string
     /// <summary>Those of fence.pml.</summary>
     public static IReadOnlyList<Mutant> Fence { get; } = ReadList("fence-mutants.txt");
 
+    /// <summary>Those of standalone.pml.</summary>
+    public static IReadOnlyList<Mutant> Standalone { get; } = ReadList("standalone-mutants.txt");
+
     private static Mutant[] ReadList(string file) =>
     [
         .. File.ReadLines(Path.Combine(Sources.Folder, file))
