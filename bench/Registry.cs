@@ -43,6 +43,7 @@ internal static class Registry
         new LocksBenchmark(isKilled: false),
         new ThroughputBenchmark(hasService: false),
         new ThroughputBenchmark(hasService: true),
+        new OutageBenchmark(),
         new StartupBenchmark(),
         new IdleBenchmark(),
         new RestartsBenchmark(),

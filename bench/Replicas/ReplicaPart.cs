@@ -13,7 +13,8 @@ namespace Ccr.Bench.Replicas;
 
 /// <summary>
 /// An AddCcr application in a process of its own. Its databases are those in its settings. With Ccr:Services it calls
-/// that service in place of its second database, and with Urls it is that service.
+/// that service in place of its second database, and with Urls it is that service. Its transactions leave out the
+/// database that Ccr:LogDatabase names.
 /// </summary>
 internal static class ReplicaPart
 {
@@ -49,7 +50,8 @@ internal static class ReplicaPart
         await app.StartAsync();
         CcrRuntime runtime = app.Services.GetRequiredService<CcrRuntime>();
         using HttpClient depot = app.Services.GetRequiredService<IHttpClientFactory>().CreateClient("depot");
-        await ServeAsync(row => TransactAsync(runtime, databases, service is null ? null : depot, row));
+        string[] used = [.. databases.Where(name => name != builder.Configuration["Ccr:LogDatabase"])];
+        await ServeAsync(row => TransactAsync(runtime, used, service is null ? null : depot, row));
         await app.StopAsync();
         return 0;
     }

@@ -61,7 +61,7 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
     }
 
     /// <summary>Runs the load until the JIT compilers of all processes are nearly idle.</summary>
-    private static async Task WarmUpAsync(List<ChildProcess> all, ChildProcess[] callers, int clients)
+    internal static async Task WarmUpAsync(List<ChildProcess> all, ChildProcess[] callers, int clients)
     {
         double before = double.MinValue, now = await JitSecondsAsync();
         for (int left = ReplicaServers.IsQuick ? 1 : WarmRoundsMax; left > 0 && now - before > IdleJitSeconds; left--)
@@ -75,8 +75,9 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
             .Sum(line => double.Parse(line, CultureInfo.InvariantCulture));
     }
 
-    private static async Task<double> RateAsync(ChildProcess process, double seconds, int clients) => LoadResult.OfLine(
-        await process.AskAsync(string.Create(CultureInfo.InvariantCulture, $"{seconds} {clients}"))).PerSecond;
+    internal static async Task<double> RateAsync(ChildProcess process, double seconds, int clients) =>
+        LoadResult.OfLine(await process.AskAsync(string.Create(CultureInfo.InvariantCulture, $"{seconds} {clients}")))
+            .PerSecond;
 
     /// <summary>Returns the caller. Managers with a directory have fixed names and addresses.</summary>
     private async Task<ChildProcess> StartAsync(
