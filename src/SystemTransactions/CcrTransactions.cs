@@ -209,10 +209,15 @@ public sealed class CcrTransactions : IAsyncDisposable
         Transaction transaction = Transaction.Current ?? throw new InvalidOperationException(ErrorMessages.NoScope);
         XaDatabase[] known = [.. databases.Select(Of)];
         Array.ForEach(known, SourceCheck.IsAssistable);
-        ScopeAction scope = await ScopeAsync(transaction, cancellation).ConfigureAwait(false);
+        ScopeAction scope = await ScopeAsync(transaction, cancellation, isAssisted: true).ConfigureAwait(false);
+        if (scope.Action.AtManager.Standalone is not null)
+        {
+            scope.Action.AtManager.RequireLog();
+        }
+
         foreach (XaDatabase database in known)
         {
-            await (database.Host?.BeforeUseAsync(database.Name, cancellation) ?? Task.CompletedTask)
+            await (database.Host?.BeforeUseAsync(database.Name, scope.Action, cancellation) ?? Task.CompletedTask)
                 .ConfigureAwait(false);
             if (database.Registration is { } registration)
             {
@@ -220,9 +225,11 @@ public sealed class CcrTransactions : IAsyncDisposable
             }
         }
 
-        if (Together([.. known.Distinct()]).Decider?.Decider is { } decider)
+        Decider? decider = Together([.. known.Distinct()]).Decider?.Decider;
+        await (decider?.WaitAsync(scope.Action, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        if (decider is not { KnownId: not 0 })
         {
-            await decider.WaitAsync(scope.Action, cancellation).ConfigureAwait(false);
+            scope.Action.AtManager.RequireLog();
         }
 
         await AssistedQueue.EnterAsync(scope, known, cancellation).ConfigureAwait(false);
@@ -235,14 +242,16 @@ public sealed class CcrTransactions : IAsyncDisposable
     }
 
     /// <summary>The action of a transaction; whoever comes first opens it and enlists.</summary>
-    private async ValueTask<ScopeAction> ScopeAsync(Transaction transaction, CancellationToken cancellation)
+    private async ValueTask<ScopeAction> ScopeAsync(
+        Transaction transaction, CancellationToken cancellation, bool isAssisted = false)
     {
-        ScopeAction scope = await BegunAsync(transaction, isRun: false, cancellation).ConfigureAwait(false);
+        ScopeAction scope = await BegunAsync(transaction, isRun: false, cancellation, isAssisted).ConfigureAwait(false);
         scope.Enlist();
         return scope;
     }
 
-    private async ValueTask<ScopeAction> BegunAsync(Transaction transaction, bool isRun, CancellationToken cancellation)
+    private async ValueTask<ScopeAction> BegunAsync(
+        Transaction transaction, bool isRun, CancellationToken cancellation, bool isAssisted = false)
     {
         if (transaction is SubordinateTransaction)
         {
@@ -262,7 +271,7 @@ public sealed class CcrTransactions : IAsyncDisposable
             }
 
             Transaction own = transaction.Clone();
-            Lazy<Task<ScopeAction>> mine = new(() => BeginAsync(own, isRun));
+            Lazy<Task<ScopeAction>> mine = new(() => BeginAsync(own, isRun, isAssisted));
             scope = _scopes.GetOrAdd(own, mine);
             if (scope != mine)
             {
@@ -273,12 +282,12 @@ public sealed class CcrTransactions : IAsyncDisposable
         return await scope.Value.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
-    private async Task<ScopeAction> BeginAsync(Transaction transaction, bool isRun)
+    private async Task<ScopeAction> BeginAsync(Transaction transaction, bool isRun, bool isAssisted)
     {
         AtomicAction? action = null;
         try
         {
-            action = await Client.OpenAsync().ConfigureAwait(false);
+            action = await Client.BeginAsync(null, isAssisted, CancellationToken.None).ConfigureAwait(false);
             (action.Isolation, action.IsOfScope) = (LevelOf(transaction.IsolationLevel), true);
             ScopeAction scope = new(this, transaction, action);
             if (isRun)

@@ -83,7 +83,7 @@ internal sealed class SlotOwner(TimeProvider time)
         : Since(_claimedAt) is var passed && passed < ClaimInterval ? ClaimInterval - passed
         : TimeSpan.Zero;
 
-    /// <summary>Why no transaction may begin now, or null.</summary>
+    /// <summary>Why no transaction may begin in the slot now, or null.</summary>
     public SlotReason? WhyUnavailable => State switch
     {
         SlotState.Running or SlotState.Unsure => null,
@@ -99,6 +99,9 @@ internal sealed class SlotOwner(TimeProvider time)
 
     /// <summary>Why a node's manager refuses new transactions. Its Clients cannot wait for a heartbeat.</summary>
     public SlotReason? WhyRefused => IsDownFor(TimeSpan.Zero) ? _store.Down(_status.Failure) : null;
+
+    /// <summary>Transactions that need no log then begin without a slot. A dropped store is no outage.</summary>
+    public bool HasOutage => State == SlotState.StoreDown && _status.Failure is not null && !_isMissing;
 
     /// <summary>No heartbeat has run for long, as under a debugger. The next one may confirm the slot.</summary>
     public bool WasPaused => State == SlotState.StoreDown && _status.Failure is null;

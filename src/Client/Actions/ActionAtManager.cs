@@ -17,6 +17,12 @@ internal sealed class ActionAtManager(
 
     public ManagerSession Session => session;
 
+    /// <summary>Set if the store was down when the action or a branch began. The log then never decides it.</summary>
+    public string? WhyNoLog { get; set; }
+
+    /// <summary>Set if the action has no manager either.</summary>
+    public IStandaloneIdentity? Standalone { get; set; }
+
     /// <summary>What it hears of enlisted branches.</summary>
     public EnlistedReport Enlisted { get; } = new(session, action.Id, of: null, action);
 
@@ -24,15 +30,36 @@ internal sealed class ActionAtManager(
     public bool IsExtended { get; private set; }
 
     /// <summary>True while the manager was told nothing of the action: it then ends here.</summary>
-    public bool IsUnknown => lease is not null && !IsExtended && Enlisted.IsEmpty;
+    public bool IsUnknown => (lease is not null || Standalone is not null) && !IsExtended && Enlisted.IsEmpty;
 
     /// <summary>Why it is rolled back when the session broke before commitment was asked for; else null.</summary>
-    public Refusal? WhyLost => session.IsLost ? BrokeBefore(session.LostReason) : null;
+    public Refusal? WhyLost => session.IsLost && Standalone is null ? BrokeBefore(session.LostReason) : null;
 
     /// <summary>So long the action may stay open from now on; 0: as long as the manager lets it.</summary>
     public int TimeoutLeftMs => _timeoutMs == 0
         ? 0
         : (int)Math.Max(1, _timeoutMs - action.Client.Time.GetElapsedTime(_openedAt).TotalMilliseconds);
+
+    /// <summary>The action needs the log. Null if it may use it.</summary>
+    public Refusal? WhyLogCannotDecide()
+    {
+        if (WhyNoLog is null)
+        {
+            return null;
+        }
+
+        action.Client.Host!.MissedLog();
+        return new Refusal(RefusalCode.RetryLater, $"{WhyNoLog} This transaction needs the log.");
+    }
+
+    /// <exception cref="CcrManagerLostException">The log store was down when the action began.</exception>
+    public void RequireLog()
+    {
+        if (WhyLogCannotDecide() is { } why)
+        {
+            throw new CcrManagerLostException(why.Text);
+        }
+    }
 
     /// <summary>Before the first message about the action: the manager may speak of it from now on.</summary>
     public void StartTelling() => action.Client.Known(action);
@@ -57,6 +84,7 @@ internal sealed class ActionAtManager(
     /// <exception cref="CcrManagerLostException">The session broke: the action is rolled back.</exception>
     public async Task<ServerPlace> ExtendAsync(string server, CancellationToken cancellation)
     {
+        RequireLog();
         StartTelling();
         if (IsUnknown && _timeoutMs != 0)
         {
@@ -161,6 +189,7 @@ internal sealed class ActionAtManager(
         if (Interlocked.Exchange(ref _isEnded, 1) == 0)
         {
             lease?.GiveBack();
+            Standalone?.End(action.Id, Enlisted.HasUnsaid);
         }
     }
 

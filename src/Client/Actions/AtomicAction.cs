@@ -180,8 +180,10 @@ public sealed class AtomicAction : IAsyncDisposable
     /// Reports the enlisted branches to the manager, without waiting. The commit does this automatically. Call it only
     /// if other code prepares a branch before the commit.
     /// </summary>
+    /// <exception cref="CcrManagerLostException">The log store was down when the transaction began.</exception>
     public void EnlistBranches()
     {
+        AtManager.RequireLog();
         lock (State.Lock)
         {
             if (Enlisted.All.Count > 0 && !AtManager.Session.IsLost)

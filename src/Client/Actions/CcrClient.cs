@@ -119,16 +119,32 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     /// </param>
     /// <param name="cancellation">Cancels the wait for the manager.</param>
     /// <exception cref="CcrManagerLostException">The manager is unreachable. No transaction was begun.</exception>
-    public async ValueTask<AtomicAction> OpenAsync(
-        TimeSpan? timeout = null, CancellationToken cancellation = default)
+    public ValueTask<AtomicAction> OpenAsync(TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        BeginAsync(timeout, isAssisted: false, cancellation);
+
+    /// <summary>The names that stock drivers give have no standalone form, so their actions need a manager.</summary>
+    internal async ValueTask<AtomicAction> BeginAsync(
+        TimeSpan? timeout, bool isAssisted, CancellationToken cancellation)
     {
         timeout = TimeLimit.OfAction(timeout, nameof(timeout));
         ObjectDisposedException.ThrowIf(_disposing.IsCancellationRequested, this);
-        await PrepareHostAsync(cancellation).ConfigureAwait(false);
-        (LeaseBlock lease, AtomicActionId id) = await _leases.NextAsync(cancellation).ConfigureAwait(false);
-        AtomicAction action = new(this, lease.Session, id, lease, timeout);
-        action.State.Telemetry = ActionTelemetry.Begin(id);
-        action.State.Watch = Journal?.Begin(id);
+        string? down = Host is null ? null : await Host.PrepareTransactionAsync(cancellation).ConfigureAwait(false);
+        AtomicAction action;
+        if (down is null || isAssisted || (CurrentSession() is { } session && _leases.IsDrained(session)))
+        {
+            (LeaseBlock lease, AtomicActionId id) = await _leases.NextAsync(cancellation).ConfigureAwait(false);
+            action = new(this, lease.Session, id, lease, timeout);
+        }
+        else
+        {
+            IStandaloneIdentity standalone = Host!.Standalone();
+            action = new(this, ManagerSession.Absent(standalone.Identity, down), standalone.Begin());
+            action.AtManager.Standalone = standalone;
+        }
+
+        action.AtManager.WhyNoLog = down;
+        action.State.Telemetry = ActionTelemetry.Begin(action.Id);
+        action.State.Watch = Journal?.Begin(action.Id);
         return action;
     }
 

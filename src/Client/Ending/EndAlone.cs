@@ -61,7 +61,7 @@ internal sealed class EndAlone(AtomicAction action, EnlistedPhases phases)
     /// <exception cref="CcrOutcomeUnknownException">The answer to COMMIT was lost for good.</exception>
     public CcrOutcome? TryBlocking()
     {
-        if (!action.AtManager.IsUnknown || action.State.RollbackOnly is not null || action.AtManager.Session.IsLost
+        if (!action.AtManager.IsUnknown || (action.State.RollbackOnly ?? action.AtManager.WhyLost) is not null
             || action.Enlisted.All is not [IBlockingBranch { IsReadOnly: false } only]
             || !CanClose())
         {

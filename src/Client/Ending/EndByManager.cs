@@ -34,6 +34,11 @@ internal sealed class EndByManager(AtomicAction action, EnlistedPhases phases)
     /// <summary>The first phase of the enlisted branches; null when nothing stands against committing.</summary>
     public async Task<Refusal?> PrepareAsync(CancellationToken cancellation)
     {
+        if (action.AtManager.WhyLogCannotDecide() is { } noLog)
+        {
+            return noLog;
+        }
+
         action.AtManager.StartTelling();
         action.Enlisted.Enlist(action.AtManager.TimeoutLeftMs, action.AtManager.IsUnknown);
         Refusal? why = await phases.PrepareAsync(action.Enlisted.Databases, cancellation).ConfigureAwait(false)

@@ -17,6 +17,9 @@ internal sealed class EnlistedReport(
     /// <summary>False once the manager was told of a branch: then it has to be told of its end.</summary>
     public bool IsEmpty => _told.Count == 0;
 
+    /// <summary>True if a branch was left to recovery, and no manager could be told.</summary>
+    public bool HasUnsaid => _unsaid.Count > 0;
+
     /// <summary>Tells it of the branches that it does not know yet, before the first PREPARE leaves.</summary>
     /// <param name="branches">The branches.</param>
     /// <param name="timeoutMs">What is left of the action's time.</param>

@@ -31,12 +31,24 @@ internal interface IManagerHost
     string? WhyFenced(ManagerIdentity manager);
 
     /// <summary>Throws unless a branch may begin in a database. Nobody would recover it without a manager.</summary>
-    Task BeforeUseAsync(string database, CancellationToken cancellation);
+    /// <param name="database">The branch's database.</param>
+    /// <param name="action">Its transaction, if that began here. During an outage it continues without the log.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    Task BeforeUseAsync(string database, AtomicAction? action, CancellationToken cancellation);
 
     /// <summary>Waits for a manager that is about to start. It does not wait for a store that went down.</summary>
     /// <param name="isNeeded">A transaction begins, so the store must not wait for the program's tables.</param>
     /// <param name="cancellation">Ends the wait.</param>
     ValueTask PrepareAsync(bool isNeeded, CancellationToken cancellation);
+
+    /// <summary>The same for a transaction that may not need the log. Says why the store is down, or null.</summary>
+    ValueTask<string?> PrepareTransactionAsync(CancellationToken cancellation);
+
+    /// <summary>The identity for a transaction that begins now, while the store is down.</summary>
+    IStandaloneIdentity Standalone();
+
+    /// <summary>A transaction that had begun while the store was down has failed, because it needs the log.</summary>
+    void MissedLog();
 
     /// <summary>A transaction has ended.</summary>
     void Ended();

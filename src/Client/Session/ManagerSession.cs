@@ -36,7 +36,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     public bool MayDeclineOnePhase => ManagerReportsHealth;
 
     /// <summary>True once the session has ended.</summary>
-    public bool IsLost => _connection.IsClosed || Volatile.Read(ref _lostReason) is not null;
+    public bool IsLost => Volatile.Read(ref _lostReason) is not null || _connection.IsClosed;
 
     /// <summary>Why it ended.</summary>
     public string LostReason => Volatile.Read(ref _lostReason) ?? "The session was closed.";
@@ -81,6 +81,10 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
         }
     }
 
+    /// <summary>Stands for a manager that does not exist. It is lost from the start, so nothing is sent.</summary>
+    public static ManagerSession Absent(ManagerIdentity identity, string reason) =>
+        new(null!, null!) { _identity = identity, _lostReason = reason };
+
     /// <summary>The version of CCR-Session that this library speaks.</summary>
     public const int ProtocolVersion = 1;
 
@@ -88,10 +92,10 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     public long NextReference() => Interlocked.Increment(ref _references);
 
     /// <summary>Puts a message into the out buffer.</summary>
-    public void Send(SessionMessage message) => _connection.Send(message);
+    public void Send(SessionMessage message) => _connection?.Send(message);
 
     /// <summary>Sends what is in the out buffer.</summary>
-    public void Flush() => _connection.Flush();
+    public void Flush() => _connection?.Flush();
 
     /// <inheritdoc cref="DeferredEnlists.TryTell"/>
     public bool TryTellQuietly(Enlist enlist) => _quiet.TryTell(_connection, enlist);

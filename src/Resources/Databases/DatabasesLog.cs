@@ -45,6 +45,16 @@ internal static partial class DatabasesLog
     [LoggerMessage(1108, LogLevel.Warning, "{Reason} Old decision rows are kept until that is over.")]
     public static partial void DecisionsNotDeleted(ILogger logger, string reason);
 
+    [LoggerMessage(
+        1500, LogLevel.Information, "Database {Name}: the standalone branch {Branch} is {Outcome}.",
+        EventName = "StandaloneBranchRecovered")]
+    public static partial void StandaloneRecovered(ILogger logger, string name, string branch, string outcome);
+
+    [LoggerMessage(
+        1501, LogLevel.Warning, "Database {Name}: the standalone branch {Branch} stays prepared. {Reason}",
+        EventName = "StandaloneBranchWaits")]
+    public static partial void StandaloneWaits(ILogger logger, string name, string branch, string reason);
+
     [LoggerMessage(1510, LogLevel.Information, "Database {Name} is forgotten, as it is unused and finished.")]
     public static partial void TenantForgotten(ILogger logger, string name);
 

@@ -42,6 +42,7 @@ internal sealed partial class ManagerHost
             }
         }
 
+        StartStandaloneRecovery();
         await OpenAsync(_choice, cancellation).ConfigureAwait(false);
         if (!IsChosen)
         {

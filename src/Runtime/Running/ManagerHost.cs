@@ -82,6 +82,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     {
         await StopChoosingAsync().ConfigureAwait(false);
         await Runner.StopClaimingAsync().ConfigureAwait(false);
+        await (_standalone?.StopAsync(hurry) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
             await Task.WhenAll(StopOldLogsAsync(hurry), _recovery.StopAsync(hurry)).ConfigureAwait(false);
@@ -96,10 +97,11 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Runner.DisposeAsync().ConfigureAwait(false);
+        await (_standalone?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         _sockets?.Dispose();
     }
 
-    public async Task BeforeUseAsync(string database, CancellationToken cancellation)
+    public async Task BeforeUseAsync(string database, AtomicAction? action, CancellationToken cancellation)
     {
         if (Runner.Ask(static owner => owner.WasPaused))
         {
@@ -108,7 +110,13 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
         if (WhyUnavailable is { } why)
         {
-            throw new CcrManagerLostException(why);
+            if (action is not { AtManager.IsUnknown: true }
+                || !Runner.Ask(owner => owner.HasOutage && owner.Manager == action.Manager))
+            {
+                throw new CcrManagerLostException(why);
+            }
+
+            action.AtManager.WhyNoLog = why; // a database may still decide it
         }
 
         try

@@ -7,7 +7,7 @@ namespace Ccr.Model;
 public sealed class StandaloneTests(ITestOutputHelper output)
 {
     private const string Model = "standalone.pml";
-    private const string Small = "-w20 -m1000";
+    private const string Small = "-w22 -m1000";
 
     [Fact]
     public void Standalone_transactions_keep_the_invariants() =>

@@ -234,7 +234,7 @@ public sealed class ApplicationTests : IDisposable
         return response.StatusCode;
     }
 
-    /// <summary>The manager decides the first transactions, until the decision table is ready.</summary>
+    /// <summary>The manager decides a transaction if the decision table is not ready in time.</summary>
     private static async Task<string> SellUntilADatabaseDecidesAsync(WebApplication app)
     {
         (int sale, string id, string api) = (0, "", app.Urls.Single() + "/ccr/api/");

@@ -48,9 +48,11 @@ public sealed class NameTests
         from action in Suffixes
         from branch in Suffixes
         from decider in Gen.OneOf(Gen.Constant(0UL), Numbers)
+        from origin in Gen.OneOf(Gen.Constant<ulong?>(null), Numbers.Select(number => (ulong?)number))
         select new XaName(new AtomicActionId(owner, action), new BranchId(initiator, branch), manager)
         {
             DecidedBy = decider,
+            DeciderOrigin = decider == 0 ? null : origin,
         };
 
     private static readonly Config Many = TestSeed.Properties.WithMaxTest(3_000);

@@ -88,7 +88,11 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
         server.Worker.Slot = Slot;
         server.Worker.Deciders = new Deciders(this);
         server.Worker.Admit = found => Admit(definition.Name, found);
-        server.Worker.Inspect = (shown, cancel) => Guard.InspectAsync(definition.Name, shown, cancel);
+        server.Worker.Inspect = (shown, cancel) =>
+        {
+            parts.Options.Standalone?.Saw(definition.OwnName ?? definition.Name, shown);
+            return Guard.InspectAsync(definition.Name, shown, cancel);
+        };
         await Guard.ReplaceAsync(definition.Name, database is GoneDatabase ? null : definition).ConfigureAwait(false);
         _byName[definition.Name] = server;
         server.Start();

@@ -36,6 +36,9 @@ public sealed class DatabasesOptions
     /// <summary>Null unless the program has a callback that finds databases.</summary>
     internal TenantDirectory? Tenants { get; set; }
 
+    /// <summary>Is shown the program's scans, where its log may be in a shared store.</summary>
+    internal StandaloneRecovery? Standalone { get; set; }
+
     /// <summary>The databases whose data source needs more than the connection string.</summary>
     internal Dictionary<string, SourceMaker> Sources { get; } = new(StringComparer.Ordinal);
 

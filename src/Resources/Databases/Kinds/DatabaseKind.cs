@@ -30,4 +30,7 @@ public sealed record DatabaseKind(string Name, XaDialect Dialect)
 
     /// <summary>The statements of the inbox and the outbox (ADR 0034); null: it cannot hold them.</summary>
     internal MessageSql? Messages { get; init; }
+
+    /// <summary>The statements for transactions without the store (ADR 0031).</summary>
+    internal StandaloneSql? Standalone { get; init; }
 }

@@ -15,6 +15,7 @@ internal sealed class DatabaseKinds
             LogLocks = (connection, log, start) => new PostgreSqlLogLocks(connection, log, start),
             Store = new PostgreSqlStore(),
             Messages = new PostgreSqlMessages(),
+            Standalone = StandaloneSql.PostgreSql,
             Rows = new DecisionRows("ccr.decisions", "table_schema = 'ccr' AND table_name = 'decisions'", "\"C\""),
         },
         new("mysql", MySqlDialect.Instance)
@@ -23,6 +24,7 @@ internal sealed class DatabaseKinds
             LogLocks = (connection, log, start) => new MySqlLogLocks(connection, log, start),
             Store = new MySqlStore(),
             Messages = new MySqlMessages(),
+            Standalone = StandaloneSql.MySql,
             Rows = new DecisionRows(
                 "ccr_decisions", "table_schema = DATABASE() AND table_name = 'ccr_decisions'", null),
         },

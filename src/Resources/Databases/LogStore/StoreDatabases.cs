@@ -164,6 +164,7 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
             cancel).ConfigureAwait(false))[0];
         _seenAt[(database, place)] = true;
         IReadOnlyList<PreparedBranch> shown = await kind.Dialect.ScanAsync(connection, cancel).ConfigureAwait(false);
+        _options.Standalone?.Saw(database.Name, shown);
         return [.. shown.Where(one => one is { IsHere: true, IsForeign: false })];
     }
 

@@ -41,7 +41,9 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
         PreparedBranch found = await FindAsync(server, order.Name, cancel).ConfigureAwait(false)
             ?? throw Refused(RefusalCode.UnknownAction,
                 $"{order.Database} has no prepared branch '{order.Name}': it is finished, or was never prepared.");
-        Claim? claim = Claim.Of(found, parts.Self, order.Database);
+        Claim? claim = found.Managed is { DeciderOrigin: not null } standalone
+            ? new Claim(new Branch(standalone.Action, standalone.Branch), standalone.Manager, IsAssisted: false)
+            : Claim.Of(found, parts.Self, order.Database);
         KnownNodes nodes = await _verdicts.KnownNodesAsync(cancel).ConfigureAwait(false);
         Verdict verdict = _verdicts.OfName(found, claim, nodes)
             ?? await _verdicts.OfBranchAsync(server, claim!.Branch, found, cancel).ConfigureAwait(false);

@@ -76,6 +76,11 @@ internal sealed class Verdicts(WorkerParts parts, ManagerQueries questions, Deci
                 : new Verdict(Fate.NotMine, "not mine: maybe another node's, or a lost log's");
         }
 
+        if (found.Managed?.DeciderOrigin is not null)
+        {
+            return new Verdict(Fate.NotMine, "not mine: begun without the log store, so only a database decides it");
+        }
+
         if (promised.Node != parts.Self.Node)
         {
             return new Verdict(Fate.NotMine, $"not mine: promised to node {promised.Node}");

@@ -83,6 +83,10 @@ internal sealed class SqlDatabase : IDatabase
         },
         null, cancel);
 
+    /// <summary>Runs several statements on one connection.</summary>
+    public Task<T> UseAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel) =>
+        _pool.UseAsync(use, null, cancel);
+
     /// <inheritdoc/>
     public string? TakeWarning() => _timeline.TakeWarning();
 

@@ -19,6 +19,8 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
 
     public string ConnectionString => connection;
 
+    public CcrDatabase Definition => field ??= new(database.Name, driver.DecidingKind, connection);
+
     /// <summary>The manager has denied the right to register, and may not know the database.</summary>
     public bool IsLeftToOperator { get; private set; }
 
@@ -56,7 +58,7 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
 
     /// <summary>When a branch has its connection: the database may have been forgotten meanwhile.</summary>
     public Task RenewAsync(AtomicAction? action, BranchContext? branch, CancellationToken cancellation) =>
-        _at is not { IsRevoked: true } ? Task.CompletedTask
+        _at is not { IsRevoked: true } || action?.AtManager.Standalone is not null ? Task.CompletedTask
         : action is not null ? EnsureAsync(action.Client, cancellation)
         : branch is not null ? EnsureAsync(branch, cancellation)
         : Task.CompletedTask;
@@ -68,7 +70,7 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
             Deciding[database.Name] = true;
         }
 
-        CcrDatabase asked = new(database.Name, driver.DecidingKind, connection);
+        CcrDatabase asked = Definition;
         Entry? entry = client.Manager is { } before ? EntryAt(before) : null;
         string? doubts = null;
         while (doubts is null)

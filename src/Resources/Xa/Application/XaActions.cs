@@ -151,7 +151,7 @@ public static class XaActions
     private static async ValueTask<XaBranch> BeginAsync(
         AtomicAction action, XaDatabase database, XaOpenOptions? options, CancellationToken cancellation)
     {
-        if (database.Registration is { } registration)
+        if (database.Registration is { } registration && action.AtManager.Standalone is null)
         {
             await registration.EnsureAsync(action.Client, cancellation).ConfigureAwait(false);
         }
@@ -165,9 +165,11 @@ public static class XaActions
         XaDatabase? decider = database.Choice.For(action, asked.Mode);
         await (decider?.Decider.WaitAsync(action, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         decider?.Decider.SayWhyNot(action.Client);
-        BranchId id = action.NewBranch();
-        XaBranch begun = await XaBranch.BeginAsync(
-            database, XaBranch.NameOf(action, id, decider), asked, cancellation, action).ConfigureAwait(false);
+        XaBranch begun = action.AtManager.Standalone is null
+            ? await XaBranch.BeginAsync(
+                database, XaBranch.NameOf(action, action.NewBranch(), decider), asked, cancellation, action)
+                .ConfigureAwait(false)
+            : await StandaloneBranch.BeginAsync(action, database, decider, asked, cancellation).ConfigureAwait(false);
         begun.Connection.Refuse = action.State.CanOnlyRollBack;
         return begun;
     }

@@ -9,7 +9,9 @@ public sealed partial class XaBranch : IRegisteredBranch
 {
     internal XaDatabase Where => _database;
 
-    bool IRegisteredBranch.IsRecovered => Action is { } action && _database.IsRecoveredFor(action);
+    /// <summary>A standalone branch has a decider only after its database was listed there.</summary>
+    bool IRegisteredBranch.IsRecovered =>
+        Action is { } action && (action.AtManager.Standalone is not null || _database.IsRecoveredFor(action));
 
     private IDecisionStore Store => _database.Decider.Store;
 
@@ -80,13 +82,18 @@ public sealed partial class XaBranch : IRegisteredBranch
         {
             try
             {
+                if (Action?.AtManager.Standalone is { } standalone)
+                {
+                    return await standalone.SettleAsync(Database, action).ConfigureAwait(false);
+                }
+
                 DbConnection other = await _database.Source.OpenConnectionAsync().ConfigureAwait(false);
                 await using (other.ConfigureAwait(false))
                 {
                     return await Store.SettleAsync(other, action, CancellationToken.None).ConfigureAwait(false);
                 }
             }
-            catch (Exception e) when (XaDialect.IsOfDriver(e))
+            catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
             {
                 await Task.Delay(SettlePause, _database.Time, CancellationToken.None).ConfigureAwait(false);
             }
@@ -104,7 +111,7 @@ public sealed partial class XaBranch : IRegisteredBranch
         }
         catch (XaNameException) when (name.DecidedBy != 0)
         {
-            name = name with { DecidedBy = 0 };
+            name = name with { DecidedBy = 0, DeciderOrigin = null };
             return database.Dialect.NativeName(name);
         }
     }

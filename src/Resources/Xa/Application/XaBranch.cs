@@ -101,7 +101,8 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             await database.Pool.OpenAsync(action ?? context ?? new object(), cancellation).ConfigureAwait(false);
         try
         {
-            await (database.Host?.BeforeUseAsync(database.Name, cancellation) ?? Task.CompletedTask)
+            IManagerHost? host = action?.AtManager.Standalone is null ? database.Host : null;
+            await (host?.BeforeUseAsync(database.Name, action, cancellation) ?? Task.CompletedTask)
                 .ConfigureAwait(false);
             await (database.Registration?.RenewAsync(action, context, cancellation) ?? Task.CompletedTask)
                 .ConfigureAwait(false);

@@ -65,12 +65,12 @@ internal sealed class Decider(XaDatabase database)
     /// <summary>Waits until it is known, so that a replica's first transaction does not need the log store.</summary>
     public Task WaitAsync(AtomicAction action, CancellationToken cancellation)
     {
-        if (action.Client.Host is null || Id != 0)
+        if (action.Client.Host is null || Id != 0 || Opened.IsCompleted)
         {
             return Task.CompletedTask;
         }
 
-        bool isShort = database.Sessions.Pins || !database.Pool.Driver.CanBypass;
+        bool isShort = action.AtManager.WhyNoLog is null && (database.Sessions.Pins || !database.Pool.Driver.CanBypass);
         TimeSpan left = (isShort ? PoolWaitMax : WaitMax) - database.Time.GetElapsedTime(Volatile.Read(ref _openedAt));
         return Task.WhenAny(Opened, Task.Delay(left.Ticks > 0 ? left : default, database.Time, cancellation));
     }

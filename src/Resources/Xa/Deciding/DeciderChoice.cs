@@ -49,7 +49,8 @@ internal sealed class DeciderChoice(XaDatabase database) : IDeciderChoice
     }
 
     private DeciderChoice First(AtomicAction action) =>
-        !MayDecide && _partner is { Choice.MayDecide: true } partner && partner.Registration!.IsAt(action.Manager)
+        !MayDecide && _partner is { Choice.MayDecide: true } partner
+        && (action.AtManager.Standalone is not null || partner.Registration!.IsAt(action.Manager))
             ? partner.Choice
             : this;
 

@@ -148,12 +148,17 @@ public static class DecisionTable
     /// <param name="own">The application name of the manager's connections: they are older than any fence.</param>
     /// <param name="cancel">Ends the wait for an answer.</param>
     /// <returns>How many rows there were.</returns>
-    public static async Task<int> SweepAsync(
+    public static Task<int> SweepAsync(
         DbConnection connection, LogIdentity log, string before, IEnumerable<Guid> prepared, string own,
-        CancellationToken cancel = default)
+        CancellationToken cancel = default) =>
+        SweepRangeAsync(connection, AssistedName.HashOf(log), before, prepared, own, cancel);
+
+    internal static async Task<int> SweepRangeAsync(
+        DbConnection connection, ulong logHash, string before, IEnumerable<Guid> prepared, string own,
+        CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(connection);
-        (Guid first, Guid last) = AssistedName.RangeOf(log);
+        (Guid first, Guid last) = AssistedName.RangeOf(logHash);
         string seen = string.Join(',', prepared);
         string delete = $$"""
             DELETE FROM ccr.decisions d WHERE action BETWEEN '{{first}}' AND '{{last}}'

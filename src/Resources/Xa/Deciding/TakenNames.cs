@@ -57,6 +57,11 @@ internal static class TakenNames
         Refusal why = new(RefusalCode.StaleIdentity,
             $"The log of {action.Manager.Node} is a copy, and {evidence}. A log directory must not be copied.");
         ManagerSession session = action.AtManager.Session;
+        if (session.IsLost)
+        {
+            return why;
+        }
+
         using CancellationTokenSource late = new(WaitMax, action.Client.Time);
         try
         {

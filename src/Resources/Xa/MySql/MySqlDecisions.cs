@@ -150,10 +150,10 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
 
     /// <summary>The server does not say how old a connection is: a fence stays until the server's next start.</summary>
     public async Task<int> SweepAsync(
-        DbConnection connection, LogIdentity log, string before, IEnumerable<Guid> prepared, string own,
+        DbConnection connection, ulong logHash, string before, IEnumerable<Guid> prepared, string own,
         CancellationToken cancel)
     {
-        (Guid first, Guid last) = AssistedName.RangeOf(log);
+        (Guid first, Guid last) = AssistedName.RangeOf(logHash);
         long kept = (long)DecisionTable.Kept.TotalSeconds;
         long up = (await Sql.RowsAsync(connection, "SHOW GLOBAL STATUS LIKE 'Uptime'", r => r.Number(1), cancel)
             .ConfigureAwait(false))[0];

@@ -98,10 +98,13 @@ public readonly record struct AssistedName(ulong LogHash, byte Decider, uint Epo
     }
 
     /// <summary>The first and the last GUID that actions of a log can have.</summary>
-    public static (Guid First, Guid Last) RangeOf(LogIdentity log)
+    public static (Guid First, Guid Last) RangeOf(LogIdentity log) => RangeOf(HashOf(log));
+
+    /// <summary>The same for a log of which only <see cref="HashOf"/> is known.</summary>
+    internal static (Guid First, Guid Last) RangeOf(ulong logHash)
     {
         Span<byte> octets = stackalloc byte[16];
-        BinaryPrimitives.WriteUInt64BigEndian(octets, HashOf(log) << 16);
+        BinaryPrimitives.WriteUInt64BigEndian(octets, logHash << 16);
         Guid first = new(octets, bigEndian: true);
         octets[6..].Fill(byte.MaxValue);
         return (first, new Guid(octets, bigEndian: true));

@@ -25,6 +25,9 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
 
     private const string GidHead = "ccr1/";
 
+    /// <summary>Begins the last part of a standalone name, and has that form's version.</summary>
+    private const string StandaloneHead = "s1";
+
     private static PromisedTo? s_last; // a process promises to one manager nearly always
 
     /// <summary>
@@ -33,7 +36,13 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
     public ulong DecidedBy { get; init; }
 
     /// <summary>
-    /// The name for PREPARE TRANSACTION: "ccr1/OWNER/SUFFIX/NODE/INITIATOR/LOG/EPOCH/BRANCH[/DECIDER]".
+    /// Set in the name of a standalone branch, which no log can decide (ADR 0031). It tells the deciding database from
+    /// its copies. Releases that do not know this form take the branch for another program's.
+    /// </summary>
+    internal ulong? DeciderOrigin { get; init; }
+
+    /// <summary>
+    /// The name for PREPARE TRANSACTION: "ccr1/OWNER/SUFFIX/NODE/INITIATOR/LOG/EPOCH/BRANCH[/DECIDER[/s1ORIGIN]]".
     /// </summary>
     /// <exception cref="XaNameException">The identifiers do not fit; the message says which.</exception>
     public string ToGid()
@@ -72,7 +81,7 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
         }
 
         string[] parts = gid.Split('/');
-        if (parts.Length is 8 or 9 && TryRead(parts.AsSpan(1), out XaName? read)
+        if (parts.Length is 8 or 9 or 10 && TryRead(parts.AsSpan(1), out XaName? read)
             && string.Equals(read.Gid(), gid, StringComparison.Ordinal))
         {
             name = read;
@@ -92,7 +101,7 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
         }
 
         string[] parts = $"{gtrid}/{bqual}".Split('/');
-        if (parts.Length is 7 or 8 && TryRead(parts, out XaName? read)
+        if (parts.Length is 7 or 8 or 9 && TryRead(parts, out XaName? read)
             && read.ActionPart() == gtrid && read.BranchPart() == bqual)
         {
             name = read;
@@ -114,7 +123,8 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
         string initiator = Branch.Initiator.Equals(node) ? NameText.Same : NameText.Of(Branch.Initiator);
         string at = Action.Owner.Equals(node) ? NameText.Same : Manager.Node.Value;
         string decider = DecidedBy == 0 ? "" : $"/{NameText.Of(DecidedBy)}";
-        return $"{at}/{initiator}/{LogPart()}/{NameText.Of(Branch.Suffix)}{decider}";
+        string origin = DecidedBy != 0 && DeciderOrigin is { } known ? $"/{StandaloneHead}{NameText.Of(known)}" : "";
+        return $"{at}/{initiator}/{LogPart()}/{NameText.Of(Branch.Suffix)}{decider}{origin}";
     }
 
     private string LogPart()
@@ -139,12 +149,14 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
         }
 
         AeTitle? initiator = AeTitle.Of(node);
-        ulong decider = 0;
+        ulong decider = 0, origin = 0;
         bool whole = (parts[3] == NameText.Same || NameText.TryReadTitle(parts[3], out initiator))
             & NameText.TryReadLog(parts[4], out LogIdentity log)
             & NameText.TryReadNumber(parts[5], uint.MaxValue, out ulong epoch)
             & NameText.TryReadSuffix(parts[6], out Suffix branch)
-            & (parts.Length == 7 || NameText.TryReadNumber(parts[7], ulong.MaxValue, out decider));
+            & (parts.Length == 7 || NameText.TryReadNumber(parts[7], ulong.MaxValue, out decider))
+            & (parts.Length < 9 || (parts[8].StartsWith(StandaloneHead, StringComparison.Ordinal)
+                && NameText.TryReadNumber(parts[8].AsSpan(StandaloneHead.Length), ulong.MaxValue, out origin)));
         if (whole)
         {
             name = new XaName(
@@ -152,6 +164,7 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
                 new ManagerIdentity(node, log, (uint)epoch))
             {
                 DecidedBy = decider,
+                DeciderOrigin = parts.Length == 9 ? origin : null,
             };
         }
 

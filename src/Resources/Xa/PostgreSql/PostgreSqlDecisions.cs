@@ -49,6 +49,6 @@ internal sealed class PostgreSqlDecisions(XaDialect dialect) : IDecisionStore
         DecisionTable.ClockAsync(connection, cancel);
 
     public Task<int> SweepAsync(
-        DbConnection connection, LogIdentity log, string before, IEnumerable<Guid> prepared, string own,
-        CancellationToken cancel) => DecisionTable.SweepAsync(connection, log, before, prepared, own, cancel);
+        DbConnection connection, ulong logHash, string before, IEnumerable<Guid> prepared, string own,
+        CancellationToken cancel) => DecisionTable.SweepRangeAsync(connection, logHash, before, prepared, own, cancel);
 }

@@ -136,7 +136,8 @@ public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output)
         IHost host = await StartReplicaAsync(DefaultsOf(orders, stock));
 
         Assert.Matches("^Unhealthy .*the database stock may hold it", await HealthAsync(host));
-        await Assert.ThrowsAsync<CcrManagerLostException>(() => WriteAsync(CcrOf(host), 1, orders));
+        await WriteAsync(CcrOf(host), 1, orders);
+        await Assert.ThrowsAsync<CcrManagerLostException>(() => WriteAsync(CcrOf(host), 2, orders, stock));
         stock.Gate.Open();
         await BecomesAsync(host, HealthStatus.Healthy);
         await WriteAsync(CcrOf(host), 2, orders, stock);

@@ -20,7 +20,8 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
     {
         Db logs = await DatabaseAsync("logs", isMariaDb);
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        string[] settings = SettingsOf(logs, orders, stock), tables = [StoreTest.Slots(logs), StoreTest.Log(logs)];
+        string[] settings = [.. SettingsOf(logs, orders, stock), InLog];
+        string[] tables = [StoreTest.Slots(logs), StoreTest.Log(logs)];
         Task EachAsync(Func<string, string> sql) => logs.AskAsync(string.Join("; ", tables.Select(sql)));
         string Backup(string table) => isMariaDb
             ? $"CREATE TABLE {table}_old LIKE {table}; INSERT INTO {table}_old SELECT * FROM {table}"
@@ -59,7 +60,7 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
         Db logs = await DatabaseAsync("logs"), clone = await DatabaseAsync("logs");
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         await (await StartReplicaAsync(SettingsOf(clone))).StopAsync();
-        string[] settings = SettingsOf(logs, orders, stock);
+        string[] settings = [.. SettingsOf(logs, orders, stock), InLog];
         await using Worker prepared = await StartProcessAsync(settings, failpoint: BeforeDecision, pauses: true);
         await using Worker working = await StartProcessAsync(settings, "holds");
         working.Write(2, orders, stock);
@@ -99,7 +100,7 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
         Db logs = await DatabaseAsync("logs", cluster: primary);
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        string[] settings = SettingsOf(logs, orders, stock);
+        string[] settings = [.. SettingsOf(logs, orders, stock), InLog];
         await using Worker killed = await StartProcessAsync(settings, failpoint: AfterDecision, pauses: true);
         await using PostgreSqlStandby standby = await PostgreSqlStandby.StartAsync(primary, isSynchronous);
         await (isSynchronous ? Task.CompletedTask : standby.DisconnectAsync());

@@ -80,8 +80,9 @@ public sealed class ReplicaStartTests(Servers servers, ITestOutputHelper output)
         IHost host = await StartReplicaAsync(SettingsOf(orders, stock));
 
         Assert.StartsWith("Unhealthy The log store in the database orders does not answer", await HealthAsync(host));
+        await WriteAsync(CcrOf(host), 1, stock);
         CcrManagerLostException down =
-            await Assert.ThrowsAsync<CcrManagerLostException>(() => WriteAsync(CcrOf(host), 1, stock));
+            await Assert.ThrowsAsync<CcrManagerLostException>(() => WriteAsync(CcrOf(host), 2, orders, stock));
         Assert.Contains("The log store in the database orders", down.Message);
         orders.Gate.Open();
         await BecomesAsync(host, HealthStatus.Healthy);
@@ -94,7 +95,8 @@ public sealed class ReplicaStartTests(Servers servers, ITestOutputHelper output)
     public async Task When_all_replicas_are_lost_the_next_one_recovers_before_its_start_returns()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        await using Worker lost = await StartProcessAsync(DefaultsOf(orders, stock), failpoint: AfterDecision);
+        await using Worker lost =
+            await StartProcessAsync([.. SettingsOf(orders, stock), InLog], failpoint: AfterDecision);
         Assert.Equal("", lost.NodeFolder);
         lost.Write(1, orders, stock);
         await lost.ExitCodeAsync();

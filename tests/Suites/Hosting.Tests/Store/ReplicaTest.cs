@@ -27,13 +27,17 @@ public abstract class ReplicaTest(Servers servers, ITestOutputHelper output)
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
+    public Task DisposeAsync() => StopReplicasAsync();
+
+    protected async Task StopReplicasAsync()
     {
         foreach (IHost host in _hosts)
         {
             await host.StopAsync();
             host.Dispose();
         }
+
+        _hosts.Clear();
     }
 
     protected static string[] SettingsOf(params Db[] databases) =>

@@ -108,7 +108,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
         await paused.SignalAsync("CONT");
         paused.Write(0);
         namesake.Write(0);
-        Assert.Equal(("transient", "manager"), (await paused.AnswerAsync(), await namesake.AnswerAsync()));
+        Assert.Equal(("transient", "database"), (await paused.AnswerAsync(), await namesake.AnswerAsync()));
         await AssertEndedAsync(2, isThere: true, orders, stock);
     }
 

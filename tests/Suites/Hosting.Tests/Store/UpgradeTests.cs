@@ -141,11 +141,14 @@ public sealed class UpgradeTests(Servers servers, ITestOutputHelper output) : Re
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         await using Worker killed = await Worker.RunAsync(
             ["unshare", "--mount", "sh", "-ec", ReadOnly, Folder, .. Worker.Command, .. DefaultsOf(orders, stock)],
-            ("CCR_FAILPOINT", AfterDecision), ("HOME", Folder), ("TMPDIR", Folder));
+            ("HOME", Folder), ("TMPDIR", Folder));
         Assert.Equal("", killed.NodeFolder);
+        Task held = stock.Gate.SwallowAsync(stock.SecondPhase);
         killed.Write(1, orders, stock);
-        await killed.ExitCodeAsync();
-        await PreparedAsync(orders, stock);
+        await held;
+        await killed.KillAsync();
+        stock.Gate.Open();
+        await PreparedAsync(stock);
 
         await StartReplicaAsync(DefaultsOf(orders, stock));
 

@@ -109,8 +109,8 @@ proctype Recovery(byte d) {
   mtype how = None;
 end:
   do
-  :: tx[d] == Prepared && (form == Standalone || mutant(1)) && (isStoreUp || !mutant(13))
-     && (!hasFailedOver || row == Committed || mutant(4)) ->
+  :: tx[d] == Prepared && (form == Standalone || mutant(1)) && (isStoreUp || !mutant(13)) &&
+     (!hasFailedOver || row == Committed || mutant(4)) ->
      Settle(how, mutant(4));
      d_step { End(d, how); how = None }
   od
@@ -227,6 +227,7 @@ init {
     :: form = Standalone; Either(failsOver); Either(hasSecond)
     fi;
     Either(starts); Either(kills);
+    starts = starts && !failsOver; /* a standalone transaction reads nothing from the store, so this saves states */
     run Owner(); run Recovery(0); run Recovery(1); run Clone(); run Sweep(hasSecond, !hasSecond); run ListSweep();
     run Released(); run Fate(form == Standalone, failsOver, starts, kills); run Rest()
   }

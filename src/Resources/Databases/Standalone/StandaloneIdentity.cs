@@ -1,0 +1,149 @@
+using System.Collections.Concurrent;
+using System.Data.Common;
+using System.Diagnostics;
+using System.Globalization;
+using Ccr.Client;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// Stands for a log that does not exist. Half of its log identity is the tag of the process's sessions, and half is
+/// random. It is replaced after a minute, so that its lists can be deleted, and when a decider's origin changes.
+/// </summary>
+internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag) : IStandaloneIdentity
+{
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1), OriginLasts = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<string, Deciding> _deciders = new(StringComparer.Ordinal);
+    private readonly long _since = Stopwatch.GetTimestamp();
+    private volatile bool _hasOldOrigin;
+
+    public ManagerIdentity Identity { get; } = new(
+        recovery.Node,
+        new LogIdentity(new UInt128(
+            ulong.Parse(tag, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture),
+            (ulong)Random.Shared.NextInt64())),
+        1);
+
+    public bool IsExpired => _hasOldOrigin || Stopwatch.GetElapsedTime(_since) > Lifetime;
+
+    /// <summary>The tag of the process that has prepared a standalone branch.</summary>
+    public static string TagOf(XaName name) => $"{(ulong)(name.Manager.Log.Value >> 64):x16}";
+
+    public AtomicActionId Begin() => recovery.Begin();
+
+    public void End(AtomicActionId action, bool mayHaveBranches) => recovery.End(
+        action, mayHaveBranches ? _deciders.Values.SelectMany(one => one.Listed.Keys) : []);
+
+    public async ValueTask<ulong> ListAsync(
+        CcrDatabase decider, ulong number, CcrDatabase database, CancellationToken cancellation)
+    {
+        (StandaloneDatabase deciding, StandaloneDatabase listed) = (recovery.Add(decider), recovery.Add(database));
+        Deciding state = _deciders.GetOrAdd(decider.Name, static (_, one) => new Deciding(one), deciding);
+        if (!state.Listed.ContainsKey(listed) || state.Number != number)
+        {
+            // The statements continue for the other callers when this one is cancelled.
+            await AddAsync(state, number, listed).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        else if (Volatile.Read(ref state.CheckedAt) is var at && Stopwatch.GetElapsedTime(at) > OriginLasts
+            && Interlocked.CompareExchange(ref state.CheckedAt, Stopwatch.GetTimestamp(), at) == at)
+        {
+            _ = CheckOriginAsync(state);
+        }
+
+        return state.Origin.Bits;
+    }
+
+    public async Task<bool?> SettleAsync(string decider, Guid action)
+    {
+        Deciding state = _deciders[decider];
+        using CancellationTokenSource late = new(DatabaseLimits.Patience);
+        return await state.Database.SettleAsync(action, state.Origin, late.Token).ConfigureAwait(false);
+    }
+
+    private async Task AddAsync(Deciding state, ulong number, StandaloneDatabase database)
+    {
+        using CancellationTokenSource late = new(DatabaseLimits.Patience);
+        try
+        {
+            ServerOrigin place = (await database.ReadOriginAsync(late.Token).ConfigureAwait(false)).Place;
+            await state.Adding.WaitAsync(late.Token).ConfigureAwait(false);
+            try
+            {
+                await AddInTurnAsync(state, number, place, late.Token).ConfigureAwait(false);
+                state.Listed[database] = true;
+            }
+            finally
+            {
+                state.Adding.Release();
+            }
+        }
+        catch (Exception e) when (e is DbException or OperationCanceledException || XaDialect.IsOfDriver(e))
+        {
+            throw new IOException($"It cannot be listed in {state.Database.Name} for recovery. {e.Message}", e);
+        }
+    }
+
+    private async Task AddInTurnAsync(Deciding state, ulong number, ServerOrigin place, CancellationToken cancel)
+    {
+        if (state.Number == 0 && await state.Database.ReadNumberAsync(cancel).ConfigureAwait(false) == number)
+        {
+            state.Origin = (await state.Database.ReadOriginAsync(cancel).ConfigureAwait(false)).Origin;
+            state.Number = number;
+        }
+
+        if (state.Number != number)
+        {
+            _hasOldOrigin = true;
+            throw new IOException("That database was replaced.");
+        }
+
+        // A write that has failed may have been committed. So its position is kept, and it is repeated first.
+        state.Places.AddRange(state.Places.Contains(place) ? [] : [place]);
+        DatabaseLists lists = new(state.Database, recovery.Node, state.Origin);
+        for (; state.Written < state.Places.Count; state.Written++)
+        {
+            await lists.AddAsync(AssistedName.HashOf(Identity.Log), state.Written, state.Places[state.Written], cancel)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A branch with an old origin is safe, but could need a person after a crash.</summary>
+    private async Task CheckOriginAsync(Deciding state)
+    {
+        try
+        {
+            using CancellationTokenSource late = new(DatabaseLimits.Patience);
+            if (!(await state.Database.ReadOriginAsync(late.Token).ConfigureAwait(false)).Origin.IsSameAs(state.Origin))
+            {
+                _hasOldOrigin = true;
+            }
+        }
+        catch (Exception)
+        {
+            _hasOldOrigin = true; // it may be failing over
+        }
+    }
+
+    private sealed class Deciding(StandaloneDatabase database)
+    {
+        public long CheckedAt = Stopwatch.GetTimestamp();
+
+        public StandaloneDatabase Database => database;
+
+        public SemaphoreSlim Adding { get; } = new(1);
+
+        /// <summary>The databases whose rows are written.</summary>
+        public ConcurrentDictionary<StandaloneDatabase, bool> Listed { get; } = [];
+
+        public List<ServerOrigin> Places { get; } = [];
+
+        public int Written { get; set; }
+
+        public ulong Number { get; set; }
+
+        public ServerOrigin Origin { get; set; }
+    }
+}

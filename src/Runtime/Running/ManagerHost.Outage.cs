@@ -1,0 +1,50 @@
+using System.Diagnostics;
+using Ccr.Client;
+using Ccr.Resources.Databases;
+
+namespace Ccr;
+
+/// <content>Lets transactions begin while the store is down, or may be a database that is down (ADR 0031).</content>
+internal sealed partial class ManagerHost
+{
+    private static readonly TimeSpan SlowCheck = TimeSpan.FromSeconds(1);
+
+    private StandaloneRecovery? _standalone;
+    private volatile bool _isOutageChecked, _wasCheckSlow;
+
+    private bool HasOutage => _choice.Rule == StoreRule.Unreachable || Runner.Ask(static owner => owner.HasOutage);
+
+    /// <summary>A store that has never answered is asked first, but not by every transaction.</summary>
+    public async ValueTask<string?> PrepareTransactionAsync(CancellationToken cancellation)
+    {
+        if (!_isOutageChecked || !HasOutage)
+        {
+            long since = Stopwatch.GetTimestamp();
+            await PrepareAsync(isNeeded: true, cancellation).ConfigureAwait(false);
+            if (!HasOutage)
+            {
+                _isOutageChecked = false;
+                return null;
+            }
+
+            (_wasCheckSlow, _isOutageChecked) = (Stopwatch.GetElapsedTime(since) > SlowCheck, true);
+        }
+
+        return WhyUnavailable;
+    }
+
+    public IStandaloneIdentity Standalone() => _standalone!.CurrentIdentity();
+
+    /// <summary>The retry asks the store first, unless that would hold up the transactions that need no log.</summary>
+    public void MissedLog() => _isOutageChecked = _wasCheckSlow;
+
+    private void StartStandaloneRecovery()
+    {
+        if (_setup.Recovery.SessionTag is not null)
+        {
+            _setup.Recovery.Standalone = _standalone =
+                new StandaloneRecovery(_setup.Recovery, SharedOptions.Application, _setup.Logger);
+            _standalone.Start(() => HasOutage);
+        }
+    }
+}
