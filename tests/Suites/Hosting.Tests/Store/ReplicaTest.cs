@@ -114,9 +114,9 @@ public abstract class ReplicaTest(Servers servers, ITestOutputHelper output)
         "the replica commits again", 60_000);
 
     /// <summary>A replica in this process.</summary>
-    protected async Task<IHost> StartReplicaAsync(string[] settings)
+    protected async Task<IHost> StartReplicaAsync(string[] settings, Action<CcrBuilder>? more = null)
     {
-        IHost host = HostOf(services => services.AddCcr(_ => { }), settings);
+        IHost host = HostOf(services => services.AddCcr(more), settings);
         _hosts.Add(host);
         await host.StartAsync();
         return host;
