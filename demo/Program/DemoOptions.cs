@@ -60,6 +60,7 @@ internal sealed record DemoOptions(bool Json, bool Keep)
         error.WriteLine("  --cluster three nodes on etcd lose a coordinator with its disk, and no transfer");
         error.WriteLine("  --json   ends with one JSON object; progress goes to the error stream");
         error.WriteLine("  --keep   leaves the nodes' directories, with their logs and what their services printed");
+        error.WriteLine("./ccr demo messages [--json]    orders arrive by RabbitMQ, and each takes effect once");
         error.WriteLine("./ccr demo --console [--keep]   runs transfers until Ctrl-C, and opens the web console");
         return null;
     }

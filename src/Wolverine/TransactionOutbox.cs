@@ -1,7 +1,6 @@
 using System.Transactions;
 using Microsoft.EntityFrameworkCore;
 using Wolverine;
-using Wolverine.EntityFrameworkCore.Internals;
 using Wolverine.Persistence.Durability;
 using Wolverine.Runtime;
 
@@ -27,8 +26,11 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
 
     public IReadOnlyList<Envelope> Envelopes => _envelopes;
 
-    /// <summary>The context of an IDbContextOutbox, which sends directly after it has saved.</summary>
-    private DbContext? Saving => (_previous as EfCoreEnvelopeTransaction)?.DbContext;
+    /// <summary>
+    /// The context of an IDbContextOutbox, which sends directly after it has saved. The public property is found by
+    /// name, because a reference to its package would give every application EF Core's design tools.
+    /// </summary>
+    private DbContext? Saving => _previous?.GetType().GetProperty(nameof(DbContext))?.GetValue(_previous) as DbContext;
 
     public static void Attach(MessageBus bus, string database, object transaction, Envelope first)
     {

@@ -39,7 +39,7 @@ public sealed partial class VisibleTypesTests
         "DatabasesServiceCollectionExtensions", "DatabasesOptions", "DatabaseOptions",
 
         // Brokers and message libraries
-        "CcrWolverineExtensions", "CcrCapExtensions",
+        "CcrWolverineExtensions", "CcrCapExtensions", "RabbitMqSender",
 
         // Clusters
         "CcrClusterExtensions", "ClusterOptions",

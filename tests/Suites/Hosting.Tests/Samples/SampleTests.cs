@@ -59,34 +59,6 @@ public sealed class SampleTests(Servers servers, ITestOutputHelper output) : Hos
     }
 
     [Fact]
-    public async Task The_outbox()
-    {
-        Db sales = await EmptyAsync("sales"), loyalty = await EmptyAsync("loyalty");
-        await using Sample outbox = SampleOf("Outbox", [sales, loyalty]);
-        await outbox.ServeAsync();
-        foreach ((string[] words, string prints) in Sample.SessionOf("Outbox"))
-        {
-            Assert.Equal(prints, await outbox.CurlAsync(words));
-            await DeliveredAsync();
-        }
-
-        await KillBeforeCommitAtAsync(loyalty, outbox, () => outbox.PostAsync("sales/alice/100"));
-        await outbox.ServeAsync();
-        loyalty.Gate.Shut();
-        await outbox.PostAsync("sales/alice/10");
-        await outbox.LogsAsync("Delivery failed");
-        loyalty.Gate.Open();
-        await DeliveredAsync();
-        Assert.Equal("36", await loyalty.AskAsync("SELECT points FROM members"));
-
-        async Task DeliveredAsync()
-        {
-            await Until.TrueAsync(async () => await sales.AskAsync("SELECT id FROM outbox") == "", "all is delivered");
-            await NothingPreparedAsync(sales, loyalty);
-        }
-    }
-
-    [Fact]
     public async Task The_port_from_MSDTC()
     {
         Db checking = await EmptyAsync("checking"), savings = await EmptyAsync("savings");

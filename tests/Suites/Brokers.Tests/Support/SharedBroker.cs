@@ -1,0 +1,25 @@
+namespace Ccr.Brokers.Tests;
+
+/// <summary>One RabbitMQ for all tests, started by the first that needs it.</summary>
+public sealed class SharedBroker : IAsyncLifetime
+{
+    public const int MessageMax = 100_000;
+
+    private Task<RabbitMqBroker>? _broker;
+
+    public Task<RabbitMqBroker> GetAsync() =>
+        _broker ??= RabbitMqBroker.StartNewAsync($"max_message_size = {MessageMax}");
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        if (_broker is { IsCompletedSuccessfully: true })
+        {
+            await (await _broker).DisposeAsync();
+        }
+    }
+}
+
+[CollectionDefinition(nameof(SharedBroker))]
+public sealed class SharedBrokerCollection : ICollectionFixture<SharedBroker>;
