@@ -1,3 +1,4 @@
+using System.Data;
 using Ccr.Databases.Testing;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
@@ -38,6 +39,25 @@ public sealed class PrimaryTests
         await using NpgsqlConnection primary = await OpenAsync(cluster);
         Assert.Equal("a", Assert.Single(await PostgreSqlDialect.Instance.ScanAsync(primary)).NativeName);
         await Primary.RequireAsync(PostgreSqlDialect.Instance, primary);
+    }
+
+    /// <summary>The driver would send it with the application's first statement, which would then run alone.</summary>
+    [Fact]
+    public async Task A_begin_that_a_standby_rejects_fails_before_the_first_statement()
+    {
+        await using PostgreSqlCluster cluster = await PostgreSqlCluster.StartNewAsync();
+        await cluster.StopAsync();
+        await cluster.StartAsStandbyAsync();
+        await using NpgsqlConnection early = await OpenAsync(cluster), late = await OpenAsync(cluster);
+
+        PostgresException rejected = await Assert.ThrowsAsync<PostgresException>(
+            () => PostgreSqlDialect.Instance.BeginAsync(early, "a", IsolationLevel.Serializable));
+
+        Assert.Equal(PostgresErrorCodes.FeatureNotSupported, rejected.SqlState);
+        await cluster.PromoteAsync();
+        await PostgreSqlDialect.Instance.BeginAsync(late, "b", IsolationLevel.Serializable);
+        await late.RunAsync("CREATE TABLE t (i int)");
+        Assert.Equal(BranchVote.Ready, (await PostgreSqlDialect.Instance.PrepareAsync(late, "b")).Vote);
     }
 
     /// <summary>The advice that the refusal gives.</summary>

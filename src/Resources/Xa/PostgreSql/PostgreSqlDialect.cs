@@ -39,7 +39,15 @@ public sealed partial class PostgreSqlDialect : XaDialect
             IsolationLevel level = isolation == IsolationLevel.Unspecified
                 ? await DefaultLevelAsync(connection, cancel).ConfigureAwait(false)
                 : isolation;
-            return await connection.BeginTransactionAsync(level, cancel).ConfigureAwait(false);
+            DbTransaction own = await connection.BeginTransactionAsync(level, cancel).ConfigureAwait(false);
+            if (level == IsolationLevel.Serializable && IsHotStandby(connection))
+            {
+                // A standby rejects that BEGIN, and still runs the statement that was sent with it. After a promotion
+                // between the two, that statement would commit by itself. So it must not be the application's.
+                await Sql.ExecuteAsync(connection, "SHOW transaction_isolation", cancel).ConfigureAwait(false);
+            }
+
+            return own;
         }
 
         await Sql.ExecuteAsync(connection, $"BEGIN{WordsOf(isolation)} READ ONLY", cancel).ConfigureAwait(false);
@@ -221,4 +229,9 @@ public sealed partial class PostgreSqlDialect : XaDialect
         _ => throw new ArgumentOutOfRangeException(
             nameof(isolation), isolation, "PostgreSQL has no such isolation level."),
     };
+
+    /// <summary>PostgreSQL 14 and later report it without being asked.</summary>
+    private static bool IsHotStandby(DbConnection connection) =>
+        DriverTraits.Property(connection, "PostgresParameters") is IReadOnlyDictionary<string, string> reported
+        && reported.GetValueOrDefault("in_hot_standby") == "on";
 }
