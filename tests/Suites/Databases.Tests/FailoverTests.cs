@@ -36,6 +36,23 @@ public sealed class FailoverTests
         Assert.Equal("0", await cluster.ScalarAsync("SELECT v FROM t WHERE id = 1", "orders"));
     }
 
+    [Fact]
+    public async Task ACleanSwitchoverLeavesNoDoubt()
+    {
+        await using PostgreSqlCluster cluster = await Clusters.NewAsync();
+        await using TestNode node = await TestNode.StartNewAsync();
+        await node.RegisterAsync("tokyo.orders", cluster, "orders");
+        (AtomicActionId action, _) = await DecideAsync(node, cluster, commits: true);
+
+        await cluster.StopAsync();
+        await cluster.StartAsStandbyAsync();
+        await cluster.PromoteAsync();
+        await node.StartAsync();
+
+        Assert.Empty(await DamagesAsync(node, action));
+        Assert.Equal("1", await cluster.ScalarAsync("SELECT v FROM t WHERE id = 1", "orders"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

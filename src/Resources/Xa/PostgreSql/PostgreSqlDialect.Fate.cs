@@ -67,10 +67,15 @@ public sealed partial class PostgreSqlDialect
         }
 
         int now = (await LifeAsync(connection, cancel).ConfigureAwait(false))!.Timeline;
+        bool IsCurrent(BranchNote note) => note.Timeline == 0 || note.Timeline == now;
+        PostgreSqlShutdown? shutdown = notes.All(IsCurrent)
+            ? null
+            : await PostgreSqlShutdown.ReadAsync(connection, cancel).ConfigureAwait(false);
         return
         [
             .. fates.Zip(
-                notes, (fate, note) => note.Timeline == 0 || note.Timeline == now ? fate : OnAnotherTimeline(fate)),
+                notes,
+                (fate, note) => IsCurrent(note) || shutdown?.Covers(note) == true ? fate : OnAnotherTimeline(fate)),
         ];
     }
 

@@ -136,16 +136,15 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
             byte[] record = new byte[120];
             record[0] = 114;
             BitConverter.GetBytes(start).CopyTo(record, 26);
-            record[34] = 3;
+            (record[34], record[50]) = (3, 77);
             int before = (int)Math.Min(record.Length, Page - start);
             byte[] stored = before == record.Length
                 ? record
                 : [.. record[..before], .. new byte[Header], .. record[before..]];
             byte[] wal = [.. new byte[144 - stored.Length], .. stored];
 
-            Assert.True(PostgreSqlSwitchover.IsShutdown(wal, start + stored.Length, Page, timeline: 3));
-            Assert.False(PostgreSqlSwitchover.IsShutdown(wal, start + stored.Length, Page, timeline: 2));
-            Assert.False(PostgreSqlSwitchover.IsShutdown(wal, start + stored.Length + Page, Page, timeline: 3));
+            Assert.Equal(new PostgreSqlShutdown(3, 77), PostgreSqlShutdown.Parse(wal, start + stored.Length, Page));
+            Assert.Null(PostgreSqlShutdown.Parse(wal, start + stored.Length + Page, Page));
         }
     }
 

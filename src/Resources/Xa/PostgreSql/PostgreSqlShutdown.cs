@@ -1,0 +1,77 @@
+using System.Buffers.Binary;
+using System.Data.Common;
+using System.Globalization;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// The old primary's shutdown checkpoint. After a clean switchover it is the last record that the promoted standby has
+/// replayed (ADR 0030). No view shows that record, so it is read from the WAL.
+/// </summary>
+/// <param name="Timeline">That of the old primary.</param>
+/// <param name="NextXid">The new primary has not reused any transaction ID below this one.</param>
+internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
+{
+    public const string MayRead = "SELECT has_function_privilege("
+        + "'pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE')::text";
+
+    // A promotion copies the last segment of the old timeline to the new one.
+    public const string LastReplayed = """
+        SELECT concat_ws('/', lsn - '0/0', current_setting('wal_block_size'), encode(pg_catalog.pg_read_binary_file(
+            'pg_wal/' || file_name, greatest(file_offset - 144, 0), least(file_offset, 144), true), 'hex'))
+        FROM pg_catalog.pg_last_wal_replay_lsn() lsn, pg_catalog.pg_walfile_name_offset(lsn)
+        """;
+
+    /// <summary>A record header of 24 bytes, a data header of 2, and the checkpoint, padded to eight bytes.</summary>
+    private const int RecordBytes = 114, PaddedBytes = 120, DataAt = 26, PageHeaderBytes = 24;
+    private const int TimelineAt = DataAt + 8, NextXidAt = DataAt + 24;
+
+    /// <summary>Null after any other failover, and where the user may not read the WAL.</summary>
+    public static async Task<PostgreSqlShutdown?> ReadAsync(DbConnection connection, CancellationToken cancel)
+    {
+        try
+        {
+            return await Sql.ScalarAsync(connection, MayRead, cancel).ConfigureAwait(false) is "true"
+                ? Parse($"{await Sql.ScalarAsync(connection, LastReplayed, cancel).ConfigureAwait(false)}")
+                : null;
+        }
+        catch (DbException e) when (!e.IsTransient && XaDialect.IsAnswer(e, connection))
+        {
+            return null; // some cloud databases reject these functions
+        }
+    }
+
+    /// <summary>Takes the result of <see cref="LastReplayed"/>.</summary>
+    public static PostgreSqlShutdown? Parse(string result) => result.Split('/') is [string end, string page, string hex]
+        ? Parse(
+            Convert.FromHexString(hex), long.Parse(end, CultureInfo.InvariantCulture),
+            int.Parse(page, CultureInfo.InvariantCulture))
+        : null;
+
+    /// <summary>Null unless these bytes of the WAL end with a shutdown checkpoint.</summary>
+    /// <param name="wal">The bytes before the end of a record.</param>
+    /// <param name="end">The position of that end.</param>
+    /// <param name="pageBytes">The size of a WAL page. A record continues after the header of the next page.</param>
+    public static PostgreSqlShutdown? Parse(byte[] wal, long end, int pageBytes)
+    {
+        int inPage = (int)((end - 1) % pageBytes) + 1;
+        long start = end - PaddedBytes;
+        if (inPage is > PageHeaderBytes and < PaddedBytes + PageHeaderBytes && wal.Length >= inPage)
+        {
+            wal = [.. wal[..^inPage], .. wal[^(inPage - PageHeaderBytes)..]];
+            start -= PageHeaderBytes;
+        }
+
+        // The kind and the resource manager are both 0. Only at a shutdown does redo begin at the checkpoint itself.
+        ReadOnlySpan<byte> record = wal.AsSpan(Math.Max(0, wal.Length - PaddedBytes));
+        return record.Length == PaddedBytes && BinaryPrimitives.ReadInt32LittleEndian(record) == RecordBytes
+            && record[16] == 0 && record[17] == 0 && BinaryPrimitives.ReadInt64LittleEndian(record[DataAt..]) == start
+            ? new PostgreSqlShutdown(
+                BinaryPrimitives.ReadUInt32LittleEndian(record[TimelineAt..]),
+                BinaryPrimitives.ReadUInt64LittleEndian(record[NextXidAt..]))
+            : null;
+    }
+
+    /// <summary>True when the old primary had assigned the branch's transaction ID before it stopped.</summary>
+    public bool Covers(BranchNote note) => note.Timeline == Timeline && note.Xid < NextXid;
+}
