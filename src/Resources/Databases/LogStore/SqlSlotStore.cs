@@ -13,6 +13,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 {
     private static readonly TimeSpan Retry = TimeSpan.FromSeconds(1), RejectedRetry = TimeSpan.FromSeconds(20);
 
+    /// <summary>Two heartbeats, in which another replica sees a released slot, and takes it.</summary>
+    private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(3);
+
     private readonly string _application;
     private readonly TimeProvider _time;
     private readonly TakeoverWatch _watch;
@@ -24,6 +27,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     /// <summary>The versions of free slots that this process can neither use nor renew.</summary>
     private readonly ConcurrentDictionary<string, string> _kept = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, long> _heldPartlyAt = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Attempt> _givesWay = new(StringComparer.Ordinal);
 
     /// <summary>It does nothing by itself before <see cref="Start"/>. The simulator passes its connections.</summary>
     public SqlSlotStore(
@@ -181,6 +185,17 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
     public bool WasHeldPartly(SlotRow row) =>
         _heldPartlyAt.TryGetValue(row.Node, out long at) && _time.GetElapsedTime(at) < RejectedRetry;
+
+    /// <summary>True at first: a replica that has all of the slot's databases must get it before this one.</summary>
+    public bool GivesWay(SlotRow row)
+    {
+        if (_givesWay.GetValueOrDefault(row.Node) is not { } since || since.Version != row.Version)
+        {
+            _givesWay[row.Node] = since = new Attempt(row.Version, _time.GetTimestamp());
+        }
+
+        return _time.GetElapsedTime(since.At) < HeadStart;
+    }
 
     /// <summary>All slots have to be released before.</summary>
     public async ValueTask DisposeAsync()

@@ -209,7 +209,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
 
         if ((scan.HasBranches || store.IsWanted(row)) && !store.WasHeldPartly(row))
         {
-            return Take(row, origin);
+            return store.GivesWay(row) ? null : Take(row, origin);
         }
 
         store.Reports.Reject(row, new(StoreProblemKind.DatabaseMissing, row.Node, missing));
