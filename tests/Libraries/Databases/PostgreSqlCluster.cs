@@ -11,6 +11,7 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
 {
     private readonly string _folder;
     private readonly string[] _settings;
+    private string _programs = PostgreSqlPrograms.Directory;
     private ServerProcess? _process;
 
     private PostgreSqlCluster(string folder, int port, string[] settings) =>
@@ -77,7 +78,7 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
         _process?.Dispose();
         List<string> command =
         [
-            PostgreSqlPrograms.Find("postgres"), "-D", DataFolder, "-k", _folder, "-p",
+            Path.Combine(_programs, "postgres"), "-D", DataFolder, "-k", _folder, "-p",
             Port.ToString(CultureInfo.InvariantCulture),
         ];
         string[] usual =
@@ -137,18 +138,39 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
         await _process.ExitedAsync();
     }
 
-    /// <summary>Runs pg_upgrade to the same version, which gives the cluster a new identity.</summary>
-    public async Task UpgradeAsync()
+    /// <summary>Makes a base backup. The copy has its own port, and is not started.</summary>
+    public async Task<PostgreSqlCluster> CopyAsync(params string[] settings)
     {
-        string upgrade = PostgreSqlPrograms.Find("pg_upgrade"), programs = Path.GetDirectoryName(upgrade)!;
-        string next = Path.Combine(_folder, "next");
+        PostgreSqlCluster copy = new(await Scratch.MakeAsync("ccr-pg-"), KeptPort.Take(), [.. _settings, .. settings])
+        {
+            _programs = _programs,
+        };
+        await ServerProcess.RunAsync(
+            true, Path.Combine(_programs, "pg_basebackup"), "-h", _folder, "-p", $"{Port}", "-U", "ccr",
+            "-D", copy.DataFolder, "-N", "-c", "fast");
+        return copy;
+    }
+
+    /// <summary>Runs pg_upgrade, which gives the cluster a new identity.</summary>
+    /// <param name="server">The program "postgres" of the new version. Null: the version stays.</param>
+    public async Task UpgradeAsync(string? server = null)
+    {
+        (string old, string next) = (_programs, Path.Combine(_folder, "next"));
+        bool hasChecksums = await ScalarAsync("SHOW data_checksums") == "on";
+        _programs = Path.GetDirectoryName(server) ?? old;
         await StopAsync();
+
+        // Both clusters must agree on checksums. Version 18 turns them on, and is the first with the option.
+        string[] checksums = hasChecksums ? ["-k"] : server is null ? [] : ["--no-data-checksums"];
         await ServerProcess.RunAsync(
-            true, PostgreSqlPrograms.Find("initdb"), "-D", next, "-U", "ccr", "-A", "trust", "-N", "-E", "UTF8",
-            "--locale=C");
+            true,
+            [
+                Path.Combine(_programs, "initdb"), "-D", next, "-U", "ccr", "-A", "trust", "-N", "-E", "UTF8",
+                "--locale=C", .. checksums,
+            ]);
         await ServerProcess.RunAsync(
-            true, "env", "-C", _folder, upgrade, "-b", programs, "-B", programs, "-d", DataFolder, "-D", next,
-            "-U", "ccr", "-N", "-o", "--fsync=off");
+            true, "env", "-C", _folder, Path.Combine(_programs, "pg_upgrade"), "-b", old, "-B", _programs,
+            "-d", DataFolder, "-D", next, "-U", "ccr", "-N", "-o", "--fsync=off");
         Directory.Delete(DataFolder, recursive: true);
         Directory.Move(next, DataFolder);
         await StartAsync();

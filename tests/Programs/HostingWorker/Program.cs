@@ -16,6 +16,14 @@ using ActivityListener listener = new()
 ActivitySource.AddActivityListener(listener);
 
 IConfigurationRoot settings = new ConfigurationBuilder().AddCommandLine(args).Build();
+#if CLUSTER
+if (settings["FirstRow"] is not null)
+{
+    await Shop.RunAsync(args);
+    return;
+}
+#endif
+
 await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr =>
 {
     ccr.UseConfiguration(settings);

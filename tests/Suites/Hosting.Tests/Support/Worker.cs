@@ -44,7 +44,9 @@ public sealed class Worker : IAsyncDisposable
 
     /// <summary>Has it begin a scope.</summary>
     public void Write(int row, params Db[] databases) =>
-        _process.StandardInput.WriteLine($"{row} {string.Join(' ', databases.Select(one => one.Name))}");
+        Send($"{row} {string.Join(' ', databases.Select(one => one.Name))}");
+
+    public void Send(string line) => _process.StandardInput.WriteLine(line);
 
     /// <summary>Commits scopes until one of the databases decides.</summary>
     public Task WarmUpAsync(params Db[] databases) => Until.TrueAsync(
@@ -80,8 +82,11 @@ public sealed class Worker : IAsyncDisposable
         _process.Dispose();
     }
 
+    /// <summary>Its next line, however long that takes. Null when it has ended.</summary>
+    public Task<string?> ReadLineAsync() => _process.StandardOutput.ReadLineAsync();
+
     /// <summary>Its next line: who has decided a scope.</summary>
     public async Task<string> AnswerAsync() =>
-        await _process.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromMinutes(2))
+        await ReadLineAsync().WaitAsync(TimeSpan.FromMinutes(2))
             ?? throw new InvalidOperationException($"The worker has ended: {await Errors}");
 }
