@@ -32,14 +32,14 @@ public sealed class StoreTests
 
     [Theory]
     [Trait("Category", "Long")]
-    [InlineData(nameof(FenceFault.WriteIgnoresMark))]
-    [InlineData(nameof(FenceFault.WriteIgnoresPosition))]
-    [InlineData(nameof(FenceFault.TakeoverIgnoresWrites))]
-    [InlineData(nameof(FenceFault.TakeoverIgnoresTakeovers))]
-    [InlineData(nameof(FenceFault.TakeoverNotesEarlierPosition))]
+    [InlineData(nameof(StoreFault.WriteIgnoresMark))]
+    [InlineData(nameof(StoreFault.WriteIgnoresPosition))]
+    [InlineData(nameof(StoreFault.TakeoverIgnoresWrites))]
+    [InlineData(nameof(StoreFault.TakeoverIgnoresTakeovers))]
+    [InlineData(nameof(StoreFault.TakeoverNotesEarlierPosition))]
     public void A_seeded_fault_is_found(string fault)
     {
-        StoreTotals totals = StoreTotals.Run(1, 500, Enum.Parse<FenceFault>(fault), endsAtFailure: true);
+        StoreTotals totals = StoreTotals.Run(1, 500, Enum.Parse<StoreFault>(fault), endsAtFailure: true);
 
         (ulong seed, string sentence) = Assert.Single(totals.Failures);
         Assert.Matches("^(I1|I9|V1|SEM6): ", sentence);
@@ -48,7 +48,7 @@ public sealed class StoreTests
 
     private static StoreTotals Hold(ulong first, ulong last)
     {
-        StoreTotals totals = StoreTotals.Run(first, last, FenceFault.None, endsAtFailure: false);
+        StoreTotals totals = StoreTotals.Run(first, last, StoreFault.None, endsAtFailure: false);
         Assert.True(totals.Failures.Count == 0, string.Join('\n', totals.Failures));
         Assert.True(totals.Counts["told committed"] > totals.Counts["seeds"] && totals.Counts["takeovers"] > 0);
         return totals;

@@ -24,11 +24,12 @@ internal static class SimCommand
         Option<bool> coverage = new("--coverage") { Description = "print what occurred, by kind" };
         Option<bool> json = new("--json") { Description = "print one JSON object" };
         Option<bool> store = new("--store") { Description = "simulate replicas and their log store, not nodes" };
-        Option<FenceFault> fault = new("--fault") { Description = "with --store: seed this fault into the fence" };
+        Option<StoreFault> fault = new("--fault") { Description = "with --store: seed this fault into the store" };
+        Option<bool> events = new("--events") { Description = "put replicas through ordinary events" };
         Option<bool> cluster = new("--cluster") { Description = "count the messages of up to 1,000 nodes on etcd" };
         RootCommand root = new("Runs simulated nodes under the faults that a seed draws.")
         {
-            seeds, jobs, minimise, untilFailure, coverage, json, store, fault, cluster,
+            seeds, jobs, minimise, untilFailure, coverage, json, store, fault, events, cluster,
         };
         seeds.Validators.Add(Check);
         jobs.Validators.Add(result =>
@@ -41,9 +42,10 @@ internal static class SimCommand
         root.SetAction(parsed =>
         {
             (ulong first, ulong last) = RangeOf(parsed.GetValue(seeds)!)!.Value;
-            if (parsed.GetValue(store) || parsed.GetValue(fault) != FenceFault.None)
+            bool hasEvents = parsed.GetValue(events);
+            if (parsed.GetValue(store) || hasEvents || parsed.GetValue(fault) != StoreFault.None)
             {
-                return StoreTotals.Run(first, last, parsed.GetValue(fault), parsed.GetValue(untilFailure))
+                return StoreTotals.Run(first, last, parsed.GetValue(fault), parsed.GetValue(untilFailure), hasEvents)
                     .Print(output, parsed.GetValue(json));
             }
 

@@ -1,5 +1,3 @@
-using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using Ccr.CcrManager;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
@@ -12,27 +10,38 @@ namespace Ccr.Simulation.Store;
 /// </summary>
 internal sealed class SimReplica : ILogger, IDisposable
 {
-    private const long HeartbeatUs = 1_200_000;
+    private const long HeartbeatUs = 1_200_000, ScanUs = 20_000_000;
+    private const int SlotRetired = 1410, SlotRenewed = 1411;
 
     private readonly StoreWorld _world;
     private readonly SqlSlotStore _store;
     private readonly SimThread _worker, _adopter;
-    private long _cutOffUntilUs;
+    private long _cutOffUntilUs, _scanAtUs;
+    private bool _isDoomed;
 
-    internal SimReplica(StoreWorld world, int number)
+    internal SimReplica(StoreWorld world, int number, SimSqlServer store)
     {
-        (_world, Name, Tag) = (world, $"process{number}", $"{number:x16}");
+        (_world, Name, Tag, Store) = (world, $"process{number}", $"{number:x16}", store);
+        Writes = Databases = world.Databases;
         DatabasesOptions options = new() { SessionTag = Tag };
-        options.Drivers["mysql"] = new NoDriver();
-        options.Databases["orders"] = new DatabaseOptions { Kind = "mysql" };
+        options.Drivers["mysql"] = new SimDriver(world, this);
+        foreach (string name in Databases)
+        {
+            options.Databases[name] =
+                new() { Kind = "mysql", Connection = $"Host={ServerOf(name).Address};Port=3306;Database={name}" };
+        }
+
         SimTime time = new(world.Clock);
-        _store = new SqlSlotStore(new(options, "orders"), "shop", this, time, _ => new SimStoreConnection(world, this))
+        _store = new SqlSlotStore(
+            new(options, "orders"), "shop", this, time, isHeartbeat => new SimStoreConnection(world, this, isHeartbeat))
         {
             RetryMs = 0,
             RunLater = Later.Add,
             WaitsForLiveness = false,
             DirectoryOf = _ => world.Directory.Borrow(),
         };
+        _store.Heartbeat.Failover.LosesNothing = world.LosesNothing;
+        _store.Heartbeat.Failover.Moved = () => _scanAtUs = 0;
         Owner = new SlotOwner(time);
         Owner.Chosen(_store.Info, world.Policy);
         _store.Heartbeat.Changed = () => Owner.Observed(_store.Heartbeat.Status);
@@ -41,6 +50,24 @@ internal sealed class SimReplica : ILogger, IDisposable
     }
 
     internal SlotOwner Owner { get; }
+
+    internal SimSqlServer Store { get; }
+
+    internal bool IsOfClone => Store != _world.Store;
+
+    /// <summary>Those of its version.</summary>
+    internal string[] Databases { get; }
+
+    /// <summary>Those that its transactions change.</summary>
+    internal string[] Writes { get; set; }
+
+    internal bool IsStopping { get; private set; }
+
+    /// <summary>What its health check would say about its slot and the store, or null.</summary>
+    internal string? WhyUnhealthy =>
+        (Owner.WhyUnhealthy?.Kind.ToString() ?? _store.Problems.FirstOrDefault()?.ToString()) is { } why
+            ? $"{Name} reports {why}"
+            : null;
 
     /// <summary>When the store last got a heartbeat of this process.</summary>
     internal long HeardAtUs { get; set; }
@@ -60,6 +87,18 @@ internal sealed class SimReplica : ILogger, IDisposable
 
     internal bool IsCutOff => _world.Clock.NowUs < _cutOffUntilUs;
 
+    internal SimSqlServer ServerOf(string database) => database == "orders" ? Store : _world.Other;
+
+    /// <summary>It stops after its transaction, or is killed at one of its next steps.</summary>
+    internal void End(bool isKilled)
+    {
+        (IsStopping, _isDoomed) = (!isKilled, isKilled);
+        if (isKilled && !_world.IsOpen)
+        {
+            Die(endsSessions: true);
+        }
+    }
+
     /// <summary>A point at which time passes, and at which the process can be paused, cut off or killed.</summary>
     internal void Step()
     {
@@ -73,9 +112,9 @@ internal sealed class SimReplica : ILogger, IDisposable
         }
         else if (_world.Happens(0.02, this, "sessions of a living process ended"))
         {
-            _world.Tables.Sessions.Remove(Tag);
+            Store.Tables.Sessions.Remove(Tag);
         }
-        else if (_world.Happens(0.004, this, "kills"))
+        else if (_world.Happens(_isDoomed ? 0.25 : 0.004, this, "kills", isBrief: _isDoomed))
         {
             Die(endsSessions: _world.Chance.Chance(0.5)); // a lost machine's sessions stay
         }
@@ -104,29 +143,7 @@ internal sealed class SimReplica : ILogger, IDisposable
     /// <summary>Stops all its threads, each at its next wait.</summary>
     internal void Pause() => PausedUntilUs = _world.Clock.NowUs + _world.Chance.Between(1_000_000, 14_000_000);
 
-    public void Dispose()
-    {
-        IsDead = true;
-        _worker.Dispose();
-        _adopter.Dispose();
-    }
-
-    /// <summary>This store never loses a write, so no replica may call it an old copy or damaged.</summary>
-    void ILogger.Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-        Func<TState, Exception?, string> formatter)
-    {
-        if (logLevel >= LogLevel.Error)
-        {
-            _world.Fail($"SEM6: {formatter(state, exception)}");
-        }
-    }
-
-    bool ILogger.IsEnabled(LogLevel logLevel) => true;
-
-    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
-
-    private void Die(bool endsSessions)
+    internal void Die(bool endsSessions)
     {
         if (IsDead)
         {
@@ -134,9 +151,38 @@ internal sealed class SimReplica : ILogger, IDisposable
         }
 
         IsDead = true;
-        _ = endsSessions && _world.Tables.Sessions.Remove(Tag);
-        _world.Clock.In(_world.Chance.Between(0, 10_000_000), _world.StartReplica);
+        _ = endsSessions && Store.Tables.Sessions.Remove(Tag);
+        if (!_world.HasEvents)
+        {
+            _world.Clock.In(_world.Chance.Between(0, 10_000_000), () => _world.StartReplica());
+        }
     }
+
+    public void Dispose()
+    {
+        IsDead = true;
+        _worker.Dispose();
+        _adopter.Dispose();
+    }
+
+    /// <summary>Without ordinary events, no replica may call the store an old copy or damaged.</summary>
+    void ILogger.Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+        Func<TState, Exception?, string> formatter)
+    {
+        if (logLevel >= LogLevel.Error && !_world.HasEvents)
+        {
+            _world.Fail($"SEM6: {formatter(state, exception)}");
+        }
+        else if (eventId.Id is SlotRetired or SlotRenewed)
+        {
+            _world.Count(this, eventId.Id == SlotRetired ? "slots retired" : "slots with a new log");
+        }
+    }
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => true;
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
     private void Beat()
     {
@@ -158,6 +204,12 @@ internal sealed class SimReplica : ILogger, IDisposable
             if (HeardAtUs > 0 && isDown != Owner.WhyRefused is not null)
             {
                 _world.Fail($"SEM17: As a node, {Name} wrongly {(isDown ? "admits" : "refuses")} transactions.");
+            }
+
+            if (_world.Clock.NowUs >= _scanAtUs)
+            {
+                _scanAtUs = _world.Clock.NowUs + ScanUs;
+                _store.Databases.ScanAsync(default).GetAwaiter().GetResult(); // it notes where they are
             }
 
             _worker.Wake();
@@ -189,6 +241,10 @@ internal sealed class SimReplica : ILogger, IDisposable
             }
 
             Owner.Released();
+            if (IsStopping)
+            {
+                Die(endsSessions: true);
+            }
         }
     }
 
@@ -223,22 +279,6 @@ internal sealed class SimReplica : ILogger, IDisposable
         catch (IOException)
         {
             return null;
-        }
-    }
-
-    /// <summary>The search for branches of a later epoch finds no database. It concerns old copies only.</summary>
-    private sealed class NoDriver : DbProviderFactory
-    {
-        public override DbConnectionStringBuilder CreateConnectionStringBuilder() => new NoSettings();
-    }
-
-    private sealed class NoSettings : DbConnectionStringBuilder
-    {
-        [AllowNull]
-        public override object this[string keyword]
-        {
-            get => "";
-            set { }
         }
     }
 }

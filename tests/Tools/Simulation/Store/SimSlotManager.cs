@@ -11,7 +11,10 @@ namespace Ccr.Simulation.Store;
 /// </summary>
 internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSlot slot)
 {
-    private readonly AtomicActionId[] _committed = [.. slot.Log.Recovered.OfType<LogCommit>().Select(c => c.Action)];
+    /// <summary>How long a manager keeps a slot that it cannot finish.</summary>
+    private const long PartialUs = 8_000_000;
+
+    private readonly LogCommit[] _committed = [.. slot.Log.Recovered.OfType<LogCommit>()];
     private ulong _counter;
     private bool _isLost;
 
@@ -25,7 +28,7 @@ internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSl
         });
         Recover();
         replica.Owner.Started(slot.Log.Self);
-        while (MayBegin() || !_isLost)
+        while (!replica.IsStopping && (MayBegin() || !_isLost))
         {
             if (MayBegin())
             {
@@ -44,19 +47,29 @@ internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSl
                 work();
             }
         }
+
+        slot.MarkSettled();
     });
 
-    /// <summary>Recovers the slot, and frees it.</summary>
+    /// <summary>Recovers the slot, and frees it unless a commit waits for a database that the replica lacks.</summary>
     internal void Settle() => Use(() =>
     {
         Recover();
-        slot.MarkSettled();
+        if (_committed.All(IsServed))
+        {
+            slot.MarkSettled();
+        }
+        else
+        {
+            world.Count(replica, "slots recovered in part");
+            world.Running!.Sleep(PartialUs);
+        }
     });
 
     /// <summary>Asks the slot's owner, and checks its answer against what has really happened.</summary>
     private bool MayBegin()
     {
-        if (!world.IsOpen)
+        if (!world.IsOpen || replica.IsOfClone)
         {
             return false;
         }
@@ -91,7 +104,25 @@ internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSl
     private void Recover()
     {
         EndEarlierBranches();
-        Array.ForEach(_committed, action => slot.Log.Append(new Forget(action, null, Outcome.Committed)));
+        foreach (LogCommit commit in _committed.Where(IsServed))
+        {
+            slot.Log.Append(new Forget(commit.Action, null, Outcome.Committed));
+        }
+    }
+
+    private bool IsServed(LogCommit commit) => commit.Servers.All(one => IsServed(one.Server));
+
+    /// <summary>A clone ends only copies of the branches on its own server.</summary>
+    private bool IsServed(string database) => replica.ServerOf(database) == world.ServerOf(database)
+        && (slot.Found?.ContainsKey(database) ?? replica.Databases.Contains(database));
+
+    /// <summary>Waits while its server is down.</summary>
+    private void Reach(string database)
+    {
+        while (replica.ServerOf(database).IsDown)
+        {
+            world.Running!.Sleep(500_000);
+        }
     }
 
     /// <summary>An earlier owner that wakes up can prepare one at any time.</summary>
@@ -99,9 +130,9 @@ internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSl
     {
         ManagerIdentity self = slot.Log.Self;
         foreach (SimTransaction found in world.Transactions.FindAll(
-            one => one.IsPrepared && one.Manager.Node == self.Node && one.Manager.Epoch < self.Epoch))
+            one => one.IsPrepared && one.Manager.Log == self.Log && one.Manager.Epoch < self.Epoch))
         {
-            bool commits = _committed.Contains(found.Action);
+            bool commits = _committed.Any(one => one.Action.Equals(found.Action));
             world.Count(replica, commits ? "committed by recovery" : "rolled back by recovery", found.Action);
             End(found, commits ? Outcome.Committed : Outcome.RolledBack);
         }
@@ -109,17 +140,18 @@ internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSl
 
     private void Transact()
     {
-        SimTransaction transaction = new(world, slot.Log.Self, ++_counter);
+        SimTransaction transaction = new(world, slot.Log.Self, ++_counter, replica.Writes);
         world.Transactions.Add(transaction);
-        for (int branch = 0; branch < SimTransaction.Branches; branch++)
+        for (int branch = 0; branch < transaction.Databases.Length; branch++)
         {
+            Reach(transaction.Databases[branch]);
             transaction.Prepare(branch);
             replica.Step();
         }
 
         try
         {
-            slot.Log.Append(new LogCommit(transaction.Action, null, null, [], []));
+            slot.Log.Append(transaction.Decision);
             (world.Chance.Chance(0.1) ? (Action)slot.Log.WriteSnapshot : slot.Log.Force)();
         }
         catch (LogFailedException)
@@ -151,10 +183,14 @@ internal sealed class SimSlotManager(StoreWorld world, SimReplica replica, SqlSl
 
     private void End(SimTransaction transaction, Outcome outcome)
     {
-        for (int branch = 0; branch < SimTransaction.Branches; branch++)
+        for (int branch = 0; branch < transaction.Databases.Length; branch++)
         {
-            replica.Step();
-            transaction.End(branch, outcome);
+            if (IsServed(transaction.Databases[branch]))
+            {
+                replica.Step();
+                Reach(transaction.Databases[branch]);
+                transaction.End(branch, outcome);
+            }
         }
     }
 }

@@ -1,14 +1,13 @@
 using System.Data;
 using System.Data.Common;
-using System.Globalization;
 using Ccr.Resources.Databases;
 
 namespace Ccr.Simulation.Store;
 
 /// <summary>A replica's connection to the store. Requests are lost or arrive late, and replies are lost.</summary>
-internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica) : IStoreConnection
+internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica, bool isHeartbeat) : IStoreConnection
 {
-    private static readonly string s_origin = Fingerprint.Of("store", "machine", "address");
+    private int _stops = replica.Store.Stops;
 
     public bool IsDirect => world.IsDirect;
 
@@ -17,14 +16,7 @@ internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica) :
         statements = world.Fault.Apply(
             statements.Replace(StoreSql.StateParameter, $"'{state}'", StringComparison.Ordinal));
         List<object[]> rows = world.Running is { } thread ? Send(thread, statements) : SendAtOnce(statements);
-        using DataTable table = new() { Locale = CultureInfo.InvariantCulture };
-        foreach (object _ in rows is [object[] first, ..] ? first : [])
-        {
-            table.Columns.Add(null, typeof(object));
-        }
-
-        rows.ForEach(row => table.Rows.Add(row));
-        using DataTableReader reader = table.CreateDataReader();
+        using DataTableReader reader = SimDriver.ReaderOf(rows);
         List<T> results = [];
         while (reader.Read())
         {
@@ -34,10 +26,25 @@ internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica) :
         return results;
     }
 
-    public string ReadOrigin(CancellationToken cancel) => s_origin;
+    public string ReadOrigin(CancellationToken cancel)
+    {
+        Connect();
+        return replica.Store.Origin;
+    }
 
     public void Dispose()
     {
+    }
+
+    /// <summary>The heartbeat sees each lost session. The other connection is opened again without an error.</summary>
+    private void Connect()
+    {
+        bool isBroken = isHeartbeat && _stops != replica.Store.Stops;
+        _stops = replica.Store.Stops;
+        if (isBroken || replica.Store.IsDown)
+        {
+            throw new IOException("The server has stopped.");
+        }
     }
 
     /// <summary>A heartbeat takes no time.</summary>
@@ -48,16 +55,17 @@ internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica) :
             throw new IOException("The store does not answer.");
         }
 
+        Connect();
         replica.HeardAtUs = world.Clock.NowUs;
-        world.Tables.Sessions.Add(replica.Tag);
-        return world.Tables.Execute(statements);
+        replica.Store.Tables.Sessions.Add(replica.Tag);
+        return replica.Store.Tables.Execute(statements);
     }
 
     private List<object[]> Send(SimThread thread, string statements)
     {
         replica.Step();
         bool isWrite = statements.StartsWith("START", StringComparison.Ordinal);
-        if (replica.IsCutOff || world.Happens(0.01, replica, "requests lost"))
+        if (replica.IsCutOff || replica.Store.IsDown || world.Happens(0.01, replica, "requests lost"))
         {
             thread.Sleep(world.Chance.Between(200_000, 5_000_000));
             throw new IOException("The store does not answer.");
@@ -73,7 +81,8 @@ internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica) :
         List<object[]> rows = [];
         long thereUs = Latency();
         world.Clock.In(thereUs, () => rows = Execute(statements));
-        bool isLost = world.Happens(0.04, replica, isWrite ? "replies to a log write lost" : "other replies lost");
+        bool isLost = world.Happens(
+            0.04, replica, isWrite ? "replies to a log write lost" : "other replies lost", isBrief: true);
         if (isLost && world.Happens(0.15, replica, "pauses"))
         {
             replica.Pause(); // only the next owner can tell it what became of the request
@@ -85,7 +94,7 @@ internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica) :
 
     private List<object[]> Execute(string statements)
     {
-        List<object[]> rows = world.Tables.Execute(statements);
+        List<object[]> rows = replica.Store.Tables.Execute(statements);
         if (statements.Contains(" SET log_id", StringComparison.Ordinal) && rows is [[0L]])
         {
             world.Count(replica, "takeovers that lost a race");

@@ -38,6 +38,13 @@ internal sealed partial class SimTables : IDisposable
     internal List<object[]> Execute(string statements) =>
         [.. statements.Replace(s_hasSession, "has_session", StringComparison.Ordinal).Split("; ").SelectMany(Run)];
 
+    internal SimTables Copy()
+    {
+        SimTables copy = new();
+        copy._tables.Merge(_tables);
+        return copy;
+    }
+
     public void Dispose() => _tables.Dispose();
 
     private object[][] Run(string statement)

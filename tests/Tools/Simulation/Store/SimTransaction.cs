@@ -1,15 +1,14 @@
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Simulation.Store;
 
-/// <summary>A transaction's branches in two databases, and what its caller was told. It checks I1 and I9.</summary>
-internal sealed class SimTransaction(StoreWorld world, ManagerIdentity manager, ulong counter)
+/// <summary>A transaction's branches in its databases, and what its caller was told. It checks I1 and I9.</summary>
+internal sealed class SimTransaction(StoreWorld world, ManagerIdentity manager, ulong counter, string[] databases)
 {
-    internal const int Branches = 2;
-
     /// <summary>Active: not prepared yet. In doubt: prepared.</summary>
-    private readonly Outcome[] _branches = [Outcome.Active, Outcome.Active];
+    private readonly Outcome[] _branches = [.. databases.Select(_ => Outcome.Active)];
     private Outcome? _told;
 
     internal ManagerIdentity Manager => manager;
@@ -17,6 +16,18 @@ internal sealed class SimTransaction(StoreWorld world, ManagerIdentity manager, 
     internal AtomicActionId Action { get; } = new(AeTitle.Of(manager.Node), Suffix.OfCounter(manager.Epoch, counter));
 
     internal bool IsPrepared => _branches.Contains(Outcome.InDoubt);
+
+    internal bool HasEnded => !IsPrepared && !_branches.Contains(Outcome.Active);
+
+    internal string[] Databases => databases;
+
+    internal LogCommit Decision =>
+        new(Action, null, null, [], [.. databases.Select((name, branch) => new ServerBranch(name, IdOf(branch)))]);
+
+    /// <summary>The names of its prepared branches there.</summary>
+    internal IEnumerable<XaName> NamesOn(SimSqlServer server) => Enumerable.Range(0, databases.Length)
+        .Where(branch => _branches[branch] == Outcome.InDoubt && world.ServerOf(databases[branch]) == server)
+        .Select(branch => new XaName(Action, IdOf(branch), manager));
 
     internal void Prepare(int branch) => _branches[branch] = Outcome.InDoubt;
 
@@ -31,6 +42,8 @@ internal sealed class SimTransaction(StoreWorld world, ManagerIdentity manager, 
         _told = outcome;
         Check();
     }
+
+    private BranchId IdOf(int branch) => new(Action.Owner, Suffix.OfInteger(branch));
 
     private void Check()
     {

@@ -13,12 +13,13 @@ internal sealed class StoreTotals
     /// <summary>The transcript of a single seed.</summary>
     private string Transcript { get; set; } = "";
 
-    internal static StoreTotals Run(ulong first, ulong last, FenceFault fault, bool endsAtFailure)
+    internal static StoreTotals Run(
+        ulong first, ulong last, StoreFault fault, bool endsAtFailure, bool hasEvents = false)
     {
         StoreTotals totals = new();
         for (ulong done = 0; done <= last - first && !(endsAtFailure && totals.Failures.Count > 0); done++)
         {
-            StoreResult result = StoreWorld.Run(first + done, fault, isWritten: first == last);
+            StoreResult result = StoreWorld.Run(first + done, fault, isWritten: first == last, hasEvents);
             totals.Transcript = result.Transcript;
             foreach ((string what, long count) in result.Counts.Append(new("seeds", 1)))
             {

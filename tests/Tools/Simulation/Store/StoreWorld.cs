@@ -10,23 +10,30 @@ namespace Ccr.Simulation.Store;
 /// <param name="Transcript">Empty unless it was asked for.</param>
 internal sealed record StoreResult(string? Sentence, IReadOnlyDictionary<string, long> Counts, string Transcript);
 
-/// <summary>Three replicas and their log store (ADR 0021): half a minute of faults, and then time to recover.</summary>
+/// <summary>
+/// Three replicas and their log store (ADR 0021). They get half a minute of faults, and then time to recover. Or they
+/// go through <see cref="OrdinaryEvents"/>.
+/// </summary>
 internal sealed class StoreWorld : IDisposable
 {
-    private const int Replicas = 3;
+    internal const int Size = 3;
+
+    internal static readonly string[] Two = ["orders", "stock"];
+
     private const long FaultsUntilUs = 30_000_000, OpenUntilUs = 35_000_000, EndUs = 65_000_000;
 
     private readonly List<SimReplica> _replicas = [];
-    private readonly HashSet<(NodeName, uint)> _epochs = [];
+    private readonly HashSet<(SimSqlServer, NodeName, uint)> _epochs = [];
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
     private readonly Transcript _transcript;
     private string? _sentence;
 
-    private StoreWorld(ulong seed, FenceFault fault, bool isWritten)
+    private StoreWorld(ulong seed, StoreFault fault, bool isWritten, bool hasEvents)
     {
         (Chance, Fault, _transcript) = (new Prng(seed), fault, new Transcript(Clock, isWritten));
         IsDirect = Chance.Chance(0.75);
-        Policy = (seed % 5) switch
+        (HasEvents, LosesNothing) = (hasEvents, hasEvents && Chance.Chance(0.5));
+        Policy = (hasEvents ? 0 : seed % 5) switch
         {
             3 => SlotPolicy.WaitForSlot,
             4 => SlotPolicy.ClaimOnce,
@@ -38,7 +45,7 @@ internal sealed class StoreWorld : IDisposable
 
     internal Prng Chance { get; }
 
-    internal FenceFault Fault { get; }
+    internal StoreFault Fault { get; }
 
     /// <summary>False: behind a connection pooler, where sessions say nothing about a process.</summary>
     internal bool IsDirect { get; }
@@ -46,7 +53,19 @@ internal sealed class StoreWorld : IDisposable
     /// <summary>That of replicas, of cluster nodes, or of directories.</summary>
     internal SlotPolicy Policy { get; }
 
-    internal SimTables Tables { get; } = new();
+    internal bool HasEvents { get; }
+
+    /// <summary>The setting FailoversLoseNothing.</summary>
+    internal bool LosesNothing { get; }
+
+    internal SimSqlServer Store { get; } = new("first", "orders");
+
+    internal SimSqlServer Other { get; } = new("second", "stock", "audit");
+
+    /// <summary>Those of the version that is deployed now.</summary>
+    internal string[] Databases { get; set; } = Two;
+
+    internal IReadOnlyList<SimReplica> Replicas => _replicas;
 
     internal SocketDirectory Directory { get; } = SocketDirectory.Create();
 
@@ -56,50 +75,48 @@ internal sealed class StoreWorld : IDisposable
     internal SimThread? Running { get; set; }
 
     /// <summary>True while new transactions begin.</summary>
-    internal bool IsOpen => Clock.NowUs < OpenUntilUs;
+    internal bool IsOpen => HasEvents ? !IsPaused : Clock.NowUs < OpenUntilUs;
 
-    internal static StoreResult Run(ulong seed, FenceFault fault = FenceFault.None, bool isWritten = false)
+    /// <summary>The application takes no requests during an event.</summary>
+    internal bool IsPaused { get; set; }
+
+    internal bool HasFailed => _sentence is not null;
+
+    internal static StoreResult Run(
+        ulong seed, StoreFault fault = StoreFault.None, bool isWritten = false, bool hasEvents = false)
     {
-        using StoreWorld world = new(seed, fault, isWritten);
-        for (int i = 0; i < Replicas; i++)
-        {
-            world.Clock.In(world.Chance.Between(0, 1_200_000), world.StartReplica);
-        }
-
-        while (world._sentence is null && world.Clock.NowUs < EndUs)
-        {
-            world.Clock.RunUntil(world.Clock.NowUs + 100_000);
-        }
-
-        if (world.Transactions.Find(one => one.IsPrepared) is { } left)
-        {
-            world.Fail($"V1: {left.Action} is still prepared, long after the last fault.");
-        }
-
-        if (world._replicas.Find(one => !one.IsDead && one.Owner.State != SlotState.Running) is { } idle)
-        {
-            world.Fail($"V1: {idle.Name} is still {idle.Owner.State}, long after the last fault.");
-        }
-
+        using StoreWorld world = new(seed, fault, isWritten, hasEvents);
+        (hasEvents ? (Action)new OrdinaryEvents(world).Run : world.RunFaults)();
         return new StoreResult(world._sentence, world._counts, world._transcript.Text);
     }
 
-    internal void StartReplica() => _replicas.Add(new SimReplica(this, _replicas.Count + 1));
+    internal SimReplica StartReplica(SimSqlServer? clone = null)
+    {
+        _replicas.Add(new SimReplica(this, _replicas.Count + 1, clone ?? Store));
+        return _replicas[^1];
+    }
+
+    internal SimSqlServer ServerOf(string database) => database == "orders" ? Store : Other;
 
     internal bool HasBranches(SlotRow row) =>
         Transactions.Exists(one => one.IsPrepared && one.Manager.Log == row.Log && one.Manager.Epoch <= row.Epoch);
 
-    /// <summary>Draws whether a fault happens now.</summary>
-    internal bool Happens(double probability, SimReplica replica, string fault)
+    /// <summary>Draws whether a fault happens now. Among ordinary events only brief ones do.</summary>
+    internal bool Happens(double probability, SimReplica replica, string fault, bool isBrief = false)
     {
-        if (Clock.NowUs >= FaultsUntilUs || !Chance.Chance(probability))
+        if ((HasEvents ? !isBrief : Clock.NowUs >= FaultsUntilUs) || !Chance.Chance(probability))
         {
             return false;
         }
 
-        _counts[fault] = _counts.GetValueOrDefault(fault) + 1;
-        _transcript.Fault(replica.Name, fault);
+        Note(fault, replica.Name);
         return true;
+    }
+
+    internal void Note(string fault, string where = "event")
+    {
+        _counts[fault] = _counts.GetValueOrDefault(fault) + 1;
+        _transcript.Fault(where, fault);
     }
 
     internal void Count(SimReplica replica, string what, object? subject = null)
@@ -111,10 +128,10 @@ internal sealed class StoreWorld : IDisposable
     internal void Opened(SimReplica replica, ManagerIdentity owner)
     {
         // The last takeover has the tag of an owner that had not released the slot.
-        bool isTakeover = Tables.Execute($"SELECT takeovers FROM ccr_slots WHERE node = '{owner.Node}'")
+        bool isTakeover = replica.Store.Tables.Execute($"SELECT takeovers FROM ccr_slots WHERE node = '{owner.Node}'")
             is [[string and not [.., ':']]];
         Count(replica, isTakeover ? "takeovers" : "released slots taken", $"{owner.Node}, epoch {owner.Epoch}");
-        if (!_epochs.Add((owner.Node, owner.Epoch)))
+        if (!_epochs.Add((replica.Store, owner.Node, owner.Epoch)))
         {
             Fail($"SEM6: Two owners of {owner.Node} have the epoch {owner.Epoch}.");
         }
@@ -126,7 +143,30 @@ internal sealed class StoreWorld : IDisposable
     public void Dispose()
     {
         _replicas.ForEach(replica => replica.Dispose());
-        Tables.Dispose();
+        _replicas.Select(one => one.Store).Union([Store, Other]).ToList().ForEach(server => server.Dispose());
         Directory.Dispose();
+    }
+
+    private void RunFaults()
+    {
+        for (int i = 0; i < Size; i++)
+        {
+            Clock.In(Chance.Between(0, 1_200_000), () => StartReplica());
+        }
+
+        while (!HasFailed && Clock.NowUs < EndUs)
+        {
+            Clock.RunUntil(Clock.NowUs + 100_000);
+        }
+
+        if (Transactions.Find(one => one.IsPrepared) is { } left)
+        {
+            Fail($"V1: {left.Action} is still prepared, long after the last fault.");
+        }
+
+        if (_replicas.Find(one => !one.IsDead && one.Owner.State != SlotState.Running) is { } idle)
+        {
+            Fail($"V1: {idle.Name} is still {idle.Owner.State}, long after the last fault.");
+        }
     }
 }

@@ -1,0 +1,140 @@
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Simulation.Store;
+
+/// <summary>Answers the product's scans of the application's databases, as MariaDB would. They take no time.</summary>
+internal sealed class SimDriver(StoreWorld world, SimReplica replica) : DbProviderFactory
+{
+    private static readonly MySqlStore s_sql = new();
+
+    internal static DataTableReader ReaderOf(List<object[]> rows)
+    {
+        using DataTable table = new() { Locale = CultureInfo.InvariantCulture };
+        foreach (object _ in rows is [object[] first, ..] ? first : [])
+        {
+            table.Columns.Add(null, typeof(object));
+        }
+
+        rows.ForEach(row => table.Rows.Add(row));
+        return table.CreateDataReader();
+    }
+
+    public override DbConnectionStringBuilder CreateConnectionStringBuilder() => new();
+
+    public override DbConnection CreateConnection() => new Connection(this);
+
+    private static object[] RowOf(XaName name)
+    {
+        (string gtrid, string bqual) = name.ToXid();
+        return [XaName.FormatId, gtrid.Length, bqual.Length, $"'{gtrid}','{bqual}',{XaName.FormatId}"];
+    }
+
+    private List<object[]> Answer(string database, string query)
+    {
+        SimSqlServer server = replica.ServerOf(database);
+        if (server.IsDown || replica.IsCutOff)
+        {
+            throw new IOException("The server does not answer.");
+        }
+
+        if (query.StartsWith("XA RECOVER", StringComparison.Ordinal))
+        {
+            return world.Fault == StoreFault.ScanShowsNothing ? [] :
+            [
+                .. world.Transactions.Where(one => one.IsPrepared)
+                    .SelectMany(one => one.NamesOn(server)).Select(RowOf),
+            ];
+        }
+
+        if (query == s_sql.DatabasePlace || query == s_sql.ServerPlaces)
+        {
+            return
+            [
+                .. server.Databases.Where(one => one == database || query == s_sql.ServerPlaces)
+                    .Select(one => new object[] { server.IdentityOf(one), server.Machine, one }),
+            ];
+        }
+
+        if (query.Contains("read_only", StringComparison.Ordinal))
+        {
+            return [["OFF", "OFF"]];
+        }
+
+        // No database decides, so none has that table. The product would take an exception for an outage.
+        if (!query.Contains("information_schema.tables", StringComparison.Ordinal))
+        {
+            world.Fail($"Exception: The simulated database does not know this statement: {query}");
+        }
+
+        return [];
+    }
+
+    private sealed class Connection(SimDriver driver) : DbConnection
+    {
+        [AllowNull]
+        public override string ConnectionString { get; set; } = "";
+
+        public override string Database =>
+            (string)new DbConnectionStringBuilder { ConnectionString = ConnectionString }["Database"];
+
+        public override string DataSource => "";
+
+        public override string ServerVersion => "MariaDB";
+
+        public override ConnectionState State => ConnectionState.Open;
+
+        public override void Open()
+        {
+        }
+
+        public override void Close()
+        {
+        }
+
+        public override void ChangeDatabase(string databaseName) => throw new NotSupportedException();
+
+        protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
+            throw new NotSupportedException();
+
+        protected override DbCommand CreateDbCommand() => new Query(text => driver.Answer(Database, text));
+    }
+
+    private sealed class Query(Func<string, List<object[]>> answer) : DbCommand
+    {
+        [AllowNull]
+        public override string CommandText { get; set; } = "";
+
+        public override int CommandTimeout { get; set; }
+
+        public override CommandType CommandType { get; set; }
+
+        public override bool DesignTimeVisible { get; set; }
+
+        public override UpdateRowSource UpdatedRowSource { get; set; }
+
+        protected override DbConnection? DbConnection { get; set; }
+
+        protected override DbTransaction? DbTransaction { get; set; }
+
+        protected override DbParameterCollection DbParameterCollection => throw new NotSupportedException();
+
+        public override object? ExecuteScalar() => answer(CommandText).FirstOrDefault()?[0];
+
+        public override int ExecuteNonQuery() => answer(CommandText).Count;
+
+        public override void Cancel()
+        {
+        }
+
+        public override void Prepare() => throw new NotSupportedException();
+
+        protected override DbParameter CreateDbParameter() => throw new NotSupportedException();
+
+        protected override DbDataReader ExecuteDbDataReader(CommandBehavior behavior) => ReaderOf(answer(CommandText));
+    }
+}
