@@ -56,7 +56,7 @@ internal sealed class IdleBenchmark : IBenchmark
                 .AddPostgreSql(DbAddresses.Names[1], servers.ConnectionTo(1)),
             cancellation);
 
-    private static int StatementsIn(string log) => File.ReadLines(log).Count(
+    internal static int StatementsIn(string log) => File.ReadLines(log).Count(
         line => line.Contains("LOG:  statement: ", StringComparison.Ordinal)
             || line.Contains("LOG:  execute ", StringComparison.Ordinal));
 }

@@ -26,6 +26,9 @@ internal static class ReplicaPart
     /// <summary>A line of input that asks for the seconds that the JIT compiler has worked.</summary>
     internal const string JitTime = "jit";
 
+    /// <summary>A setting: the row that all transactions change.</summary>
+    internal const string OnlyRow = "OnlyRow";
+
     private const int EndlessClients = 2;
 
     internal static async Task<int> RunAsync(string[] settings)
@@ -51,7 +54,8 @@ internal static class ReplicaPart
         CcrRuntime runtime = app.Services.GetRequiredService<CcrRuntime>();
         using HttpClient depot = app.Services.GetRequiredService<IHttpClientFactory>().CreateClient("depot");
         string[] used = [.. databases.Where(name => name != builder.Configuration["Ccr:LogDatabase"])];
-        await ServeAsync(row => TransactAsync(runtime, used, service is null ? null : depot, row));
+        int? onlyRow = builder.Configuration.GetValue<int?>(OnlyRow);
+        await ServeAsync(row => TransactAsync(runtime, used, service is null ? null : depot, onlyRow ?? row));
         await app.StopAsync();
         return 0;
     }
