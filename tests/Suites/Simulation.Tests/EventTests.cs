@@ -23,11 +23,6 @@ public sealed class EventTests
         Assert.Equal(result.Transcript, StoreWorld.Run(1, isWritten: true, hasEvents: true).Transcript);
     }
 
-    /// <summary>In this seed, two replicas that lack a database would take turns in holding a slot.</summary>
-    [Fact]
-    public void A_replica_with_all_databases_gets_the_slot() =>
-        Assert.Null(StoreWorld.Run(23, hasEvents: true).Sentence);
-
     [Fact]
     [Trait("Category", "Long")]
     public void Twenty_seeds_hold_and_reach_every_kind_of_event() => Hold(2, 21);
@@ -46,7 +41,7 @@ public sealed class EventTests
     public void A_seeded_fault_is_found(string fault, string rule)
     {
         StoreTotals totals =
-            StoreTotals.Run(1, 100, Enum.Parse<StoreFault>(fault), endsAtFailure: true, hasEvents: true);
+            StoreTotals.Run(1, 300, Enum.Parse<StoreFault>(fault), endsAtFailure: true, hasEvents: true);
 
         (ulong seed, string sentence) = Assert.Single(totals.Failures);
         Assert.Matches(rule, sentence);

@@ -82,7 +82,7 @@ internal sealed class SimStoreConnection(StoreWorld world, SimReplica replica, b
         long thereUs = Latency();
         world.Clock.In(thereUs, () => rows = Execute(statements));
         bool isLost = world.Happens(
-            0.04, replica, isWrite ? "replies to a log write lost" : "other replies lost", isBrief: true);
+            0.04, replica, isWrite ? "replies to a log write lost" : "other replies lost", isBrief: isWrite);
         if (isLost && world.Happens(0.15, replica, "pauses"))
         {
             replica.Pause(); // only the next owner can tell it what became of the request
