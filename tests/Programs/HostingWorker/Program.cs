@@ -27,6 +27,9 @@ if (settings["FirstRow"] is not null)
 await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr =>
 {
     ccr.UseConfiguration(settings);
+#if MESSAGES
+    _ = settings["Outbox"] is { } outbox ? ccr.AddOutbox(outbox, new StuckSender()) : ccr;
+#endif
 #if CLUSTER
     _ = settings["Etcd"] is { } etcd ? ccr.UseCluster(etcd, cluster => cluster.LeaseMs = 3_000) : ccr;
 #endif
@@ -42,6 +45,13 @@ while (Console.ReadLine()?.Split(' ') is [string row, .. string[] databases])
 {
     using (TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled))
     {
+#if MESSAGES
+        if (settings["Outbox"] is not null)
+        {
+            await ccr.Outbox.SendAsync("rows", System.Text.Encoding.UTF8.GetBytes(row), key: "k");
+        }
+
+#endif
         foreach (string database in databases)
         {
             await using DbCommand insert = (await ccr.OpenAsync(database)).CreateCommand();
@@ -52,5 +62,8 @@ while (Console.ReadLine()?.Split(' ') is [string row, .. string[] databases])
         scope.Complete();
     }
 
+#if MESSAGES
+    await (settings["Outbox"] is null ? Task.CompletedTask : StuckSender.Called.Task);
+#endif
     Console.WriteLine(decider);
 }
