@@ -163,7 +163,7 @@ internal static class StoreCheck
             foreach (HealthProblem problem in report.ProblemsAt(slot.Row.Node)
                 .Where(one => one.Kind == ProblemKinds.TransactionsFailing))
             {
-                findings.Add(problem with { Command = findings.Ccrctl("orphans") });
+                findings.Add(problem);
             }
         }
     }

@@ -229,8 +229,8 @@ internal sealed class ActionState(AtomicActionId id)
             TellUndone(outcome);
         }
 
-        Watch?.End(outcome, earlier);
-        Telemetry?.End(outcome);
+        FailureReason? failure = Watch?.End(outcome, earlier);
+        Telemetry?.End(outcome, failure);
     }
 
     /// <summary>The manager rolled it back unasked; the user learns it from the next call.</summary>

@@ -55,7 +55,7 @@ internal sealed class ActionTelemetry
     public void IsDecidedByDatabase() => _decider = "database";
 
     /// <summary>Counts the first time only. Null: the outcome is unknown.</summary>
-    public void End(CcrOutcome? outcome)
+    public void End(CcrOutcome? outcome, FailureReason? failure = null)
     {
         if (Interlocked.Exchange(ref _ended, 1) != 0)
         {
@@ -65,6 +65,12 @@ internal sealed class ActionTelemetry
         Activity? current = Activity.Current; // an action may end under another span than it began
         try
         {
+            if (failure is not null && ErrorOf(outcome) is null)
+            {
+                // The program rolled back after an error. Its text can contain data, so the span gets only the code.
+                _span?.SetTag("error.type", failure.Code).SetStatus(ActivityStatusCode.Error);
+            }
+
             Record(outcome);
         }
         catch (Exception)

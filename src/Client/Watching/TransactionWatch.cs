@@ -14,8 +14,11 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
 {
     private const string FailedSession = "FailedSession";
 
+    /// <summary>A cancellation is the program's own rollback, unless it has given up on a slow transaction.</summary>
+    private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(5);
+
     private readonly Activity? _trace = Activity.Current;
-    private FailureReason? _error;
+    private FailureReason? _error, _cancelled;
     private volatile FailureReason? _conflict;
     private volatile string? _failedIn;
     private int _isEnded;
@@ -54,7 +57,11 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
 
     public void Note(string subject, Exception error)
     {
-        if (error is not CcrManagerLostException) // that is a problem of its own
+        if (error is OperationCanceledException)
+        {
+            _cancelled ??= new FailureReason(subject, "Cancelled", "The program cancelled a slow transaction.");
+        }
+        else if (error is not CcrManagerLostException) // that is a problem of its own
         {
             string code = TransientErrors.IsConflict(error) ? nameof(RefusalCode.Deadlock)
                 : (error as DbException)?.SqlState ?? (error as CcrRefusedException)?.Refusal.Code.ToString()
@@ -70,18 +77,18 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
     /// <param name="database">Empty if it is unknown.</param>
     public void NoteFailedSession(string database) => _failedIn ??= database;
 
-    /// <summary>Only the first call counts.</summary>
+    /// <summary>Only the first call counts. Returns the reason if the transaction has failed.</summary>
     /// <param name="outcome">Null if it is unknown.</param>
     /// <param name="earlier">Why it could not commit before its end was asked for.</param>
-    public void End(CcrOutcome? outcome, Refusal? earlier = null)
+    public FailureReason? End(CcrOutcome? outcome, Refusal? earlier = null)
     {
         if (Interlocked.Exchange(ref _isEnded, 1) != 0)
         {
-            return;
+            return null;
         }
 
         journal.Count(outcome);
-        if (_failedIn is { } database && _error is null or { Subject: "" })
+        if (_failedIn is { } database && _cancelled is null && _error is null or { Subject: "" })
         {
             _error = (_error ?? new FailureReason(
                 "", FailedSession, "A statement has failed. Its error is in the server's log.")) with
@@ -95,8 +102,11 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
             null when outcome is null => new FailureReason("", "Unknown", "The outcome of the commit is unknown."),
             null => null,
             { Code: not RefusalCode.Asked } why => _error?.Text == why.Text ? _error : FailureReason.Of(why),
-            _ when earlier is { Code: RefusalCode.Deadlock } => FailureReason.Of(earlier, _error?.Subject),
-            _ => _error ?? (earlier is { Code: not RefusalCode.Asked } ? FailureReason.Of(earlier) : null),
+            _ when earlier is { Code: RefusalCode.Deadlock } =>
+                FailureReason.Of(earlier, (_error ?? _cancelled)?.Subject),
+            _ when _error is not null => _error,
+            _ when earlier is { Code: not RefusalCode.Asked } => FailureReason.Of(earlier, _cancelled?.Subject),
+            _ => journal.Time.GetElapsedTime(BeganAt) >= SlowAfter ? _cancelled : null,
         };
 
         // An error that was not seen may be a conflict too.
@@ -107,6 +117,7 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
         }
 
         journal.End(this, outcome is { IsCommitted: true }, failure);
+        return failure;
     }
 
     /// <summary>This was the last attempt.</summary>

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Data.Common;
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Transactions;
 using Ccr.Client.Watching;
@@ -68,6 +70,39 @@ public sealed class FailedTransactionTests(Servers servers, ITestOutputHelper ou
                 Assert.False(await rows.IsDBNullAsync(0));
             }
         }
+    }
+
+    [Fact]
+    public async Task The_span_of_a_transaction_whose_statement_failed_is_an_error()
+    {
+        Db stock = await DatabaseAsync("stock");
+        await using CcrRuntime ccr = await StartAsync([stock]);
+        using Activity request = new Activity("request").Start();
+        ConcurrentQueue<(ActivityStatusCode, object?)> spans = [];
+        using ActivityListener listener = new()
+        {
+            ShouldListenTo = source => source.Name == "Ccr",
+            Sample = (ref span) => span.Name == "ccr.action" && span.Parent.TraceId == request.TraceId
+                ? ActivitySamplingResult.AllDataAndRecorded
+                : ActivitySamplingResult.None,
+            ActivityStopped = span =>
+            {
+                if (span.OperationName == "ccr.action" && span.TraceId == request.TraceId)
+                {
+                    spans.Enqueue((span.Status, span.GetTagItem("error.type")));
+                }
+            },
+        };
+        ActivitySource.AddActivityListener(listener);
+
+        await Assert.ThrowsAsync<IOException>(() => ccr.RunAsync(_ => throw new IOException("the program's own")));
+        await Until.TrueAsync(() => spans.Count == 1, "the first span has ended");
+        await Assert.ThrowsAsync<PostgresException>(() => ccr.RunAsync(
+            async stop => await ExecuteAsync(await ccr.OpenAsync("stock", stop), "DELETE FROM missing")));
+        await Until.TrueAsync(() => spans.Count == 2, "the second span has ended");
+
+        Assert.Equal<(ActivityStatusCode, object?)>(
+            [(ActivityStatusCode.Unset, null), (ActivityStatusCode.Error, "42P01")], spans.ToArray());
     }
 
     [Fact]

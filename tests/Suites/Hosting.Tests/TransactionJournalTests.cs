@@ -79,6 +79,21 @@ public sealed class TransactionJournalTests
         Assert.Equal(("d19999", "n19998"), (_journal.Failures[0].Reason.Subject, history.Ended[0].Problem.Subject));
     }
 
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(5, 1)]
+    public void A_cancellation_is_a_failure_only_in_a_slow_transaction(int seconds, int failures)
+    {
+        TransactionWatch watch = _journal.Begin(null);
+        _clock.Seconds += seconds;
+        watch.Note("stock", new OperationCanceledException("Query was cancelled"));
+        watch.NoteFailedSession("stock");
+
+        watch.End(CcrOutcome.RolledBack(new(RefusalCode.Asked, "")));
+
+        Assert.Equal(Enumerable.Repeat("stock", failures), _journal.Failures.Select(one => one.Reason.Subject));
+    }
+
     private void End(char outcome, string database = "stock")
     {
         TransactionWatch watch = _journal.Begin(null);
