@@ -62,17 +62,23 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
 
         return ended.AtManager.IsExtended && (outcome.WasAskedFor || ended.AtManager.Session.IsLost)
             ? Skip("The connection to the manager was lost before its services had confirmed the commit.")
-            : RunCommittedAsync(areDriversFinished);
+            : RunCommittedAsync(areDriversFinished, ended.AtManager.IsExtended ? new(ended, this) : null);
     }
 
     /// <summary>The decision is commit. Branches that were left to recovery are awaited in the background.</summary>
-    public async Task RunCommittedAsync(Func<Task<bool>>? areDriversFinished = null)
+    public async Task RunCommittedAsync(
+        Func<Task<bool>>? areDriversFinished = null, ServiceConfirmation? services = null)
     {
         List<Func<Task<bool>>> unfinished = [.. Branches.OfType<IObservableBranch>()
             .Where(branch => branch.MayBePrepared).Select(branch => (Func<Task<bool>>)branch.IsFinishedAsync)];
         if (areDriversFinished is not null && !await Detached(areDriversFinished).ConfigureAwait(false))
         {
             unfinished.Add(areDriversFinished);
+        }
+
+        if (services is not null && !await services.WaitAsync().ConfigureAwait(false))
+        {
+            unfinished.Add(services.IsSettledAsync);
         }
 
         Task running = Detached(() => RunWhenFinishedAsync(unfinished));

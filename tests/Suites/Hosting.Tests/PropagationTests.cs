@@ -62,12 +62,14 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         using IHost shop = await CallAsync(billing, orders.Settings);
         using HttpClient http = ClientOf(shop, billing);
         CcrRuntime ccr = shop.Services.GetRequiredService<CcrRuntime>();
-        List<(int Row, bool IsBilled)> ofCaller = [];
+        ConcurrentQueue<(int Row, bool IsBilled)> ofCaller = [];
 
         await OrderAsync(1, completes: false);
         await Assert.ThrowsAsync<TransactionAbortedException>(() => OrderAsync(2, completes: true, fails: true));
         await OrderAsync(3, completes: true);
+        await Until.TrueAsync(() => ofCaller.Count == 1, "the first callback has run");
         await OrderAsync(0, completes: true);
+        await Until.TrueAsync(() => ofCaller.Count == 2, "the second callback has run");
 
         Assert.Equal([(3, true), (0, false)], ofCaller);
         await Until.TrueAsync(() => !_notified.IsEmpty && Seen.Values(1631, "Why").Length > 0, "both have ended");
@@ -81,12 +83,36 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
             await ExecuteAsync(await ccr.OpenAsync("orders"), fails ? $"CREATE TEMP TABLE x (); {insert}" : insert);
             using HttpResponseMessage answer = await http.PostAsync($"/api/notify/{row}", null);
             answer.EnsureSuccessStatusCode();
-            ccr.AfterCommit(async () => ofCaller.Add((row, await bills.HasAsync(row))));
+            ccr.AfterCommit(async () => ofCaller.Enqueue((row, await bills.HasAsync(row))));
             if (completes)
             {
                 scope.Complete();
             }
         }
+    }
+
+    [Fact]
+    public async Task A_caller_runs_its_callbacks_only_after_its_services_commit()
+    {
+        Db orders = await DatabaseAsync("orders"), bills = await DatabaseAsync("bills");
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing", .. bills.Settings]);
+        using IHost shop = await CallAsync(billing, orders.Settings);
+        using HttpClient http = ClientOf(shop, billing);
+        CcrRuntime ccr = shop.Services.GetRequiredService<CcrRuntime>();
+        TaskCompletionSource<bool> isBilled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task held = bills.Gate.SwallowAsync(bills.SecondPhase);
+
+        await ccr.RunAsync(async cancel =>
+        {
+            await InsertAsync(await ccr.OpenAsync("orders", cancel), 1);
+            using HttpResponseMessage answer = await http.PostAsync("/api/bill/1", null, cancel);
+            ccr.AfterCommit(async () => isBilled.SetResult(await bills.HasAsync(1)));
+        });
+        await held;
+        bills.Gate.Shut();
+        bills.Gate.Open();
+
+        Assert.True(await isBilled.Task.WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
     [Fact]

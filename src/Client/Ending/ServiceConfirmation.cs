@@ -1,0 +1,54 @@
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Client;
+
+/// <summary>
+/// Finds out whether a committed transaction's services have committed. The manager answers a Client that has branches
+/// of its own at the decision, and lists the transaction until all other branches have confirmed.
+/// </summary>
+internal sealed class ServiceConfirmation(AtomicAction action, CommitCallbacks callbacks)
+{
+    /// <summary>A service usually confirms within a few milliseconds. The pauses add up to half a second.</summary>
+    private const int PauseMaxMs = 256;
+
+    /// <summary>False if they have not confirmed soon.</summary>
+    public async Task<bool> WaitAsync()
+    {
+        for (int pause = 1; pause <= PauseMaxMs; pause *= 2)
+        {
+            if (await IsSettledAsync().ConfigureAwait(false))
+            {
+                return true;
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(pause), action.Client.Time).ConfigureAwait(false);
+        }
+
+        return false;
+    }
+
+    /// <summary>True once they have confirmed, or the callbacks were dropped because that cannot be known.</summary>
+    public async Task<bool> IsSettledAsync()
+    {
+        ManagerSession session = action.AtManager.Session;
+        string why;
+        try
+        {
+            AskActions question = new(session.NextReference(), action.Id, Held: false, 1);
+            Actions listed = (Actions)await session.RequestAsync(question, default).ConfigureAwait(false);
+            if (listed.Items.All(one => one.Damages.Count == 0))
+            {
+                return listed.Items.All(one => one.State == WirePhrases.EndedState);
+            }
+
+            why = "It has heuristic damage.";
+        }
+        catch (Exception e) when (e is SessionLostException or CcrRefusedException)
+        {
+            why = $"The manager cannot say whether its services have committed. {e.Message}";
+        }
+
+        await callbacks.Skip(why).ConfigureAwait(false);
+        return true;
+    }
+}
