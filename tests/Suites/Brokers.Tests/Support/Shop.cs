@@ -12,6 +12,10 @@ namespace Ccr.Brokers.Tests;
 /// <summary>A host with Ccr, a message library, and the databases orders and stock. Tests use different IDs.</summary>
 public abstract class Shop : IAsyncLifetime
 {
+    /// <summary>The commit fails whether the database prepares or decides.</summary>
+    private const string FailsAtCommit =
+        "; CREATE TEMP TABLE x (i int UNIQUE DEFERRABLE INITIALLY DEFERRED); INSERT INTO x VALUES (1), (1)";
+
     private readonly ConcurrentQueue<(int Id, string Label)> _arrived = [];
     private readonly string _folder = Directory.CreateTempSubdirectory("ccr-brokers-").FullName;
     private int _lastId;
@@ -63,7 +67,7 @@ public abstract class Shop : IAsyncLifetime
     /// <summary>Writes a row in the current transaction. A temporary table makes its commit fail.</summary>
     public async Task SellAsync(string database, int id, bool commitFails = false) =>
         await (await Ccr.OpenAsync(database)).ExecuteAsync(
-            $"INSERT INTO sales VALUES ({id})" + (commitFails ? "; CREATE TEMP TABLE x ()" : ""));
+            $"INSERT INTO sales VALUES ({id})" + (commitFails ? FailsAtCommit : ""));
 
     /// <summary>The number of rows in orders and in stock: "1 1".</summary>
     public async Task<string> RowsAsync(int id)
