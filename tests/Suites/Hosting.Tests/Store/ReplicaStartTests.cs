@@ -126,6 +126,6 @@ public sealed class ReplicaStartTests(Servers servers, ITestOutputHelper output)
         Assert.Equal("good", await query.ExecuteScalarAsync());
     }
 
-    private static string SlotState(string text) =>
-        System.Text.Encoding.UTF8.GetString(Convert.FromBase64String(Uri.UnescapeDataString(text.Split('=')[1])));
+    private static string SlotState(string text) => string.Join(' ', text.Split(' ').Select(pair =>
+        System.Text.Encoding.UTF8.GetString(Convert.FromBase64String(Uri.UnescapeDataString(pair.Split('=')[1])))));
 }
