@@ -33,6 +33,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
         _acknowledge = new AcknowledgeQueue(options.AcknowledgeDelay, options.Time, CurrentSession);
         _leases = new LeasePool(SessionAsync);
         Proven = new ProvenDatabases(options.Time);
+        Questions = new ManagerQueries(() => Host?.Socket ?? managerSocket, options.Time);
     }
 
     /// <summary>The identity of the manager at the last connection.</summary>
@@ -251,6 +252,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
 
         await _disposing.CancelAsync().ConfigureAwait(false);
         _acknowledge.Dispose();
+        await Questions.DisposeAsync().ConfigureAwait(false);
         Task<ManagerSession>? session;
         lock (_lock)
         {
@@ -308,6 +310,9 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     internal LineLog Lines { get; }
 
     internal void Log(string line) => Lines.Warn(line);
+
+    /// <summary>For questions that a Client's session may not send. It connects at its first use.</summary>
+    internal ManagerQueries Questions { get; }
 
     internal TimeProvider Time => _options.Time;
 

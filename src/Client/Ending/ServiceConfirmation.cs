@@ -30,20 +30,20 @@ internal sealed class ServiceConfirmation(AtomicAction action, CommitCallbacks c
     /// <summary>True once they have confirmed, or the callbacks were dropped because that cannot be known.</summary>
     public async Task<bool> IsSettledAsync()
     {
-        ManagerSession session = action.AtManager.Session;
         string why;
         try
         {
-            AskActions question = new(session.NextReference(), action.Id, Held: false, 1);
-            Actions listed = (Actions)await session.RequestAsync(question, default).ConfigureAwait(false);
-            if (listed.Items.All(one => one.Damages.Count == 0))
+            Actions listed = await action.Client.Questions.AskAsync<Actions, AskActions>(
+                reference => new(reference, action.Id, Held: false, 1), CancellationToken.None).ConfigureAwait(false);
+            bool isLost = action.AtManager.Session.IsLost; // another manager may have answered
+            if (!isLost && listed.Items.All(one => one.Damages.Count == 0))
             {
                 return listed.Items.All(one => one.State == WirePhrases.EndedState);
             }
 
-            why = "It has heuristic damage.";
+            why = isLost ? "The connection to the manager was lost." : "It has heuristic damage.";
         }
-        catch (Exception e) when (e is SessionLostException or CcrRefusedException)
+        catch (Exception e) when (e is IOException or CcrException or SessionLostException or ObjectDisposedException)
         {
             why = $"The manager cannot say whether its services have committed. {e.Message}";
         }

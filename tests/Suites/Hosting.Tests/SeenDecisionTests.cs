@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;

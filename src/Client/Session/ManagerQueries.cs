@@ -1,7 +1,6 @@
-using Ccr.Client;
 using Ccr.Protocol.Messages;
 
-namespace Ccr.Resources.Databases;
+namespace Ccr.Client;
 
 /// <summary>Asks the manager as an operator does: what its log says, and what it is to resolve.</summary>
 internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : ISessionEvents, IAsyncDisposable
