@@ -18,7 +18,7 @@ internal sealed class FinishedSlots(TimeProvider time)
     private readonly ConcurrentDictionary<string, (long First, long Last)> _asked = [];
 
     /// <summary>A peer that keeps asking for so long needs more than the note.</summary>
-    public TimeSpan Patience { get; set; } = TimeSpan.FromSeconds(10);
+    public TimeSpan AskLimit { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The value for the slot's state. Its first word is its version.</summary>
     public static string NoteOf(ManagerIdentity owner) => Convert.ToBase64String(
@@ -46,7 +46,7 @@ internal sealed class FinishedSlots(TimeProvider time)
     /// <summary>True when the slot has a note, and no peer keeps asking after it was told.</summary>
     public bool Suffices(SlotRow row) => _notes.GetValueOrDefault(row.Node).Version == row.Version
         && !(_asked.TryGetValue(row.Node, out (long First, long Last) asked) && IsRecent(asked.Last)
-            && time.GetElapsedTime(asked.First, asked.Last) >= Patience);
+            && time.GetElapsedTime(asked.First, asked.Last) >= AskLimit);
 
-    private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp) < Patience;
+    private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp) < AskLimit;
 }

@@ -28,7 +28,7 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
         store.AskForOwner(First);
         Assert.Equal(stopped.Log.Self, store.FinishedStartOf(First));
         Assert.Empty(store.Abandoned);
-        store.Finished.Patience = TimeSpan.FromSeconds(2);
+        store.Finished.AskLimit = TimeSpan.FromSeconds(2);
         await Until.TrueAsync(
             async () =>
             {
