@@ -17,7 +17,7 @@ const string usage = """
       --save  writes artifacts/bench/NAME.json too, for each benchmark, with the machine's description
       --large growth also at a hundred times the usual size, which may take half an hour
 
-    CCR_BENCH_QUICK=1 runs the group replicas with tiny sizes, to check that it works.
+    CCR_BENCH_QUICK=1 runs the group replicas and messages-backlog with tiny sizes, to check that they work.
 
     Exit code: 0 every figure reaches its aim, 1 one does not or is missing, 2 the command line is wrong.
 

@@ -4,6 +4,7 @@ using Ccr.Bench.Db;
 using Ccr.Bench.Growth;
 using Ccr.Bench.Load;
 using Ccr.Bench.Log;
+using Ccr.Bench.Messages;
 using Ccr.Bench.Replicas;
 using Ccr.Bench.TwoNode;
 
@@ -50,6 +51,8 @@ internal static class Registry
         new HotRowBenchmark(),
         new StoreSwitchoverBenchmark(),
         new RestartsBenchmark(),
+        new OutboxBenchmark(),
+        new BacklogBenchmark(),
         new PauseBenchmark(),
         new RuntimeBenchmark(),
         new BackupBenchmark(),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Ccr.Bench.Db;
 using Ccr.Bench.Growth;
+using Ccr.Bench.Messages;
 using Ccr.Bench.Replicas;
 using Ccr.CcrManager;
 using Ccr.Client;
@@ -25,7 +26,8 @@ internal static class Child
     {
         // As ccr-manager does. The plain echo is what anybody would write, with the runtime's own settings; and loads
         // on databases are applications, whose code blocks.
-        if (args is not [Echo.Serving or Echo.Asking or LoadProcess.Part or GrowthPart.Verb or ReplicaPart.Verb, ..])
+        if (args is not [Echo.Serving or Echo.Asking or LoadProcess.Part or GrowthPart.Verb or ReplicaPart.Verb
+            or OutboxReplica.Verb, ..])
         {
             TransportProcess.CallSinksInline();
         }
@@ -41,6 +43,7 @@ internal static class Child
             Enum.Parse<LoadKind>(kind), new DbAddresses(orders, stock, bool.Parse(isMixed))),
         [GrowthPart.Verb, var load, var size, var folder] => GrowthPart.RunAsync(load, Number(size), folder),
         [ReplicaPart.Verb, .. var settings] => ReplicaPart.RunAsync(settings),
+        [OutboxReplica.Verb, var unsent, .. var settings] => OutboxReplica.RunAsync(Number(unsent), settings),
         ["clients", var data, var clients, var seconds] => ActionLoad.RunAsync(data, Number(clients), Number(seconds)),
         [Echo.Serving or Echo.ServingInline, var socket] => Echo.ServeAsync(socket),
         [Echo.Asking or Echo.AskingInline, var socket, var clients, var seconds] =>
