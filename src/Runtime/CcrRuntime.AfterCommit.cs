@@ -14,7 +14,7 @@ public sealed partial class CcrRuntime
     /// <remarks>
     /// Callbacks run in order, on the thread pool, and outside any transaction. A scope or RunAsync returns after them,
     /// unless a database's commit was left to recovery. An exception is logged, and does not change the outcome. In a
-    /// service that has joined its caller's transaction, callbacks run when the service's own databases have committed.
+    /// service that has joined its caller's transaction, callbacks also wait for the caller and its other services.
     /// </remarks>
     /// <exception cref="InvalidOperationException">There is no transaction here.</exception>
     /// <exception cref="TransactionAbortedException">The transaction has ended.</exception>

@@ -61,8 +61,8 @@ public sealed class Lane
     /// <summary>The microseconds that <see cref="NowMs"/> leaves out. Only metrics use them.</summary>
     internal int NowFractionUs { get; set; }
 
-    /// <summary>For the host's metrics. It must not throw.</summary>
-    internal Action<ActionEnded>? OnEnded { get; init; }
+    /// <summary>For the host's metrics, and for those who await an end. It must not throw.</summary>
+    internal Action<ActionEnded>? OnEnded { get; set; }
 
     /// <summary>What this lane has done since its start.</summary>
     public LaneCounters Counters { get; } = new();

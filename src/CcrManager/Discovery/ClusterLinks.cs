@@ -28,6 +28,10 @@ internal sealed class ClusterLinks(IMembership slot, LaneSet lanes)
     /// <summary>True when the last lookup has found a slot of that name.</summary>
     public bool IsMember(NodeName node) => _found.ContainsKey(node);
 
+    /// <inheritdoc cref="ILogHome.HasSettled"/>
+    public bool HasSettled(NodeName node, uint epoch) =>
+        _found.GetValueOrDefault(node) is { IsFree: true } found && found.Identity.Epoch >= epoch;
+
     /// <summary>True when the store has given that start of a node. It may block.</summary>
     public bool Knows(Announcement start)
     {

@@ -1,3 +1,4 @@
+using Ccr.AtomicActions;
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Lanes;
 using Ccr.Protocol.Messages;
@@ -50,6 +51,9 @@ internal sealed class DeferredCore(ILaneCore core, Task maySpeak) : ILaneCore
 
     /// <inheritdoc/>
     public int WaitingToRetry(AtomicActionId? one) => core.WaitingToRetry(one);
+
+    /// <inheritdoc/>
+    public ActionProgress ProgressOf(AtomicActionId action) => core.ProgressOf(action);
 
     /// <inheritdoc/>
     public IEnumerable<(string Name, long Value)> Counters() => core.Counters();

@@ -35,6 +35,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
     private readonly LinkWatch _watch;
     private readonly ReplicaLinks _replicas;
     private readonly TraceHandler _traces;
+    private readonly CompletionWatch _completions;
     private readonly SessionReceiver _sessionReceiver;
     private readonly SessionHandlers _handlers;
     private readonly SocketAccess _access;
@@ -108,15 +109,15 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         (location.Replicas, _links.Replicas, _links.ReplacedLogs) = (_replicas, _replicas, new(_links, _lanes));
         _traces = new TraceHandler(Self.Node, _trace, _dialer.Send, options.TraceTimeoutMs, time);
         LinkHandshake greeting = new(_links, own, _first, _dialer.IsAlive, lanes, time, logger);
-        _receiver = new LinkReceiver(_links, greeting, _lanes, _traces, time, logger);
+        _completions = new CompletionWatch(_lanes, new CompletionRoutes(_links, _dialer, _home), time);
+        _receiver = new LinkReceiver(_links, greeting, _lanes, _traces, _completions, time, logger);
         _dialer.Sink = _receiver;
         _links.Osi = new OsiNetwork(_links, greeting, _receiver, _lanes, options, _credentials, time, logger);
         _watch = new LinkWatch(_links, options, time);
-
         world.World = new LaneRouter(sessions, _links, _dialer, location);
         StatusReporter status = new(_links, sessions, registry, LogCounters, time);
         OperatorHandler operators = new(_lanes, _links, _traces, status, _held, logger);
-        _handlers = new SessionHandlers(new ActionNumbers(Self), registry, location, _links, operators);
+        _handlers = new SessionHandlers(new ActionNumbers(Self), registry, location, _links, operators, _completions);
         _access = SocketAccess.Of(options.Access);
         _sessionReceiver = new SessionReceiver(
             Self, sessions, _lanes, _handlers, new SessionRights(_access, logger), options, time, logger);
@@ -343,6 +344,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
     private ILaneCore MakeCore(ManagerParts parts, CcrManagerOptions options, int lane, int lanes)
     {
         ILaneCore core = parts.MakeCore(options, lane, lanes, _time);
+        core.OnEnded(action => _completions.Ended(action));
         return _isDeferred ? new DeferredCore(core, _maySpeak.Task) : core;
     }
 
@@ -364,6 +366,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         }
 
         _traces.Tick();
+        _completions.Tick();
         if (_whyRefused is not null)
         {
             UpdateAdmission();

@@ -53,6 +53,12 @@ internal sealed class CoreLane(Lane lane, TimeProvider time) : ILaneCore
     public int WaitingToRetry(AtomicActionId? one) => lane.WaitingToRetry(one);
 
     /// <inheritdoc/>
+    public ActionProgress ProgressOf(AtomicActionId action) => ActionProgress.Of(lane, action);
+
+    /// <inheritdoc/>
+    public void OnEnded(Action<AtomicActionId> ended) => lane.OnEnded += one => ended(one.Action);
+
+    /// <inheritdoc/>
     public IEnumerable<(string Name, long Value)> Counters() =>
     [
         ("opened", lane.Counters.Opened),

@@ -1,3 +1,4 @@
+using Ccr.AtomicActions;
 using Ccr.AtomicActions.Contract;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -21,6 +22,14 @@ internal interface ILaneCore
 
     /// <summary>How many branches wait for their next try of recovery, of one action or of all.</summary>
     int WaitingToRetry(AtomicActionId? one);
+
+    /// <summary>Whether a transaction has ended at its root, or which node is nearer to that.</summary>
+    ActionProgress ProgressOf(AtomicActionId action) => default;
+
+    /// <summary>Sets what is called, during a step, when a transaction ends at this node.</summary>
+    void OnEnded(Action<AtomicActionId> ended)
+    {
+    }
 
     /// <summary>How many actions and branches are live.</summary>
     int Live { get; }

@@ -56,6 +56,9 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     /// <summary>The peer's release; null if it is too old to tell.</summary>
     public string? PeerRelease { get; set; }
 
+    /// <inheritdoc cref="LinkHello.ReportsCompletion"/>
+    public bool ReportsCompletion { get; set; }
+
     /// <summary>
     /// What the peer has said of itself, while it is asked whether its log goes on from what was seen.
     /// </summary>

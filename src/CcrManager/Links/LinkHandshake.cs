@@ -28,6 +28,7 @@ internal sealed class LinkHandshake(
         {
             Known = table.Book.Find(link.Expected)?.Identity,
             Release = StatusReporter.Release,
+            ReportsCompletion = true,
             Introducer = link.Introducer,
         });
         link.Connection.Flush();
@@ -39,11 +40,11 @@ internal sealed class LinkHandshake(
         switch (message)
         {
             case LinkHello hello when !link.OpenedHere:
-                link.PeerRelease = hello.Release;
+                (link.PeerRelease, link.ReportsCompletion) = (hello.Release, hello.ReportsCompletion);
                 TakeHello(link, LinkHelloFacts.Of(hello));
                 break;
             case LinkWelcome welcome when link.OpenedHere:
-                link.PeerRelease = welcome.Release;
+                (link.PeerRelease, link.ReportsCompletion) = (welcome.Release, welcome.ReportsCompletion);
                 TakeWelcome(link, LinkHelloFacts.Of(welcome));
                 break;
             case Reached when link.Asked is { } peer:
@@ -152,6 +153,7 @@ internal sealed class LinkHandshake(
         {
             Known = known,
             Release = StatusReporter.Release,
+            ReportsCompletion = true,
         });
     }
 

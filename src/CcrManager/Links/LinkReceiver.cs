@@ -14,8 +14,8 @@ namespace Ccr.CcrManager.Links;
 /// association ends that association; one that names none ends the link. Nobody else loses anything.
 /// </summary>
 internal sealed class LinkReceiver(
-    LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, TimeProvider time, ILogger logger)
-    : IFrameSink
+    LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, CompletionWatch completions,
+    TimeProvider time, ILogger logger) : IFrameSink
 {
     /// <inheritdoc/>
     public void OnOpened(FramedConnection connection)
@@ -130,6 +130,9 @@ internal sealed class LinkReceiver(
                 break;
             case TraceReply reply:
                 traces.Take(link.Peer!.Node, reply);
+                break;
+            case CompletionNews news:
+                completions.Take(link, news);
                 break;
             case Reached reached:
                 table.HasReached(link, reached.Position);

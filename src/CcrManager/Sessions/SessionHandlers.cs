@@ -15,8 +15,9 @@ internal sealed class SessionHandlers
 
     public SessionHandlers(
         ActionNumbers numbers, ServerRegistry registry, LocationHandler location, LinkTable links,
-        OperatorHandler operators)
+        OperatorHandler operators, CompletionWatch completions)
     {
+        Completions = completions;
         Numbers = numbers;
         Registry = registry;
         Location = location;
@@ -30,6 +31,8 @@ internal sealed class SessionHandlers
     public ServerRegistry Registry { get; }
 
     public LocationHandler Location { get; }
+
+    public CompletionWatch Completions { get; }
 
     /// <summary>Set before the first session.</summary>
     public MaintenanceHandler? Maintenance { get; set; }

@@ -160,6 +160,7 @@ internal sealed class SessionHandshake(
         session.Connection.Send(new Welcome(ManagerLimits.ProtocolVersion, handlers.OwnLog.Self)
         {
             ReportsHealth = true,
+            ReportsCompletion = true,
         });
         session.Health = hello.ReportsHealth ? new SessionHealth(session, time) : null; // not before the welcome
         ManagerLog.SessionBegun(logger, session.ToString());

@@ -150,6 +150,10 @@ internal sealed class SessionReceiver(
             case Enlist { Branch: null } or Prepared { Branch: null }:
                 ToLane(session, ((IActionMessage)message).Action, message, octets);
                 return true;
+            case AskCompletion ask:
+                HasOpened(session); // a service's Client may never do more than this
+                _ = handlers.Completions.AnswerAsync(session, ask);
+                return true;
             case LeaseActions lease:
                 Lease(session, lease);
                 return true;

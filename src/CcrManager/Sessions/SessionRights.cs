@@ -47,7 +47,7 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
     private static bool IsGrantedWithHello(SessionMessage message) => message
         // Clients, and services that take part in a Client's action
         is TransOpen or TransOpenSub or TransClose or TransRollback or AskOutcome or Acknowledge
-        or LeaseActions or Enlist or Prepared
+        or LeaseActions or Enlist or Prepared or AskCompletion
         // Servers
         or Register or Found or Begun or Ready or NoChange or BranchRefused or Done or NodeHealth
         // the Location Server
@@ -60,5 +60,5 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         is Welcome or RequestRefused or TransOpenAck or TransOpenSubAck or DoneCommit or RolledBack or OutcomeIs
         or Registered or Begin or Prepare or Commit or CommitOnePhase or RollbackBranch or ForgetBranch or NotMine
         or Locate or Peers or Status or Actions or Trace or Accomplished or Leased or Orphans
-        or LogReached;
+        or LogReached or Completions;
 }

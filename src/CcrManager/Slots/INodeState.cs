@@ -41,6 +41,9 @@ internal interface ILogHome : INodeState
     /// <summary>The application's other slots that have an owner. A hint that does not wait.</summary>
     IEnumerable<ManagerIdentity> Owners => [];
 
+    /// <summary>True if that start of a slot, or a later one, has ended with nothing unfinished.</summary>
+    bool HasSettled(NodeName node, uint epoch) => false;
+
     /// <summary>A value of the state of any slot in the store, or null.</summary>
     /// <exception cref="IOException">It cannot be read.</exception>
     byte[]? ReadStateOf(NodeName node, string name) => null;

@@ -80,6 +80,9 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public ManagerIdentity? FinishedStartOf(NodeName node) => _store.FinishedStartOf(node.Value);
 
+    public bool HasSettled(NodeName node, uint epoch) => _store.Seen.Any(
+        one => one.Status == SlotStatus.Free && one.Identity.Node == node && one.Identity.Epoch >= epoch);
+
     public ManagerParts PartsOf(ManagerParts usual) => usual with { OpenLog = (_, _, _) => Log, Home = this };
 
     public void OnLost(Action<string> stop)

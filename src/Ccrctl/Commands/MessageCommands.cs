@@ -107,12 +107,21 @@ internal sealed class MessageCommands(CommandContext context)
         Option<bool> held = new("--held") { Description = "all messages from before a clone, a restore or a failover" };
         Confirmation confirmation = new();
         Command command = new(verb, description) { ids, dead, held, _application };
+        Option<bool> unconfirmed = new("--unconfirmed") { Description = "all that wait for a caller that is gone" };
+        bool discards = verb == "discard";
+        if (!discards)
+        {
+            command.Add(unconfirmed);
+        }
+
         _store.AddTo(command, hasSlot: false);
         confirmation.AddTo(command);
         command.SetAction(async (parse, cancel) =>
         {
-            MessageChoice choice = new(parse.GetValue(ids) ?? [], parse.GetValue(dead), parse.GetValue(held));
-            if (choice is { Ids: [], Dead: false, Held: false })
+            MessageChoice choice = new(
+                parse.GetValue(ids) ?? [], parse.GetValue(dead), parse.GetValue(held),
+                !discards && parse.GetValue(unconfirmed));
+            if (choice is { Ids: [], Dead: false, Held: false, Unconfirmed: false })
             {
                 throw new CommandFailedException(ExitCodes.Usage, "Name messages by their IDs, --dead or --held.");
             }
@@ -120,7 +129,6 @@ internal sealed class MessageCommands(CommandContext context)
             await using ReadOnlyDatabase database = await ConnectAsync(parse, cancel);
             List<StoredOutbox> outboxes =
                 await StoredOutbox.ReadAllAsync(database, parse.GetValue(_application), cancel);
-            bool discards = verb == "discard";
             if (discards || choice.Held)
             {
                 confirmation.Require(

@@ -8,6 +8,9 @@ namespace Ccr.Ccrctl.Messages;
 /// <summary>One application's outbox as an operator sees it. It needs no running replica.</summary>
 internal sealed class StoredOutbox
 {
+    /// <summary>The transaction of a younger message may be committing right now.</summary>
+    private const int UnconfirmedMs = 10_000;
+
     private readonly ReadOnlyDatabase _database;
     private readonly OutboxTable _table;
     private readonly OutboxServers _servers;
@@ -79,6 +82,10 @@ internal sealed class StoredOutbox
             choice with { Held = false },
             rows => $"UPDATE {_sql.OutboxByNumber} SET dead = false, attempts = 0, retry_at = NULL, "
                 + $"origin = '{_origin}' WHERE {rows}", cancel);
+        count += !choice.Unconfirmed ? 0 : await ChangeAsync(
+            $"NOT dead AND NOT {IsHeld} AND action LIKE '{OutboxRow.JoinedPrefix}%' "
+            + $"AND {_sql.AgeMs("created_at")} >= {UnconfirmedMs}",
+            [], rows => $"UPDATE {_sql.OutboxByNumber} SET action = '' WHERE {rows}", cancel);
         return count + (!choice.Held ? 0 : await _database.WriteAsync(ReleaseAsync, cancel));
 
         // By their origins, so that it also covers messages whose transactions are still prepared.
@@ -98,13 +105,19 @@ internal sealed class StoredOutbox
     public Task<long> DiscardAsync(MessageChoice choice, CancellationToken cancel) =>
         ChangeAsync(choice, _sql.DeleteMessages, cancel);
 
-    /// <summary>Changes rows by their numbers, so that it waits for no transaction of the application.</summary>
-    private async Task<long> ChangeAsync(MessageChoice choice, Func<string, string> change, CancellationToken cancel)
+    private Task<long> ChangeAsync(MessageChoice choice, Func<string, string> change, CancellationToken cancel)
     {
         Parameter[] ids = [.. choice.Ids.Select((id, index) => new Parameter($"id{index}", id))];
         string names = string.Join(", ", ids.Select(id => $"@{id.Name}"));
         string chosen = $"({choice.Dead} AND dead AND NOT {IsHeld}) OR ({choice.Held} AND {IsHeld})"
             + (ids is [] ? "" : $" OR ((dead OR {IsHeld}) AND id IN ({names}))");
+        return ChangeAsync(chosen, ids, change, cancel);
+    }
+
+    /// <summary>Changes rows by their numbers, so that it waits for no transaction of the application.</summary>
+    private async Task<long> ChangeAsync(
+        string chosen, Parameter[] ids, Func<string, string> change, CancellationToken cancel)
+    {
         for ((long count, long after) = (0, 0); ;)
         {
             List<long> page = await _database.WriteAsync(
@@ -145,8 +158,8 @@ internal sealed class StoredOutbox
     }
 }
 
-/// <summary>The messages that a command is for: some by their IDs, all dead letters, or all held ones.</summary>
-internal sealed record MessageChoice(string[] Ids, bool Dead, bool Held);
+/// <summary>The messages that a command is for: some by their IDs, or all in a state.</summary>
+internal sealed record MessageChoice(string[] Ids, bool Dead, bool Held, bool Unconfirmed);
 
 /// <summary>A message that is not sent without an operator. Its state is "dead" or "held".</summary>
 internal sealed record StuckMessage(

@@ -431,7 +431,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     }
 
     /// <summary>The live session, connected anew when it has to be; callers share the attempt.</summary>
-    private async Task<ManagerSession> SessionAsync(CancellationToken cancellation)
+    internal async Task<ManagerSession> SessionAsync(CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(_disposing.IsCancellationRequested, this);
         Task<ManagerSession> session;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Client;
@@ -24,6 +25,9 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
 
     /// <summary>The enlisted branches when the commit began. The commit forgets them as they end.</summary>
     public IReadOnlyList<IApplicationBranch> Branches { get; set; } = [];
+
+    /// <summary>The commit has returned without the confirmation of its services.</summary>
+    public bool MayHaveUnconfirmed { get; set; }
 
     public static Func<Task> Of(Action callback)
     {
@@ -60,25 +64,59 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
             return Skip("It has heuristic damage.");
         }
 
-        return ended.AtManager.IsExtended && (outcome.WasAskedFor || ended.AtManager.Session.IsLost)
-            ? Skip("The connection to the manager was lost before its services had confirmed the commit.")
-            : RunCommittedAsync(areDriversFinished, ended.AtManager.IsExtended ? new(ended, this) : null);
+        if (!ended.AtManager.IsExtended
+            || !(MayHaveUnconfirmed || outcome.WasAskedFor || ended.AtManager.Session.IsLost))
+        {
+            return RunCommittedAsync(areDriversFinished);
+        }
+
+        _ = Detached(async () =>
+        {
+            CompletionKind? completion = await CompletionAsync(CancellationToken.None).ConfigureAwait(false);
+            await RunCompletedAsync(completion, areDriversFinished).ConfigureAwait(false);
+            return true;
+        });
+        return Task.CompletedTask;
     }
 
-    /// <summary>The decision is commit. Branches that were left to recovery are awaited in the background.</summary>
-    public async Task RunCommittedAsync(
-        Func<Task<bool>>? areDriversFinished = null, ServiceConfirmation? services = null)
+    /// <summary>Waits until the transaction has ended at its root. Null if that takes too long.</summary>
+    public async Task<CompletionKind?> CompletionAsync(CancellationToken cancellation)
+    {
+        long began = client.Time.GetTimestamp();
+        Backoff backoff = new(PauseMin, PauseMax / 4, client.Time);
+        while (!cancellation.IsCancellationRequested && !IsTooLate(began))
+        {
+            if (await CompletionQuery.AskAsync(client, [action], CompletionQuery.PatienceMs, cancellation)
+                .ConfigureAwait(false) is [{ } completion])
+            {
+                return completion.Kind;
+            }
+
+            await backoff.WaitAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+
+        return null;
+    }
+
+    /// <summary>The decision is commit, and <see cref="CompletionAsync"/> has returned.</summary>
+    public Task RunCompletedAsync(CompletionKind? completion, Func<Task<bool>>? areDriversFinished = null) =>
+        completion switch
+        {
+            null => Skip("A service or the caller has not confirmed its commit. Recovery continues."),
+            CompletionKind.Damaged or CompletionKind.RolledBack => Skip("It has heuristic damage."),
+            _ => RunCommittedAsync(areDriversFinished),
+        };
+
+    private bool IsTooLate(long began) => client.IsDisposed || client.Time.GetElapsedTime(began) > WaitMax;
+
+    /// <summary>Branches that were left to recovery are awaited in the background.</summary>
+    private async Task RunCommittedAsync(Func<Task<bool>>? areDriversFinished)
     {
         List<Func<Task<bool>>> unfinished = [.. Branches.OfType<IObservableBranch>()
             .Where(branch => branch.MayBePrepared).Select(branch => (Func<Task<bool>>)branch.IsFinishedAsync)];
         if (areDriversFinished is not null && !await Detached(areDriversFinished).ConfigureAwait(false))
         {
             unfinished.Add(areDriversFinished);
-        }
-
-        if (services is not null && !await services.WaitAsync().ConfigureAwait(false))
-        {
-            unfinished.Add(services.IsSettledAsync);
         }
 
         Task running = Detached(() => RunWhenFinishedAsync(unfinished));
@@ -116,7 +154,7 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
         {
             while (!await isFinished().ConfigureAwait(false))
             {
-                if (client.IsDisposed || client.Time.GetElapsedTime(began) > WaitMax)
+                if (IsTooLate(began))
                 {
                     await Skip("A database has not finished its commit. Recovery continues.").ConfigureAwait(false);
                     return false;

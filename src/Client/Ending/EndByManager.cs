@@ -18,7 +18,10 @@ internal sealed class EndByManager(AtomicAction action, EnlistedPhases phases)
 
         if (!action.Enlisted.HasReady)
         {
-            return await DecideAsync(answer, cancellation).ConfigureAwait(false);
+            // A branch that has only read also makes the manager answer at the decision.
+            CcrOutcome outcome = await DecideAsync(answer, cancellation).ConfigureAwait(false);
+            return answer == CloseAnswer.Decided || action.AtManager.Enlisted.IsEmpty ? outcome
+                : await phases.ConfirmAsync(outcome, answer, cancellation).ConfigureAwait(false);
         }
 
         CcrOutcome decided = await DecideAsync(CloseAnswer.Decided, cancellation).ConfigureAwait(false);

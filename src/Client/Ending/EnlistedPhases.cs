@@ -71,11 +71,19 @@ internal sealed class EnlistedPhases(AtomicAction action)
 
     /// <summary>
     /// Waits until the Servers have confirmed too. The manager answers a Client with enlisted branches at the decision,
-    /// for it waits for their ends itself: so it is asked a second time.
+    /// for it waits for their ends itself: so it is asked again. A Server that stays silent is left to recovery.
     /// </summary>
     public async Task<CcrOutcome> ConfirmAsync(CcrOutcome ended, CloseAnswer answer, CancellationToken cancellation)
     {
         if (!ended.IsCommitted || !action.AtManager.IsExtended || action.AtManager.Session.IsLost)
+        {
+            return ended;
+        }
+
+        bool isConfirmed = answer == CloseAnswer.Done
+            && await CompletionQuery.IsConfirmedAsync(action, cancellation).ConfigureAwait(false);
+        action.Callbacks?.MayHaveUnconfirmed = !isConfirmed;
+        if (isConfirmed || action.AtManager.Session.IsLost || cancellation.IsCancellationRequested)
         {
             return ended;
         }

@@ -2,10 +2,7 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
-/// <summary>
-/// Runs the callbacks of AfterCommit in a service's branch, when its own databases have committed. The protocol does
-/// not tell a subordinate when the other branches have.
-/// </summary>
+/// <summary>Runs the callbacks of AfterCommit in a service's branch, once all branches have committed.</summary>
 internal static class BranchCallbacks
 {
     /// <summary>The Server's own part is over: it has committed, or has voted that it changed nothing itself.</summary>
@@ -19,19 +16,27 @@ internal static class BranchCallbacks
 
     private static async Task RunAsync(CommitCallbacks callbacks, EnlistedBelow[] prepared, bool hasCommitted)
     {
+        // The question goes out with the vote, so a caller that exits after its commit still answers it.
+        using CancellationTokenSource needless = new();
+        Task<CompletionKind?> asking = callbacks.CompletionAsync(needless.Token);
         BranchEnd[] ends = await Task.WhenAll(prepared.Select(one => one.End)).ConfigureAwait(false);
         bool isCommit = hasCommitted || Array.Exists(prepared, one => one.IsCommitOrdered);
-        if (isCommit && Array.TrueForAll(ends, end => end.Outcome is DoneOutcome.Committed or DoneOutcome.HandedOver))
+        if (!Array.TrueForAll(ends, end => end.Outcome is DoneOutcome.Committed or DoneOutcome.HandedOver))
         {
-            callbacks.Branches = [.. prepared.Select(one => one.Branch)];
-            await callbacks.RunCommittedAsync().ConfigureAwait(false);
+            await needless.CancelAsync().ConfigureAwait(false);
+            await (isCommit ? callbacks.Skip("It has heuristic damage.") : Task.CompletedTask).ConfigureAwait(false);
+            return;
         }
-        else if (isCommit || !Array.Exists(ends, end => end.Outcome == DoneOutcome.RolledBack))
+
+        callbacks.Branches = [.. prepared.Select(one => one.Branch)];
+        CompletionKind? completion = await asking.ConfigureAwait(false);
+        if (isCommit || completion == CompletionKind.Committed)
         {
-            await callbacks.Skip(
-                isCommit ? "It has heuristic damage."
-                : ends.Length == 0 ? "This service changed no database in it, and so is not told the outcome."
-                : "This service was not told the outcome. Recovery finishes its branches.").ConfigureAwait(false);
+            await callbacks.RunCompletedAsync(completion).ConfigureAwait(false);
+        }
+        else if (completion != CompletionKind.RolledBack)
+        {
+            await callbacks.Skip("This service was not told the outcome.").ConfigureAwait(false);
         }
     }
 }

@@ -35,6 +35,9 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     /// <summary>The same managers accept Begun in response to CommitOnePhase (SEM-5).</summary>
     public bool MayDeclineOnePhase => ManagerReportsHealth;
 
+    /// <inheritdoc cref="Welcome.ReportsCompletion"/>
+    public bool ManagerReportsCompletion { get; private set; }
+
     /// <summary>True once the session has ended.</summary>
     public bool IsLost => Volatile.Read(ref _lostReason) is not null || _connection.IsClosed;
 
@@ -195,6 +198,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
         {
             case Welcome { Version: ProtocolVersion } welcome:
                 ManagerReportsHealth = welcome.ReportsHealth;
+                ManagerReportsCompletion = welcome.ReportsCompletion;
                 _welcome.TrySetResult(welcome.Identity);
                 break;
             case Welcome welcome:

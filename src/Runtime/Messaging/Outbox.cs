@@ -2,7 +2,6 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Ccr.Client;
-using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 
@@ -49,8 +48,9 @@ public sealed class Outbox
         MessageDatabase database = relay.Database;
         XaConnection connection = await _runtime.OpenAsync(database.Name, cancellationToken).ConfigureAwait(false);
         AtomicAction? root = CcrAmbient.Branch is null ? XaActions.ActionFor(database.Application) : null;
-        WrittenMessages written =
-            _transactions.GetOrAdd(connection, _ => new WrittenMessages(root?.Id ?? CcrAmbient.Branch!.Action));
+        WrittenMessages written = _transactions.GetOrAdd(
+            connection,
+            _ => new WrittenMessages(root?.Id.ToString() ?? $"{OutboxRow.JoinedPrefix}{CcrAmbient.Branch!.Action}"));
         long? hash = message.Key is null ? null : relay.Table.HashOf(message.Key);
         await written.OneAtATime.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
@@ -60,7 +60,7 @@ public sealed class Outbox
                 new("application", relay.Table.Application), new("first", written.First), new("id", message.Id),
                 new("destination", message.Destination), new("key", message.Key), new("hash", hash),
                 new("lock", (int)((hash ?? 0) & int.MaxValue)), new("headers", headers),
-                new("body", message.Body.ToArray()), new("action", $"{written.Action}"), new("origin", origin),
+                new("body", message.Body.ToArray()), new("action", written.Action), new("origin", origin),
             ];
             written.Last = (await MessageSql.NumbersAsync(
                 connection, database.Statements.AddMessage(database.NameOnServer, hash is not null), values,
@@ -68,10 +68,7 @@ public sealed class Outbox
             if (written.First is null)
             {
                 written.First = written.Last;
-                _runtime.AfterCommit(() =>
-                {
-                    _ = relay.CommittedAsync(written, root?.AtManager.IsExtended ?? !_runtime.Setup.Services.IsEmpty);
-                });
+                _runtime.AfterCommit(() => relay.Committed(written, root?.AtManager.IsExtended ?? false));
             }
         }
         catch (DbException e) when (MessageSql.IsMissingTable(e))
@@ -103,7 +100,7 @@ public sealed class Outbox
 }
 
 /// <summary>The range of numbers that one transaction's messages have. A savepoint may have undone some.</summary>
-internal sealed record WrittenMessages(AtomicActionId Action)
+internal sealed record WrittenMessages(string Action)
 {
     public SemaphoreSlim OneAtATime { get; } = new(1);
 

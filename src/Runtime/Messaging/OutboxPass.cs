@@ -23,6 +23,8 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
 
     public bool IsSweep => committed is null;
 
+    public bool HasJoined => committed!.Any(one => one.StartsWith(OutboxRow.JoinedPrefix, StringComparison.Ordinal));
+
     public bool IsOver => After >= last;
 
     /// <summary>A message could have been sent, but an earlier one of its key could not.</summary>

@@ -51,13 +51,15 @@ internal sealed class OutboxRelay
 
     private static long NowMs => Environment.TickCount64;
 
-    /// <summary>A transaction has committed in this program's databases. If too many wait, a sweep finds it.</summary>
-    public async Task CommittedAsync(WrittenMessages messages, bool hasServices)
+    /// <summary>A transaction has committed in all databases. If too many wait, a sweep finds it.</summary>
+    public void Committed(WrittenMessages messages, bool hasServices)
     {
-        if (!hasServices || await _unfinished.WaitForServicesAsync(messages.Action).ConfigureAwait(false))
+        if (hasServices)
         {
-            _committed.Writer.TryWrite(messages);
+            _unfinished.AsksManager = true;
         }
+
+        _committed.Writer.TryWrite(messages);
     }
 
     /// <summary>Runs until the first token is cancelled, and this process's own messages are sent.</summary>
@@ -100,9 +102,8 @@ internal sealed class OutboxRelay
     {
         try
         {
-            return await Database.UseAsync(
-                async connection => (!sweeps || await SweepAsync(connection, stop).ConfigureAwait(false))
-                    && await SendOwnAsync(connection, stop).ConfigureAwait(false), stop).ConfigureAwait(false);
+            return await Database.UseAsync(connection => StepAsync(connection, sweeps, stop), stop)
+                .ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -121,21 +122,48 @@ internal sealed class OutboxRelay
         }
     }
 
-    private async Task<bool> SendOwnAsync(DbConnection connection, CancellationToken stop)
+    private async Task<bool> StepAsync(DbConnection connection, bool sweeps, CancellationToken stop)
     {
-        if (_own is null && _committed.Reader.Count > 0)
+        if ((!sweeps || await SweepAsync(connection, stop).ConfigureAwait(false))
+            && await SendOwnAsync(connection, stop).ConfigureAwait(false))
         {
-            (HashSet<string> actions, long first, long last) = ([], long.MaxValue, 0);
-            while (actions.Count < CommittedMax && _committed.Reader.TryRead(out WrittenMessages? one))
-            {
-                actions.Add($"{one.Action}");
-                (first, last) = (Math.Min(first, one.First!.Value), Math.Max(last, one.Last));
-            }
-
-            _own = new OutboxPass(first - 1, last, actions);
+            return true;
         }
 
-        if (_own is not { } pass)
+        // The broker is down. A caller may be gone when it is back, and can then not be asked.
+        OutboxPass? pass = _own ?? TakeCommitted();
+        while (pass is { IsOver: false, HasJoined: true }
+            && await Table.BeginPageAsync(connection, pass.After, pass.Last, stop).ConfigureAwait(false) is { } page)
+        {
+            await MarkAsync(connection, page.Where(pass.IsOfCommitted), stop).ConfigureAwait(false);
+            await Table.EndPageAsync(connection, [], [], stop).ConfigureAwait(false);
+            pass.Advance(page, [], new Delivered());
+        }
+
+        return false;
+    }
+
+    /// <summary>Records what only a manager could say, so that any replica can send these rows.</summary>
+    private Task MarkAsync(DbConnection connection, IEnumerable<OutboxRow> finished, CancellationToken stop) =>
+        Table.MarkFinishedAsync(
+            connection, [.. finished.Where(row => row.IsJoined || (_unfinished.AsksManager && row.Action.Length > 0))],
+            stop);
+
+    private OutboxPass? TakeCommitted()
+    {
+        (HashSet<string> actions, long first, long last) = ([], long.MaxValue, 0);
+        while (actions.Count < CommittedMax && _committed.Reader.TryRead(out WrittenMessages? one))
+        {
+            actions.Add(one.Action);
+            (first, last) = (Math.Min(first, one.First!.Value), Math.Max(last, one.Last));
+        }
+
+        return actions.Count == 0 ? null : new OutboxPass(first - 1, last, actions);
+    }
+
+    private async Task<bool> SendOwnAsync(DbConnection connection, CancellationToken stop)
+    {
+        if ((_own ??= TakeCommitted()) is not { } pass)
         {
             return true;
         }
@@ -231,15 +259,8 @@ internal sealed class OutboxRelay
         List<OutboxRow> chosen = pass.Choose(page, blocked, isReady), fitting = OutboxPass.Fitting(chosen);
         await Table.ReadBodiesAsync(connection, fitting, stop).ConfigureAwait(false);
         Delivered result = await _delivery.SendAsync(fitting, stop).ConfigureAwait(false);
-        if (_unfinished.AsksManager)
-        {
-            // Only this replica knows that. The one that sends a key's earlier message can then go on with these.
-            await Table.MarkFinishedAsync(
-                connection,
-                page.FindAll(row => isReady(row) && row.Action.Length > 0 && !result.Confirmed.Contains(row.Seq)), stop)
-                .ConfigureAwait(false);
-        }
-
+        await MarkAsync(connection, page.Where(row => isReady(row) && !result.Confirmed.Contains(row.Seq)), stop)
+            .ConfigureAwait(false);
         await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, stop).ConfigureAwait(false);
         pass.Advance(page, chosen, result);
         Log(result);

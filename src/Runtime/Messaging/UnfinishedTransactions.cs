@@ -10,7 +10,8 @@ namespace Ccr.Messaging;
 
 /// <summary>
 /// Finds the transactions whose messages are visible, and whose other data may not be. Such a transaction has prepared
-/// all its branches. So it is finished if a scan that begins after its messages were read shows none of them.
+/// all its branches. So it is finished if a scan that begins after its messages were read shows none of them. A
+/// service also asks the transaction's root.
 /// </summary>
 /// <param name="others">The program's other databases.</param>
 /// <param name="parts">Has the manager.</param>
@@ -18,21 +19,49 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
 {
     private const int ActionsAskedFor = 2_000;
 
+    /// <summary>A later answer serves the next sweep.</summary>
+    private const int CallerWaitMs = 100;
+
     /// <summary>A younger row's slot may have been taken since the last heartbeat.</summary>
     private const int SlotsSeenMs = 2_500;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2), AfterFailure = TimeSpan.FromMilliseconds(200);
 
     private Task<Func<AtomicActionId, bool>>? _scan;
+    private string? _scanFailure;
+    private AtomicActionId? _awaited;
 
     /// <summary>True if transactions include services or tenants. No scan sees those: the manager is asked.</summary>
     public bool AsksManager { get; set; }
 
-    /// <summary>Why the last scan has no result, or null.</summary>
-    public string? WhyUnknown { get; private set; }
+    /// <summary>Why the last rows could not be checked, or null.</summary>
+    public string? WhyUnknown => _scanFailure ?? (_awaited is not { } action ? null
+        : $"The caller {action.Owner} has not confirmed that {action} has committed in all databases");
 
     /// <summary>Returns those of the rows' transactions that are not known to be finished.</summary>
     public async Task<HashSet<string>> FindAsync(List<OutboxRow> rows, CancellationToken stop)
+    {
+        HashSet<string> unfinished = await FindHereAsync(rows, stop).ConfigureAwait(false);
+        Dictionary<AtomicActionId, string> joined = rows.Where(row => row is { IsJoined: true, ActionId: not null })
+            .DistinctBy(row => row.ActionId).ToDictionary(row => row.ActionId!, row => row.Action);
+        if (joined.Count > 0)
+        {
+            using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
+            late.CancelAfter(Patience);
+            foreach (Completion ended in await CompletionQuery
+                .AskAsync(parts.Client, [.. joined.Keys], CallerWaitMs, late.Token).ConfigureAwait(false))
+            {
+                joined.Remove(ended.Action);
+            }
+
+            unfinished.UnionWith(joined.Values);
+        }
+
+        _awaited = joined.Keys.FirstOrDefault();
+        return unfinished;
+    }
+
+    private async Task<HashSet<string>> FindHereAsync(List<OutboxRow> rows, CancellationToken stop)
     {
         HashSet<string> actions = [.. rows.Select(row => row.Action).Where(action => action.Length > 0)];
         if (actions.Count == 0 || (others.Length == 0 && !AsksManager))
@@ -50,42 +79,16 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         try
         {
             Func<AtomicActionId, bool> isUnfinished = await _scan.WaitAsync(patience, stop).ConfigureAwait(false);
-            WhyUnknown = null;
-            return [.. rows.Where(row => AtomicActionId.TryParse(row.Action, out AtomicActionId? id)
-                && (isUnfinished(id) || (row.AgeMs < SlotsSeenMs && IsOfOtherManager(id)))).Select(row => row.Action)];
+            _scanFailure = null;
+            return [.. rows.Where(row => row.ActionId is { } id
+                    && (isUnfinished(id) || (!row.IsJoined && row.AgeMs < SlotsSeenMs && IsOfOtherManager(id))))
+                .Select(row => row.Action)];
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
-            WhyUnknown = _scan.IsCompleted ? Printable.Clause(e.Message) : "A database does not answer";
+            _scanFailure = _scan.IsCompleted ? Printable.Clause(e.Message) : "A database does not answer";
             return actions;
         }
-    }
-
-    /// <summary>
-    /// Waits a short while until the services of a committed transaction have confirmed. Its commit can return before.
-    /// </summary>
-    /// <returns>False if a sweep has to find that out.</returns>
-    public async Task<bool> WaitForServicesAsync(AtomicActionId action)
-    {
-        AsksManager = true;
-        try
-        {
-            for (int pauseMs = 1; pauseMs < SlotsSeenMs; pauseMs *= 2)
-            {
-                if (await AtManagerAsync(action, CancellationToken.None).ConfigureAwait(false) is [])
-                {
-                    return true;
-                }
-
-                await Task.Delay(pauseMs).ConfigureAwait(false);
-            }
-        }
-        catch (Exception e) when (e is IOException or CcrException or ObjectDisposedException)
-        {
-            // The manager has ended.
-        }
-
-        return false;
     }
 
     private static async Task<IReadOnlyList<PreparedBranch>> ScanAsync(MessageDatabase database, CancellationToken stop)
@@ -104,10 +107,10 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
     private bool IsOfOtherManager(AtomicActionId action) =>
         AsksManager && parts.Manager is { } manager && action.Owner.Node != manager.Identity?.Node;
 
-    private async Task<AtomicActionId[]> AtManagerAsync(AtomicActionId? only, CancellationToken stop)
+    private async Task<AtomicActionId[]> AtManagerAsync(CancellationToken stop)
     {
         Actions listed = await parts.Questions.AskAsync<Actions, AskActions>(
-            reference => new AskActions(reference, only, Held: false, ActionsAskedFor), stop).ConfigureAwait(false);
+            reference => new AskActions(reference, null, Held: false, ActionsAskedFor), stop).ConfigureAwait(false);
         return listed.Total <= listed.Items.Count
             ? [.. listed.Items.Where(one => one.State is not (WirePhrases.EndedState or WirePhrases.DamagedState))
                 .Select(one => one.Action)]
@@ -130,7 +133,7 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
             // A manager keeps a transaction until its services have confirmed. A free slot has no such transaction.
             elsewhere = [.. (parts.Manager?.Runner.Store?.Seen ?? []).Where(slot => slot.Status != SlotStatus.Free)
                 .Select(slot => slot.Identity.Node).Where(node => node != parts.Manager!.Identity?.Node)];
-            unfinished.UnionWith(await AtManagerAsync(null, stop).ConfigureAwait(false));
+            unfinished.UnionWith(await AtManagerAsync(stop).ConfigureAwait(false));
         }
 
         return id => unfinished.Contains(id) || assisted.Contains(id.Suffix) || elsewhere.Contains(id.Owner.Node);

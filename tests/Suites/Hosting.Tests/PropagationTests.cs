@@ -66,15 +66,15 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
 
         await OrderAsync(1, completes: false);
         await Assert.ThrowsAsync<TransactionAbortedException>(() => OrderAsync(2, completes: true, fails: true));
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => OrderAsync(0, completes: true, fails: true));
         await OrderAsync(3, completes: true);
         await Until.TrueAsync(() => ofCaller.Count == 1, "the first callback has run");
         await OrderAsync(0, completes: true);
         await Until.TrueAsync(() => ofCaller.Count == 2, "the second callback has run");
 
         Assert.Equal([(3, true), (0, false)], ofCaller);
-        await Until.TrueAsync(() => !_notified.IsEmpty && Seen.Values(1631, "Why").Length > 0, "both have ended");
-        Assert.Equal([(3, 1L)], _notified);
-        Assert.Contains("changed no database", Assert.Single(Seen.Values(1631, "Why")));
+        await Until.TrueAsync(() => _notified.Count == 2, "the service has run both, also where it changed nothing");
+        Assert.Equal([(0, 1L), (3, 1L)], _notified.OrderBy(one => one.Item1));
 
         async Task OrderAsync(int row, bool completes, bool fails = false)
         {
@@ -91,8 +91,11 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         }
     }
 
-    [Fact]
-    public async Task A_caller_runs_its_callbacks_only_after_its_services_commit()
+    [Theory]
+    [InlineData("INSERT INTO t VALUES (1)")]
+    [InlineData("SELECT 1")]
+    [Trait("Category", "Long")]
+    public async Task A_commit_waits_a_while_for_a_silent_service_and_its_callbacks_until_the_end(string statement)
     {
         Db orders = await DatabaseAsync("orders"), bills = await DatabaseAsync("bills");
         await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing", .. bills.Settings]);
@@ -101,13 +104,16 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         CcrRuntime ccr = shop.Services.GetRequiredService<CcrRuntime>();
         TaskCompletionSource<bool> isBilled = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Task held = bills.Gate.SwallowAsync(bills.SecondPhase);
+        Stopwatch commit = new();
 
         await ccr.RunAsync(async cancel =>
         {
-            await InsertAsync(await ccr.OpenAsync("orders", cancel), 1);
+            await ExecuteAsync(await ccr.OpenAsync("orders", cancel), statement);
             using HttpResponseMessage answer = await http.PostAsync("/api/bill/1", null, cancel);
             ccr.AfterCommit(async () => isBilled.SetResult(await bills.HasAsync(1)));
+            commit.Start();
         });
+        Assert.InRange(commit.ElapsedMilliseconds, 1_900, 60_000);
         await held;
         bills.Gate.Shut();
         bills.Gate.Open();

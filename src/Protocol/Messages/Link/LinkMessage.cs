@@ -44,6 +44,7 @@ public abstract record LinkMessage : IBerMessage
         14 => Ping.Read(ref inner),
         15 => Pong.Read(ref inner),
         16 => Reached.Read(ref inner),
+        17 => CompletionNews.Read(ref inner),
         _ => ChoiceDecoder.Unknown<LinkMessage>(ref inner),
     };
 

@@ -20,6 +20,9 @@ public sealed record LinkHello(
     /// <summary>The manager whose log store has given the receiver's address. Null for any other address.</summary>
     public Announcement? Introducer { get; init; }
 
+    /// <summary>It knows <see cref="CompletionNews"/>. False up to release 0.2.0.</summary>
+    public bool ReportsCompletion { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -32,6 +35,7 @@ public sealed record LinkHello(
         writer.WriteOptionalIdentity(C5, Known);
         writer.WriteOptionalText(C6, Release);
         Introducer?.Write(writer, C7);
+        writer.WriteFlag(C8, ReportsCompletion);
     }
 
     internal static LinkHello Read(ref BerReader reader) => new(
@@ -41,6 +45,7 @@ public sealed record LinkHello(
         Known = reader.ReadOptionalIdentity(C5),
         Release = reader.ReadOptionalText(C6),
         Introducer = reader.NextIs(C7) ? Announcement.Read(ref reader, C7) : null,
+        ReportsCompletion = reader.ReadFlag(C8),
     };
 }
 
@@ -56,6 +61,9 @@ public sealed record LinkWelcome(
     /// <summary>The sender's release, for operators. Null up to release 0.2.0.</summary>
     public string? Release { get; init; }
 
+    /// <summary>It knows <see cref="CompletionNews"/>. False up to release 0.2.0.</summary>
+    public bool ReportsCompletion { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -67,6 +75,7 @@ public sealed record LinkWelcome(
         writer.WriteText(C4, LocationAddress);
         writer.WriteOptionalIdentity(C5, Known);
         writer.WriteOptionalText(C6, Release);
+        writer.WriteFlag(C7, ReportsCompletion);
     }
 
     internal static LinkWelcome Read(ref BerReader reader) => new(
@@ -75,6 +84,7 @@ public sealed record LinkWelcome(
     {
         Known = reader.ReadOptionalIdentity(C5),
         Release = reader.ReadOptionalText(C6),
+        ReportsCompletion = reader.ReadFlag(C7),
     };
 }
 

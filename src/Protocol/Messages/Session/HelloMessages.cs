@@ -48,6 +48,9 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
     /// <summary>It knows <see cref="AskHealth"/> and the maintenance messages. False up to release 0.2.0.</summary>
     public bool ReportsHealth { get; init; }
 
+    /// <summary>It knows <see cref="AskCompletion"/>. False up to release 0.2.0.</summary>
+    public bool ReportsCompletion { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -55,12 +58,14 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
         writer.WriteInteger(C0, Version);
         writer.WriteIdentity(C1, Identity);
         writer.WriteFlag(C2, ReportsHealth);
+        writer.WriteFlag(C3, ReportsCompletion);
     }
 
     internal static Welcome Read(ref BerReader reader) => new(
         reader.ReadInt32(C0, 1, 65535), reader.ReadIdentity(C1))
     {
         ReportsHealth = reader.ReadFlag(C2),
+        ReportsCompletion = reader.ReadFlag(C3),
     };
 }
 

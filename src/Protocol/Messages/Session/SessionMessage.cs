@@ -89,6 +89,8 @@ public abstract record SessionMessage : IBerMessage
         55 => NodeHealth.Read(ref inner),
         56 => DrainNode.Read(ref inner),
         57 => RetirePeer.Read(ref inner),
+        58 => AskCompletion.Read(ref inner),
+        59 => Completions.Read(ref inner),
         _ => ChoiceDecoder.Unknown<SessionMessage>(ref inner),
     };
 }

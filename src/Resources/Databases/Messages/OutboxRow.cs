@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -6,6 +7,9 @@ namespace Ccr.Resources.Databases;
 /// <summary>A committed message, as a sender reads it.</summary>
 internal sealed class OutboxRow
 {
+    /// <summary>Goes before the <see cref="Action"/> of a service that has joined its caller's transaction.</summary>
+    public const string JoinedPrefix = "joined ";
+
     /// <summary>A larger body is only read when its message is about to be sent.</summary>
     private const int InlineBytes = 8 * 1024;
 
@@ -33,6 +37,11 @@ internal sealed class OutboxRow
 
     /// <summary>The ID of its transaction; empty once that is known to have committed everywhere.</summary>
     public string Action { get; private init; } = "";
+
+    public bool IsJoined => Action.StartsWith(JoinedPrefix, StringComparison.Ordinal);
+
+    public AtomicActionId? ActionId =>
+        AtomicActionId.TryParse(IsJoined ? Action[JoinedPrefix.Length..] : Action, out AtomicActionId? id) ? id : null;
 
     /// <summary>The <see cref="Fingerprint"/> of the database in which it was written.</summary>
     public string Origin { get; private init; } = "";

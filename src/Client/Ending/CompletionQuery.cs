@@ -1,0 +1,71 @@
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Client;
+
+/// <summary>Asks the manager whether transactions have ended in all their branches, at any node.</summary>
+internal static class CompletionQuery
+{
+    /// <summary>A service confirms within milliseconds. One that has died must not hold up its callers.</summary>
+    public const int PatienceMs = 2_000;
+
+    /// <summary>Returns those that have ended within the time. Without a manager that is none.</summary>
+    public static async Task<IReadOnlyList<Completion>> AskAsync(
+        CcrClient client, IReadOnlyList<AtomicActionId> actions, int waitMs, CancellationToken cancellation)
+    {
+        try
+        {
+            ManagerSession session = await client.SessionAsync(cancellation).ConfigureAwait(false);
+            return await (session.ManagerReportsCompletion
+                ? AskAsync(session, actions, waitMs, cancellation)
+                : ListAsync(client, actions, cancellation)).ConfigureAwait(false);
+        }
+        catch (Exception e) when (IsUnanswered(e))
+        {
+            return [];
+        }
+    }
+
+    /// <summary>True if all branches of a committed transaction confirm soon, and without damage.</summary>
+    public static async Task<bool> IsConfirmedAsync(AtomicAction action, CancellationToken cancellation)
+    {
+        try
+        {
+            return action.AtManager.Session is { ManagerReportsCompletion: true } session
+                && await AskAsync(session, [action.Id], PatienceMs, cancellation).ConfigureAwait(false)
+                    is [{ Kind: CompletionKind.Committed }];
+        }
+        catch (Exception e) when (IsUnanswered(e))
+        {
+            return false;
+        }
+    }
+
+    private static bool IsUnanswered(Exception e) =>
+        e is IOException or CcrException or SessionLostException or ObjectDisposedException
+            or OperationCanceledException;
+
+    private static async Task<IReadOnlyList<Completion>> AskAsync(
+        ManagerSession session, IReadOnlyList<AtomicActionId> actions, int waitMs, CancellationToken cancellation) =>
+        (await session.RequestAsync(new AskCompletion(session.NextReference(), actions, waitMs), cancellation)
+            .ConfigureAwait(false) as Completions)?.Items ?? [];
+
+    /// <summary>A node up to release 0.2.0 lists a transaction until the branches below it have confirmed.</summary>
+    private static async Task<IReadOnlyList<Completion>> ListAsync(
+        CcrClient client, IReadOnlyList<AtomicActionId> actions, CancellationToken cancellation)
+    {
+        List<Completion> ended = [];
+        foreach (AtomicActionId action in actions)
+        {
+            Actions listed = await client.Questions.AskAsync<Actions, AskActions>(
+                reference => new(reference, action, Held: false, 1), cancellation).ConfigureAwait(false);
+            if (listed.Items.All(one => one.State is WirePhrases.EndedState or WirePhrases.DamagedState))
+            {
+                bool isDamaged = listed.Items.Any(one => one.Damages.Count > 0);
+                ended.Add(new Completion(action, isDamaged ? CompletionKind.Damaged : CompletionKind.Unreported));
+            }
+        }
+
+        return ended;
+    }
+}
