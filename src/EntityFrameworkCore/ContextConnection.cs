@@ -142,8 +142,12 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
             : null;
     }
 
-    private JoiningConnection Create() =>
+    private JoiningConnection Create()
+    {
         _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OpensUnmanaged, IsKeptOpen);
+        _joining.Initialize = Home.Database.Outcomes is null ? null : OnePhaseProviders.InitializerOf(_connection!);
+        return _joining;
+    }
 
     /// <summary>EF Core has no event for CloseConnection on a connection that its transaction has closed.</summary>
     private bool IsKeptOpen() => _connection is RelationalConnection

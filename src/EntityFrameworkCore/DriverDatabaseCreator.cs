@@ -144,6 +144,8 @@ internal sealed class DriverDatabaseCreator(
                 + "dropped. Remove the provider's connection string, or give the same one to Ccr.");
         }
 
+        ccr.Database.Outcomes?.CheckAgain();
+
         // The provider for PostgreSQL clears only the pools that it knows, and Ccr's is not among them.
         pool ??= ccr.Source.Find(Dependencies.Connection.DbConnection.ConnectionString)?.Database.Source;
         pool?.GetType()

@@ -230,4 +230,12 @@ internal sealed record NamedDatabase(
 {
     /// <summary>Null where the connection string is all that an embedded manager needs.</summary>
     public SourceMaker? RecoverySource { get; init; }
+
+    /// <summary>The application's own data source, instead of a connection string.</summary>
+    public DbDataSource? Source { get; init; }
+
+    /// <summary>Its kind could prepare, and it must not.</summary>
+    public bool IsOnePhase { get; init; }
+
+    public bool IsReadOnly { get; init; }
 }

@@ -210,6 +210,8 @@ public sealed class CcrTransactions : IAsyncDisposable
         XaDatabase[] known = [.. databases.Select(Of)];
         Array.ForEach(known, SourceCheck.IsAssistable);
         ScopeAction scope = await ScopeAsync(transaction, cancellation, isAssisted: true).ConfigureAwait(false);
+        scope.Action.ExcludeOnePhase(new(
+            known[0].Name, "In assisted mode the driver names the branch. Open it through Ccr, without Assist."));
         if (scope.Action.AtManager.Standalone is not null)
         {
             scope.Action.AtManager.RequireLog();

@@ -36,9 +36,11 @@ internal sealed class SocketDirectory : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return new SocketDirectory(new NodeLayout($"/ccr-in-process-{Guid.NewGuid():N}"), false, null);
+            return None();
         }
     }
+
+    public static SocketDirectory None() => new(new NodeLayout($"/ccr-in-process-{Guid.NewGuid():N}"), false, null);
 
     /// <summary>Deletes the directories of killed processes, whose traces would fill the disk.</summary>
     public static void DeleteStale() => Try(() =>

@@ -81,6 +81,8 @@ internal static class RecoveryPlan
                 (Commit, $"the log has a commit record for {string.Join(", ", commit.Branches.Select(one => one.To))}"),
             { } ready => (Wait, $"in doubt: node {ready.Superior} decides"),
             null when decider is not null => (Commit, $"the database {decider} has decided"),
+            null when branches.Any(one => OutcomeTable.MayDecide(one.DecidedAt)) =>
+                (Wait, "a one-phase database decides, which only the application can read"),
             null when keys.Length > 0 && unread > 0 =>
                 (RollBack, $"{missing}; it is committed if a database that was not scanned has decided so"),
             null => (RollBack, missing),

@@ -197,6 +197,8 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
         string verdict = branch.IsForeign ? "foreign"
             : branch.DecidedAt is { } place && decided.TryGetValue(place.Action, out string? decider)
                 ? $"commit: the database {decider} has decided"
+            : OutcomeTable.MayDecide(branch.DecidedAt)
+                ? $"not known: ccrctl cannot read its one-phase database; the key is {branch.DecidedAt!.Action:N}"
             : slot is null ? "not known: its log is not in this store"
             : VerdictOf(slot, action!, manager!.Epoch, branch.DecidedAt is not null);
         return new Orphan(

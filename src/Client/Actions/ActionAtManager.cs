@@ -84,6 +84,7 @@ internal sealed class ActionAtManager(
     /// <exception cref="CcrManagerLostException">The session broke: the action is rolled back.</exception>
     public async Task<ServerPlace> ExtendAsync(string server, CancellationToken cancellation)
     {
+        action.ExcludeOnePhase(LogUse.OfServer(server));
         RequireLog();
         StartTelling();
         if (IsUnknown && _timeoutMs != 0)

@@ -63,6 +63,12 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <summary>Set, under the lock, by the first branch whose database wants a database to decide.</summary>
     internal IDeciderChoice? Choice { get; set; }
 
+    /// <summary>Set, under the lock, when a database that cannot prepare is opened for writing.</summary>
+    internal IOnePhaseChoice? OnePhase { get; set; }
+
+    /// <summary>What rules such a database out.</summary>
+    internal LogUse? LogUse { get; private set; }
+
     /// <summary>Null until <see cref="AfterCommit(Func{Task})"/> is called.</summary>
     internal CommitCallbacks? Callbacks { get; private set; }
 
@@ -121,6 +127,7 @@ public sealed class AtomicAction : IAsyncDisposable
                     + "limit.");
             }
 
+            OnePhase?.Admit(branch);
             Enlisted.Add(branch);
             State.Telemetry?.Steps?.Follow(branch);
         }
@@ -183,6 +190,7 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <exception cref="CcrManagerLostException">The log store was down when the transaction began.</exception>
     public void EnlistBranches()
     {
+        ExcludeOnePhase(new("EnlistBranches", "That call leaves the decision to the manager's log. Remove it."));
         AtManager.RequireLog();
         lock (State.Lock)
         {
@@ -261,6 +269,15 @@ public sealed class AtomicAction : IAsyncDisposable
         if (State.TryGiveUp())
         {
             await new ActionEnd(this).UndoAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    /// <exception cref="CcrRefusedException">The transaction already has a one-phase database.</exception>
+    internal void ExcludeOnePhase(LogUse use)
+    {
+        lock (State.Lock)
+        {
+            LogUse = OnePhase is null ? use : throw OnePhase.Reject(use);
         }
     }
 

@@ -17,6 +17,11 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
     /// <summary>Null: no database can decide here, or the manager has to show that it knows them all.</summary>
     public async Task<CcrOutcome?> TryAsync(CloseAnswer answer, CancellationToken cancellation)
     {
+        if (action.OnePhase is { } onePhase && await NameAsync(onePhase, cancellation).ConfigureAwait(false) is { } no)
+        {
+            return await phases.UndoAsync(no).ConfigureAwait(false);
+        }
+
         if (action.Enlisted.FindDecider() is not { } decider)
         {
             action.Choice?.FellBack(action);
@@ -24,7 +29,7 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
         }
 
         string databases = action.Enlisted.Databases;
-        if (!action.Enlisted.AreRecovered && !action.AtManager.HasProven(databases))
+        if (action.OnePhase is null && !action.Enlisted.AreRecovered && !action.AtManager.HasProven(databases))
         {
             return null;
         }
@@ -48,7 +53,7 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
         if (end.IsDeclined)
         {
             action.Enlisted.Add(decider);
-            return null;
+            return action.OnePhase is null ? null : await phases.UndoAsync(end.Why!).ConfigureAwait(false);
         }
 
         CcrOutcome outcome = end.Committed == true
@@ -57,6 +62,12 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
         action.Client.Host?.DatabaseDecided(action.Manager, outcome, action.Client.Time.GetElapsedTime(began));
         return outcome;
     }
+
+    /// <summary>A one-phase database commits only if every other branch leads recovery to it (ADR 0035).</summary>
+    private async ValueTask<Refusal?> NameAsync(IOnePhaseChoice onePhase, CancellationToken cancellation) =>
+        await onePhase.NameBranchesAsync(cancellation).ConfigureAwait(false)
+        ?? (action.Enlisted.FindDecider()?.Database == onePhase.Database ? null : new Refusal(
+            RefusalCode.RetryLater, $"The other branches would not lead recovery to {onePhase.Database}."));
 
     private async Task<CcrOutcome> CommitAsync(CloseAnswer answer)
     {

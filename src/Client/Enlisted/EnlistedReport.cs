@@ -89,7 +89,9 @@ internal sealed class EnlistedReport(
         {
             // Without its owner's session the manager may have ended a branch itself: that it is gone says nothing
             // then.
-            BranchEnd end = said.Outcome == DoneOutcome.Hazard && session.IsLost ? BranchEnd.HandedOver : said;
+            BranchEnd end = said.Outcome == DoneOutcome.Hazard && session.IsLost && !IsOnePhase(branch)
+                ? BranchEnd.HandedOver
+                : said;
             bool isDamage = end.Outcome != wanted && end.Outcome != DoneOutcome.HandedOver;
             if (end.Outcome != wanted)
             {
@@ -114,6 +116,9 @@ internal sealed class EnlistedReport(
         return damages; // otherwise a Client's Done rides along with the acknowledgement, or the next action
     }
 
+    /// <summary>Such a branch is never prepared, and the manager may not know its database.</summary>
+    private bool IsOnePhase(ApplicationBranch branch) => branch.Server == own?.OnePhase?.Database;
+
     private Enlist Telling(ApplicationBranch[] fresh, int timeoutMs)
     {
         _told.AddRange(fresh.Select(b => b.Branch));
@@ -126,7 +131,7 @@ internal sealed class EnlistedReport(
         {
             session.Send(new Done(branch.Server, action, branch.Branch, end.Outcome, end.Text));
         }
-        else if (isDamage || end.Outcome == DoneOutcome.HandedOver)
+        else if ((isDamage || end.Outcome == DoneOutcome.HandedOver) && !IsOnePhase(branch))
         {
             _unsaid.Add((branch, end));
         }

@@ -18,12 +18,13 @@ internal interface IStandaloneIdentity
     void End(AtomicActionId action, bool mayHaveBranches);
 
     /// <summary>Lists a database in its decider, before a branch begins there. Returns the decider's origin.</summary>
-    /// <param name="decider">The deciding database.</param>
+    /// <param name="decider">The deciding database. Null for a one-phase database that is not registered.</param>
     /// <param name="number">What the branch's name calls it.</param>
     /// <param name="database">The branch's database.</param>
     /// <param name="cancellation">Ends the wait.</param>
     /// <exception cref="IOException">The branch could not be recovered, and must not begin.</exception>
-    ValueTask<ulong> ListAsync(CcrDatabase decider, ulong number, CcrDatabase database, CancellationToken cancellation);
+    ValueTask<ulong> ListAsync(
+        CcrDatabase? decider, ulong number, CcrDatabase database, CancellationToken cancellation);
 
     /// <summary>Asks for a decision as recovery does. Null if the decider may be an old copy.</summary>
     /// <exception cref="System.Data.Common.DbException">The decider does not answer.</exception>

@@ -9,6 +9,12 @@ namespace Ccr.Resources.Xa;
 /// </content>
 public abstract partial class XaDialect
 {
+    /// <summary>Set if its databases take part with a local transaction, and cannot prepare (ADR 0035).</summary>
+    internal virtual DecisionDialect? Local => null;
+
+    /// <summary>True if a branch's name is first used when it is prepared.</summary>
+    internal virtual bool NamesAtPrepare => false;
+
     /// <summary>Null if connections that share a session share its settings too.</summary>
     internal virtual SettingsSql? SessionSettings => null;
 

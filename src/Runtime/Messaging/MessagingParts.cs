@@ -19,7 +19,7 @@ internal sealed class MessagingParts : IAsyncDisposable
         {
             MessageDatabase own = DatabaseOf(outbox.Database);
             UnfinishedTransactions unfinished =
-                new([.. setup.Databases.Keys.Select(DatabaseOf).Where(one => one != own)], parts)
+                new([.. setup.Recovery.Databases.Keys.Select(DatabaseOf).Where(one => one != own)], parts)
                 {
                     AsksManager = !setup.Services.IsEmpty || setup.Tenants is not null,
                 };

@@ -59,7 +59,11 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         HealthFindings own = new("", parts.Manager is { NodeFolder: "" } ? null : parts.Layout.Root);
         for (int i = 0; i < databases.Length; i++)
         {
-            if ((failures[i] ?? WhyNotRecovered(parts, report, databases[i].Name)) is { } cause)
+            if (failures[i] is null && databases[i].Outcomes is { } table)
+            {
+                await CheckOnePhaseAsync(table, own, cancellation).ConfigureAwait(false);
+            }
+            else if ((failures[i] ?? WhyNotRecovered(parts, report, databases[i].Name)) is { } cause)
             {
                 DatabaseHealth.AddUnreachable(own, databases[i].Name, cause);
             }
@@ -77,6 +81,15 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         }
 
         await oldLogs.ConfigureAwait(false);
+    }
+
+    private static async Task CheckOnePhaseAsync(OutcomeTable table, HealthFindings findings, CancellationToken cancel)
+    {
+        findings.Read(ReadingNames.DatabaseUp, table.Name, 1);
+        if (await table.ObjectionAsync(cancel).ConfigureAwait(false) is { } why)
+        {
+            findings.Failed(table.Name, $"The one-phase database {table.Name} cannot store decisions. {why}");
+        }
     }
 
     private static string? WhyNotRecovered(RunningParts parts, NodeHealth? report, string name)
@@ -146,7 +159,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         findings.AddTransactions(
             held.Items,
             [.. held.Items.Where(one => one is { Outcome: Outcome.InDoubt, AgeMs: >= HealthLimits.WaitingMs })]);
-        await Task.WhenAll(runtime.Setup.Databases.Values.Select(async one =>
+        await Task.WhenAll(runtime.Setup.Registered.Select(async one =>
         {
             findings.Read(ReadingNames.DatabaseUp, one.Name, 1);
             if (await RecoveryProbe.WhyNotAsync(parts, one.Name, cancellation).ConfigureAwait(false) is { } why)

@@ -12,7 +12,8 @@ internal sealed partial class ManagerHost
     private StandaloneRecovery? _standalone;
     private volatile bool _isOutageChecked, _wasCheckSlow;
 
-    private bool HasOutage => _choice.Rule == StoreRule.Unreachable || Runner.Ask(static owner => owner.HasOutage);
+    private bool HasOutage =>
+        _choice.Rule is StoreRule.Unreachable or StoreRule.NotNeeded || Runner.Ask(static owner => owner.HasOutage);
 
     /// <summary>A store that has never answered is asked first, but not by every transaction.</summary>
     public async ValueTask<string?> PrepareTransactionAsync(CancellationToken cancellation)
@@ -43,7 +44,7 @@ internal sealed partial class ManagerHost
         if (_setup.Recovery.SessionTag is not null)
         {
             _setup.Recovery.Standalone = _standalone =
-                new StandaloneRecovery(_setup.Recovery, SharedOptions.Application, _setup.Logger);
+                new(_setup.Recovery, SharedOptions.Application, _setup.Logger) { OwnManager = () => Identity };
             _standalone.Start(() => HasOutage);
         }
     }

@@ -26,8 +26,10 @@ internal sealed partial class ManagerHost
     public async Task StartAsync(CancellationToken cancellation)
     {
         _choice = IsChosen ? _choice : await ChooseAsync(isNeeded: false, cancellation).ConfigureAwait(false);
-        _sockets = _choice.Kind == StoreKind.Directory ? null : SocketDirectory.Create();
-        _setup.Databases.Values.ToList().ForEach(
+        _sockets = _choice.Kind == StoreKind.Directory ? null
+            : _choice.Rule == StoreRule.NotNeeded ? SocketDirectory.None()
+            : SocketDirectory.Create();
+        _setup.Registered.ToList().ForEach(
             one => (one.Host, one.SessionTag) = (this, MayBeAbsent ? _setup.Recovery.SessionTag : null));
         if (_sockets is not null)
         {
@@ -44,7 +46,7 @@ internal sealed partial class ManagerHost
 
         StartStandaloneRecovery();
         await OpenAsync(_choice, cancellation).ConfigureAwait(false);
-        if (!IsChosen)
+        if (!IsChosen && _choice.Rule != StoreRule.NotNeeded)
         {
             LogLevel level = _choice.IsPostponed ? LogLevel.Information : LogLevel.Warning;
             HostingLog.NoStoreYet(_setup.Logger, level, SharedOptions.Application, _choice.Reason);
@@ -94,7 +96,8 @@ internal sealed partial class ManagerHost
 
     /// <summary>An unreachable database may only be slow. Callers share one attempt, which can take seconds.</summary>
     private Task ChooseForCallerAsync(bool isNeeded) =>
-        _choice.IsPostponed ? DetachedTask.Run(() => ChooseAgainAsync(isNeeded))
+        _choice.Rule == StoreRule.NotNeeded ? Task.CompletedTask
+        : _choice.IsPostponed ? DetachedTask.Run(() => ChooseAgainAsync(isNeeded))
         : _choice.Rule != StoreRule.Unreachable || !isNeeded ? Task.CompletedTask
         : _asked = _asked.IsCompleted ? DetachedTask.Run(() => ChooseAgainAsync(isNeeded)) : _asked;
 

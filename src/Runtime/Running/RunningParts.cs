@@ -63,7 +63,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             Manager = new ManagerHost(setup, lifetime);
             Manager.Runner.ProgramHealth = Health = Keep(new ReplicaHealth(setup, Manager.Runner));
             await Manager.StartAsync(cancellation).ConfigureAwait(false);
-            reached = [.. setup.Databases.Values.Select(one => CheckAsync(survey, one, cancellation))];
+            reached = [.. setup.Registered.Select(one => CheckAsync(survey, one, cancellation))];
             await Task.WhenAll(reached).ConfigureAwait(false);
         }
 
@@ -72,15 +72,16 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         Client = Keep(Replica is not null
             ? CcrClient.Of(Replica, Layout.ManagerSocket, options)
             : await CcrClient.ConnectAsync(Layout.ManagerSocket, options, cancellation).ConfigureAwait(false));
+        setup.Databases.Values.ToList().ForEach(one => one.Client = Client);
         reached = IsEmbedded ? reached
-            : [.. setup.Databases.Values.Select(one => CheckAsync(survey, one, cancellation))];
-        await Task.WhenAll(setup.Databases.Values.Select(one => RegisterAsync(one, cancellation)))
+            : [.. setup.Registered.Select(one => CheckAsync(survey, one, cancellation))];
+        await Task.WhenAll(setup.Registered.Select(one => RegisterAsync(one, cancellation)))
             .ConfigureAwait(false);
         CcrTransactionsOptions scopes = setup.Code.Scopes;
         Transactions = Keep(new CcrTransactions(
             Client, setup.Databases.Values, scopes with { LoggerFactory = scopes.LoggerFactory ?? setup.Loggers }));
         Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, TimeProvider.System));
-        await Task.WhenAll(setup.Databases.Keys.Zip(reached, (one, app) => CheckRecoveryAsync(one, app, cancellation)))
+        await Task.WhenAll(setup.Registered.Zip(reached, (one, app) => CheckRecoveryAsync(one.Name, app, cancellation)))
             .ConfigureAwait(false);
         await survey.DisposeAsync().ConfigureAwait(false);
         if (lifetime is null)
@@ -120,7 +121,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             }
 
             // Before the manager's last look: MariaDB keeps a prepared branch for the connection that made it.
-            foreach (XaDatabase database in setup.Databases.Values)
+            foreach (XaDatabase database in setup.Registered)
             {
                 await database.Source.DisposeAsync().ConfigureAwait(false);
             }
@@ -135,6 +136,14 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
                 {
                     await Manager.StopAsync(hurry).ConfigureAwait(false);
                 }
+            }
+
+            // The manager reads their decisions through the application's data source.
+            foreach (XaDatabase database in setup.Databases.Values.Except(setup.Registered))
+            {
+                database.Pool.Driver.CloseUnpooled();
+                await (setup.OnePhase.IsBorrowed(database) ? default : database.Source.DisposeAsync())
+                    .ConfigureAwait(false);
             }
         }
     }
@@ -160,6 +169,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
                 IReadOnlyList<RegistrationFinding> findings = !IsEmbedded ? [] : await database.Dialect
                     .CheckAtRegistrationAsync(connection, DatabaseLimits.BranchesExpected, enough.Token)
                     .ConfigureAwait(false);
+                findings = [.. findings.Where(one => !(one.IsOfPrepare && database.IsOnePhase))];
                 if (string.Join(' ', findings.Where(one => one.Blocks).Select(one => one.Sentence)) is [_, ..] why)
                 {
                     throw new CcrRefusedException(new Refusal(RefusalCode.Resource, $"{database.Name}: {why}"));

@@ -13,8 +13,6 @@ internal sealed class CcrSetup
 {
     private const string Section = CcrManagerOptions.Section;
 
-    private static readonly UsualDriver[] Drivers = [UsualDriver.Npgsql, UsualDriver.MySqlConnector];
-
     /// <exception cref="OptionsValidationException">Something is wrong; the message says what to do.</exception>
     public CcrSetup(CcrBuilder code, IConfiguration? configuration, ILoggerFactory? loggers, string? program)
     {
@@ -26,6 +24,12 @@ internal sealed class CcrSetup
         Settings = CcrSettings.Of(code, Configuration);
         Configuration.GetSection(Section).Bind(Recovery);
         MergeDatabases();
+        OnePhase = new OnePhaseSetup(this);
+        if (OnePhase.Complaints().ToArray() is [_, ..] unsupported)
+        {
+            throw Wrong(unsupported);
+        }
+
         if (Complaints().Concat(DatabaseStore.Complaints(this)).Concat(ClusterComplaints()).ToArray()
             is [_, ..] complaints)
         {
@@ -38,8 +42,9 @@ internal sealed class CcrSetup
         Store = StoreSettings.Of(this);
         Recovery.SessionTag =
             StoreChoice.Of(Store).Kind is StoreKind.Directory or StoreKind.Node ? null : DatabaseStore.NewTag();
-        Databases = Recovery.Databases.ToDictionary(
-            one => one.Key, one => Make(one.Key, one.Value), StringComparer.OrdinalIgnoreCase);
+        Registered = [.. Recovery.Databases.Select(one => Make(one.Key, one.Value))];
+        Databases = Registered.Concat(OnePhase.CreateDatabases())
+            .ToDictionary(one => one.Name, StringComparer.OrdinalIgnoreCase);
         foreach (DatabaseOptions database in Recovery.Databases.Values)
         {
             // The same text as in the program's own registration, or the manager would see two databases.
@@ -73,6 +78,11 @@ internal sealed class CcrSetup
     /// <summary>As keys of a configuration, their names mean the same in capitals.</summary>
     public IReadOnlyDictionary<string, XaDatabase> Databases { get; }
 
+    /// <summary>Those that the manager scans: all but the databases with a <see cref="DecisionDialect"/>.</summary>
+    public IReadOnlyList<XaDatabase> Registered { get; }
+
+    public OnePhaseSetup OnePhase { get; }
+
     /// <summary>Null unless the program has a callback that finds databases.</summary>
     public TenantPools? Tenants { get; }
 
@@ -86,6 +96,9 @@ internal sealed class CcrSetup
 
     public static OptionsValidationException Wrong(params IEnumerable<string> complaints) =>
         new(Section, typeof(CcrBuilder), complaints);
+
+    public static string NoConnectionString(string name) =>
+        $"The database '{name}' has no connection string: pass one, or set ConnectionStrings:{name}.";
 
     private void MergeDatabases()
     {
@@ -113,7 +126,7 @@ internal sealed class CcrSetup
             }
         }
 
-        Array.ForEach(Drivers, Load);
+        Recovery.Kinds.Served().ToList().ForEach(kind => Load(kind.Usual!));
     }
 
     /// <summary>A driver that is not in use is optional: only a database of an earlier run may still need it.</summary>
@@ -141,8 +154,7 @@ internal sealed class CcrSetup
         {
             if (string.IsNullOrWhiteSpace(database.Connection))
             {
-                yield return $"The database '{name}' has no connection string: pass one, or set "
-                    + $"ConnectionStrings:{name}.";
+                yield return NoConnectionString(name);
             }
 
             if (!string.IsNullOrEmpty(database.Driver + database.Path))
@@ -213,10 +225,12 @@ internal sealed class CcrSetup
 
     private XaDatabase Make(string name, DatabaseOptions database)
     {
-        UsualDriver driver = Drivers.Single(one => one.Kind == Recovery.Kinds.Find(database.Kind)!.Name);
+        UsualDriver driver = Recovery.Kinds.Find(database.Kind)!.Usual!;
         NamedDatabase? named = Code.Databases.Find(one => one.Name == name);
-        return driver.Make(
+        XaDatabase made = driver.Make(
             name, database.Connection, Settings.DatabasesDecide ?? true,
             DatabaseStore.Tagged(named?.MakeSource, driver, Recovery.SessionTag));
+        (made.IsOnePhase, made.IsReadOnly) = (named is { IsOnePhase: true }, named is { IsReadOnly: true });
+        return made;
     }
 }

@@ -31,13 +31,14 @@ internal enum StoreRule
     Missing,
     Empty,
     StartFailed,
+    NotNeeded,
 }
 
 /// <summary>Where a program's log is, and why (ADR 0021). The subject of a choice of a database is its name.</summary>
 internal sealed record StoreChoice(StoreKind Kind, StoreRule Rule, string Subject = "", string Detail = "")
 {
-    /// <summary>All databases have answered that there is no log yet, and the program is still to create one.</summary>
-    public bool IsPostponed => Rule is StoreRule.Missing or StoreRule.Empty;
+    /// <summary>There is no log, and that is no problem: the program is still to create it, or needs none.</summary>
+    public bool IsPostponed => Rule is StoreRule.Missing or StoreRule.Empty or StoreRule.NotNeeded;
 
     /// <summary>The text after "because".</summary>
     public string Reason => Rule switch
@@ -45,6 +46,7 @@ internal sealed record StoreChoice(StoreKind Kind, StoreRule Rule, string Subjec
         StoreRule.Named => $"{Detail} names it",
         StoreRule.NoTables => "DecideInLog or Ccr:DatabasesDecide=false promises that no database gets a table",
         StoreRule.NoDatabase => "the program has no database",
+        StoreRule.NotNeeded => "the program has only one-phase databases",
         StoreRule.OwnPeer => $"Peers names {Subject}, a directory log of this application",
         StoreRule.ExistingLog => $"the existing log in {Subject} has {Detail}",
         StoreRule.HasSlots => "it has the application's slots",
@@ -75,6 +77,7 @@ internal sealed record StoreChoice(StoreKind Kind, StoreRule Rule, string Subjec
             { Settings.NodeFolder: not null } => Named(StoreKind.Node, "UseNode or Ccr:NodeFolder"),
             { Settings.LogFolder: not null } => Named(StoreKind.Directory, "UseLog or Ccr:LogFolder"),
             { HasEmbeddedRoot: true } => Named(StoreKind.Directory, "CcrEmbedded:Root"),
+            { NeedsNoLog: true } => new(StoreKind.Unknown, StoreRule.NotNeeded),
             { Settings.DatabasesDecide: false } => new(StoreKind.Directory, StoreRule.NoTables),
             { Databases: [] } => new(StoreKind.Directory, StoreRule.NoDatabase),
             { Requirement: { } why } => new(StoreKind.Directory, StoreRule.Required, Detail: why),

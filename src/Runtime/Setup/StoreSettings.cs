@@ -10,6 +10,9 @@ internal sealed record StoreSettings(CcrSettings Settings, string[] Databases)
 {
     public bool UsesCluster { get; init; }
 
+    /// <summary>Every transaction is the local transaction of one session.</summary>
+    public bool NeedsNoLog { get; init; }
+
     public bool NamesDatabaseInCode { get; init; }
 
     public bool HasEmbeddedRoot { get; init; }
@@ -27,8 +30,10 @@ internal sealed record StoreSettings(CcrSettings Settings, string[] Databases)
     public static StoreSettings Of(CcrSetup setup)
     {
         IEnumerable<string> configured = setup.Recovery.Databases.Keys.Order(StringComparer.OrdinalIgnoreCase);
-        StoreSettings named = new(setup.Settings, [.. setup.Code.Databases.Select(one => one.Name).Union(configured)])
+        IEnumerable<string> added = setup.Code.Databases.Select(one => one.Name).Intersect(configured);
+        StoreSettings named = new(setup.Settings, [.. added.Union(configured)])
         {
+            NeedsNoLog = setup is { OnePhase.IsAll: true, Network: null, Code.WhyDirectory: null },
             UsesCluster = setup.Cluster is not null,
             NamesDatabaseInCode = setup.Code.Settings.LogDatabase is not null,
             HasEmbeddedRoot = !string.IsNullOrEmpty(setup.Configuration[$"{EmbeddedCcrManagerOptions.Section}:Root"]),

@@ -25,6 +25,13 @@ internal static class SourceCheck
     /// <summary>Assisted mode knows the names that Npgsql gives.</summary>
     public static void IsAssistable(XaDatabase database)
     {
+        if (database.IsOnePhase)
+        {
+            throw new InvalidOperationException(
+                $"'{database.Name}' is a one-phase database, and in assisted mode the drivers prepare every database. "
+                + "Open all databases of the transaction through Ccr (managed mode).");
+        }
+
         if (!database.Dialect.NamesScopes)
         {
             throw new InvalidOperationException(

@@ -16,7 +16,7 @@ public sealed partial class VisibleTypesTests
         // Applications
         "CcrRuntime", "CcrBuilder", "CcrServiceCollectionExtensions", "CcrDbContextOptionsExtensions", "XaDatabase",
         "XaConnection", "XaActions", "XaOpenOptions", "BranchMode", "CcrTransactions", "CcrTransactionsOptions",
-        "CcrTelemetry", "CcrConsoleExtensions", "CcrRunOptions",
+        "CcrTelemetry", "CcrConsoleExtensions", "CcrRunOptions", "DecisionDialect",
 
         // Transactions without a TransactionScope
         "CcrClient", "CcrClientOptions", "AtomicAction", "AtomicActionId", "CcrAmbient", "CcrOutcome", "Outcome",

@@ -19,7 +19,15 @@ internal sealed class Deciders(DatabaseSet databases)
             return (seen, "");
         }
 
-        (bool? Commits, string WhyNot) answer = await AskAllAsync(place, cancel).ConfigureAwait(false);
+        (bool? Commits, string WhyNot) answer = OutcomeTable.MayDecide(place)
+            ? await OutcomeTable.AskAsync(databases.OnePhase, place, cancel).ConfigureAwait(false)
+            : (null, "");
+        if (answer.Commits is null)
+        {
+            (bool? found, string whyNot) = await AskAllAsync(place, cancel).ConfigureAwait(false);
+            answer = (found, answer.WhyNot.Length > 0 ? answer.WhyNot : whyNot);
+        }
+
         if (answer.Commits is { } commits)
         {
             databases.Seen.Add(place, commits);

@@ -61,7 +61,9 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
     public async Task<int> SweepAsync(CancellationToken stop)
     {
         List<(IDecisions Decisions, string Clock)> deciding = await DecidingAsync(stop).ConfigureAwait(false);
-        if (deciding.Count == 0 || databases.IsOfOtherNode)
+        OnePhaseSweep onePhase = new(databases.OnePhase, parts.Self.Log);
+        bool hasOld = await onePhase.ReadAsync(stop).ConfigureAwait(false);
+        if ((deciding.Count == 0 && !hasOld) || databases.IsOfOtherNode)
         {
             return 0;
         }
@@ -91,7 +93,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
             deleted += await decisions.SweepAsync(parts.Self.Log, clock, prepared, stop).ConfigureAwait(false);
         }
 
-        return deleted;
+        return deleted + await onePhase.DeleteAsync(prepared, stop).ConfigureAwait(false);
     }
 
     private DatabaseServer[] Servers => [.. databases.All.Where(one => Matters(one.Definition.Name))];
@@ -111,7 +113,7 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
         bool decides = true; // unless all say that they do not
         try
         {
-            decides = (await DecidingAsync(stop).ConfigureAwait(false)).Count > 0;
+            decides = databases.OnePhase.Count > 0 || (await DecidingAsync(stop).ConfigureAwait(false)).Count > 0;
         }
         finally
         {

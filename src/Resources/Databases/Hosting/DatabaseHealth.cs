@@ -100,7 +100,9 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         .FirstOrDefault(owner => StoreBranches.EpochOf(branch, owner.Log) <= owner.Epoch)?.Node.Value;
 
     private static string Why(PreparedBranch branch, bool isOwn) =>
-        branch.Managed?.DeciderOrigin is not null
+        OutcomeTable.MayDecide(branch.DecidedAt)
+            ? "Its application hangs, or its one-phase database is unreachable, on another machine, or a copy."
+        : branch.Managed?.DeciderOrigin is not null
             ? "It began while the log store was down. Its deciding database is unreachable, or may be an old copy."
         : !isOwn ? $"Only the manager of its own log{(branch.Managed is { } name ? $", {name.Manager}," : "")} ends it."
         : !branch.MayBeEnded ? $"The manager's role may not finish the branches of the role {branch.Owner}."

@@ -16,6 +16,9 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     /// <summary>What deciding databases have answered.</summary>
     public SeenDecisions Seen { get; } = new(parts.Registry.DecisionsFile, parts.Logger);
 
+    /// <inheritdoc cref="DatabasesOptions.OnePhase"/>
+    public IReadOnlyList<OutcomeTable> OnePhase => parts.Options.OnePhase;
+
     public LogGuard Guard { get; init; } = new(null);
 
     /// <summary>Null where no manager runs.</summary>

@@ -39,6 +39,13 @@ public sealed class DatabasesOptions
     /// <summary>Is shown the program's scans, where its log may be in a shared store.</summary>
     internal StandaloneRecovery? Standalone { get; set; }
 
+    /// <summary>The program's one-phase databases that are not served, and are only asked for decisions.</summary>
+    /// <remarks>A field, because the generated configuration binder follows every property.</remarks>
+    internal readonly List<Xa.OutcomeTable> OnePhase = [];
+
+    /// <summary>The names of those that are served.</summary>
+    internal HashSet<string> NeverPrepared { get; } = new(StringComparer.Ordinal);
+
     /// <summary>The databases whose data source needs more than the connection string.</summary>
     internal Dictionary<string, SourceMaker> Sources { get; } = new(StringComparer.Ordinal);
 

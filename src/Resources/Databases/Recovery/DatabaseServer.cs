@@ -52,6 +52,9 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
     /// <summary>True when all that is ordered here waits for a deciding database that could not be asked.</summary>
     public bool WaitsForDecider => !IsIdle && _orders.All.All(order => order.WaitsForDecider);
 
+    /// <summary>The same, and all of them are one-phase databases.</summary>
+    public bool WaitsForOnePhase => WaitsForDecider && _orders.All.All(order => order.IsOnePhase);
+
     /// <summary>True when it was dropped, for certain: then nothing is prepared there.</summary>
     public async Task<bool> IsDroppedAsync(CancellationToken cancel) =>
         _parts.Registry.IdentityOf(Definition.Name) is { } identity

@@ -45,7 +45,7 @@ internal static class OrderEnding
         TransactionFate.RolledBack when order.Commits => new Ending(DoneOutcome.RolledBack,
             "The branch was prepared, commit was decided, and it is rolled back: an administrator did that "
             + "(ROLLBACK PREPARED), or the database was restored from an older copy."),
-        TransactionFate.Committed when !order.Commits => new Ending(DoneOutcome.Committed,
+        TransactionFate.Committed when !order.Commits && !order.IsOnePhase => new Ending(DoneOutcome.Committed,
             "The branch was to be rolled back, and it is committed: an administrator did that (COMMIT PREPARED), "
             + "or its owner."),
         _ => Ending.AsOrdered(order), // too old for the database to say

@@ -32,6 +32,9 @@ internal sealed class PendingOrder(Branch branch, bool commits, BranchNote note,
     /// <summary>At the last try the database that decides about it could not be asked.</summary>
     public bool WaitsForDecider { get; set; }
 
+    /// <summary>A one-phase database decides, so any replica that reaches it may commit the branch.</summary>
+    public bool IsOnePhase { get; set; }
+
     /// <summary>Not tried again before this time.</summary>
     public long NotBeforeMs { get; private set; }
 

@@ -55,7 +55,8 @@ internal sealed class RecoveryWait(
                 }
 
                 left = $"{name} has prepared branches that cannot be ended yet.";
-                if (server.WaitsForDecider && databases.All.Any(one => one.Worker.Unreachable is not null))
+                if (server.WaitsForOnePhase
+                    || (server.WaitsForDecider && databases.All.Any(one => one.Worker.Unreachable is not null)))
                 {
                     return left;
                 }

@@ -113,6 +113,7 @@ internal sealed partial class RecoveryWorker
             return order.Commits;
         }
 
+        order.IsOnePhase = OutcomeTable.MayDecide(names.DecidedAt);
         (bool? commits, string whyNot) = await Deciders.AskAsync(names.DecidedAt, cancel).ConfigureAwait(false);
         bool isSaid = order.WaitsForDecider;
         order.WaitsForDecider = commits is null;

@@ -25,7 +25,10 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
         // A tenant's data source is disposed of when the tenant is forgotten, which may happen just now.
         return new SqlDatabase(
             dialect, gate is null ? connector : () => Connector(definition, node, null)(), ProgramOf(node), time,
-            dialect.Neighbour is { } other ? () => Connector(definition, node, other)() : null, gate);
+            dialect.Neighbour is { } other ? () => Connector(definition, node, other)() : null, gate)
+        {
+            IsNeverPrepared = options.NeverPrepared.Contains(definition.OwnName ?? definition.Name),
+        };
     }
 
     /// <summary>Makes connections that are not open.</summary>

@@ -40,6 +40,8 @@ internal sealed class SqlDatabase : IDatabase
     /// <inheritdoc/>
     public IDecisions? Decisions { get; }
 
+    public bool IsNeverPrepared { get; init; }
+
     /// <inheritdoc/>
     public Task<IReadOnlyList<PreparedBranch>> ScanAsync(CancellationToken cancel) =>
         _pool.UseAsync(c => _dialect.ScanAsync(c, cancel), null, cancel);
@@ -95,8 +97,11 @@ internal sealed class SqlDatabase : IDatabase
         _pool.UseAsync(c => _dialect.OrphansAsync(c, cancel), null, cancel);
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<RegistrationFinding>> CheckAsync(int branches, CancellationToken cancel) =>
-        _pool.UseAnyAsync(c => _dialect.CheckAtRegistrationAsync(c, branches, cancel), cancel);
+    public async Task<IReadOnlyList<RegistrationFinding>> CheckAsync(int branches, CancellationToken cancel) =>
+    [
+        .. (await _pool.UseAnyAsync(c => _dialect.CheckAtRegistrationAsync(c, branches, cancel), cancel)
+            .ConfigureAwait(false)).Where(one => !(one.IsOfPrepare && IsNeverPrepared)),
+    ];
 
     /// <inheritdoc/>
     public Task<string?> IdentityAsync(CancellationToken cancel) => _dialect.HasIdentity

@@ -17,6 +17,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1), OriginLasts = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, Deciding> _deciders = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<StandaloneDatabase, bool> _ofOnePhase = [];
     private readonly long _since = Stopwatch.GetTimestamp();
     private volatile bool _hasOldOrigin;
 
@@ -29,17 +30,28 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
 
     public bool IsExpired => _hasOldOrigin || Stopwatch.GetElapsedTime(_since) > Lifetime;
 
+    /// <summary>Its transactions have ended, and their decisions are old enough to be deleted.</summary>
+    public bool IsOver => Stopwatch.GetElapsedTime(_since) > 15 * Lifetime;
+
     /// <summary>The tag of the process that has prepared a standalone branch.</summary>
     public static string TagOf(XaName name) => $"{(ulong)(name.Manager.Log.Value >> 64):x16}";
 
     public AtomicActionId Begin() => recovery.Begin();
 
     public void End(AtomicActionId action, bool mayHaveBranches) => recovery.End(
-        action, mayHaveBranches ? _deciders.Values.SelectMany(one => one.Listed.Keys) : []);
+        action, mayHaveBranches ? _deciders.Values.SelectMany(one => one.Listed.Keys).Union(_ofOnePhase.Keys) : []);
 
     public async ValueTask<ulong> ListAsync(
-        CcrDatabase decider, ulong number, CcrDatabase database, CancellationToken cancellation)
+        CcrDatabase? decider, ulong number, CcrDatabase database, CancellationToken cancellation)
     {
+        if (decider is null)
+        {
+            // Its own table has its origin, and only this process deletes these decisions.
+            _ofOnePhase.TryAdd(recovery.Add(database), true);
+            recovery.SweepLater(this);
+            return 0;
+        }
+
         (StandaloneDatabase deciding, StandaloneDatabase listed) = (recovery.Add(decider), recovery.Add(database));
         Deciding state = _deciders.GetOrAdd(decider.Name, static (_, one) => new Deciding(one), deciding);
         if (!state.Listed.ContainsKey(listed) || state.Number != number)
@@ -61,6 +73,21 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         Deciding state = _deciders[decider];
         using CancellationTokenSource late = new(DatabaseLimits.Patience);
         return await state.Database.SettleAsync(action, state.Origin, late.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Deletes its old decisions from one-phase databases.</summary>
+    public async Task SweepOnePhaseAsync(CancellationToken stop)
+    {
+        OnePhaseSweep sweep = new(recovery.OnePhase(), Identity.Log);
+        HashSet<Guid> prepared = [];
+        foreach (StandaloneDatabase one in await sweep.ReadAsync(stop).ConfigureAwait(false) ? _ofOnePhase.Keys : [])
+        {
+            IReadOnlyList<PreparedBranch> shown = await one.Database.ScanAsync(stop).ConfigureAwait(false);
+            await one.Database.AwaitStandbysAsync(stop).ConfigureAwait(false);
+            prepared.UnionWith(shown.Select(branch => branch.DecidedAt?.Action).OfType<Guid>());
+        }
+
+        await sweep.DeleteAsync(prepared, stop).ConfigureAwait(false);
     }
 
     private async Task AddAsync(Deciding state, ulong number, StandaloneDatabase database)

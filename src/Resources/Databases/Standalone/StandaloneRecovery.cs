@@ -21,6 +21,7 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     private readonly ConcurrentDictionary<DatabaseDefinition, Lazy<StandaloneWatch>> _watches = [];
     private readonly ConcurrentDictionary<CcrDatabase, StandaloneDatabase> _used = [];
     private readonly ConcurrentDictionary<AtomicActionId, bool> _active = [];
+    private readonly ConcurrentDictionary<StandaloneIdentity, bool> _unswept = [];
     private readonly CancellationTokenSource _stopping = new();
 
     // No log keeps transaction IDs apart, so they start at random. A decision's key has 24 and 48 bits for these.
@@ -34,6 +35,12 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     public NodeName Node { get; } = NodeName.Parse($"{SlotNames.SharedNameOf(application)}-r0");
 
     public bool HasOutage => _hasOutage;
+
+    /// <inheritdoc cref="DatabasesOptions.OnePhase"/>
+    public IReadOnlyList<OutcomeTable> OnePhase() => options.OnePhase;
+
+    /// <summary>Returns the manager of this process, while it has one.</summary>
+    public Func<ManagerIdentity?>? OwnManager { get; init; }
 
     public StandaloneDatabase[] All => [.. Known.Select(one => WatchOf(one).Database).Union(_used.Values)];
 
@@ -75,8 +82,17 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
 
     public bool IsOwn(XaName name) => StandaloneIdentity.TagOf(name) == options.SessionTag;
 
-    public bool IsOfApplication(PreparedBranch branch) =>
-        branch is { IsHere: true, Managed: { DeciderOrigin: not null } name } && name.Manager.Node == Node;
+    /// <summary>
+    /// No log decides the branch of a one-phase database either. The replica that holds its slot may lack that database.
+    /// </summary>
+    public bool IsOfApplication(PreparedBranch branch) => branch is { IsHere: true, Managed: { } name }
+        && (name.DeciderOrigin is not null ? name.Manager.Node == Node
+            : options.OnePhase.Count > 0 && OutcomeTable.MayDecide(branch.DecidedAt)
+                && SlotNames.AreOfOneApplication(name.Manager.Node, Node)
+                && (_hasOutage || name.Manager != OwnManager?.Invoke()));
+
+    /// <summary>The identity has decisions in one-phase databases.</summary>
+    public void SweepLater(StandaloneIdentity identity) => _unswept.TryAdd(identity, true);
 
     /// <summary>Takes the result of another scan.</summary>
     public void Saw(string database, IReadOnlyList<PreparedBranch> shown)
@@ -119,7 +135,14 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     {
         Task<bool> sweep = new StandaloneSweep(this, _stopping.Token).RunAsync();
         await ((Task)sweep).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!sweep.IsCompletedSuccessfully || await sweep.ConfigureAwait(false))
+        foreach (StandaloneIdentity identity in _unswept.Keys)
+        {
+            Task onePhase = identity.SweepOnePhaseAsync(_stopping.Token);
+            await onePhase.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _ = onePhase.IsCompletedSuccessfully && identity.IsOver && _unswept.TryRemove(identity, out _);
+        }
+
+        if (!_unswept.IsEmpty || !sweep.IsCompletedSuccessfully || await sweep.ConfigureAwait(false))
         {
             _isSweepDue = true;
         }

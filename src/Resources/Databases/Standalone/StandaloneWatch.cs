@@ -112,16 +112,10 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
     /// <summary>Returns why the branch stays prepared.</summary>
     private async Task<string?> TryFinishAsync(PreparedBranch branch, XaName name, CancellationToken cancel)
     {
-        if (await recovery.FindDeciderAsync(name.DecidedBy, cancel).ConfigureAwait(false) is not { } decider)
+        (bool? decision, string whyNot) = await AskAsync(branch, name, cancel).ConfigureAwait(false);
+        if (decision is not { } commits)
         {
-            return "Its deciding database does not answer, or is not one of this program's.";
-        }
-
-        if (await decider.SettleAsync(DecisionTable.KeyOf(name), new ServerOrigin(name.DeciderOrigin!.Value), cancel)
-            .ConfigureAwait(false) is not { } commits)
-        {
-            return $"Its deciding database {decider.Name} has failed over, or is a restored copy or a clone, and may "
-                + "lack the decision. See 'ccrctl orphans' and 'ccrctl resolve-orphan'.";
+            return whyNot;
         }
 
         EndResult end = await database.Database.EndAsync(branch.NativeName, commits, cancel).ConfigureAwait(false);
@@ -130,12 +124,34 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
             string outcome = commits ? "committed" : "rolled back";
             DatabasesLog.StandaloneRecovered(logger, database.Name, branch.NativeName, outcome);
         }
-        else if (end.End != BranchEnd.Unknown && database.Database.EndsOwnersFirst && !recovery.IsOwn(name))
+        else if (end.End != BranchEnd.Unknown && database.Database.EndsOwnersFirst && !recovery.IsOwn(name)
+            && name.DeciderOrigin is not null)
         {
             await EndOwnerAsync(branch, name, cancel).ConfigureAwait(false);
         }
 
         return end.End == BranchEnd.Unknown ? end.Refusal.Text : null;
+    }
+
+    private async Task<(bool?, string WhyNot)> AskAsync(PreparedBranch branch, XaName name, CancellationToken cancel)
+    {
+        if (name.DeciderOrigin is null or 0)
+        {
+            (bool? commits, string whyNot) =
+                await OutcomeTable.AskAsync(recovery.OnePhase(), branch.DecidedAt!, cancel).ConfigureAwait(false);
+            return (commits, $"Its outcome is unknown: {whyNot}");
+        }
+
+        if (await recovery.FindDeciderAsync(name.DecidedBy, cancel).ConfigureAwait(false) is not { } decider)
+        {
+            return (null, "Its deciding database does not answer, or is not one of this program's.");
+        }
+
+        return (
+            await decider.SettleAsync(DecisionTable.KeyOf(name), new ServerOrigin(name.DeciderOrigin.Value), cancel)
+                .ConfigureAwait(false),
+            $"Its deciding database {decider.Name} has failed over, or is a restored copy or a clone, and may lack the "
+            + "decision. See 'ccrctl orphans' and 'ccrctl resolve-orphan'.");
     }
 
     /// <summary>MariaDB keeps a branch for the session that has prepared it, also if that process is paused.</summary>

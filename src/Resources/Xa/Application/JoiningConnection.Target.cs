@@ -17,6 +17,9 @@ internal partial class JoiningConnection
     /// <summary>The pool that it uses outside a transaction; null for one of the driver's own.</summary>
     public DbDataSource? Pool => _otherString is null ? _database.Source : null;
 
+    /// <summary>Is called with each of the driver's connections before it is used, perhaps repeatedly.</summary>
+    public Action<DbConnection>? Initialize { get; set; }
+
     /// <param name="source">The database that UseCcr was given.</param>
     /// <param name="opensUnmanaged">Called before it is opened to a database that is not Ccr's.</param>
     /// <param name="isKeptOpen">True while the context has opened it, and has not closed it.</param>

@@ -32,7 +32,10 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         GC.SuppressFinalize(this);
         _database = database;
         _shownString = shownString;
-        _statements = new XaStatements(database.Name, branch: null, database.Time);
+        _statements = new XaStatements(database.Name, branch: null, database.Time)
+        {
+            AllowsOpenReaders = database.Dialect.Local?.AllowsOpenReaders(alone) == true,
+        };
         Attach(alone);
     }
 
@@ -194,7 +197,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         if (BranchForWork() is { } branch)
         {
             _session.WasProbed = false;
-            return new StatementRoute(branch.Statements, branch.Inner);
+            return new StatementRoute(branch.Statements, branch.Inner, branch.InnerTransaction);
         }
 
         // EF Core suppresses the scope for a migration, which would then stay, or wait for the scope's locks.
@@ -211,6 +214,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
             _session.ReloadNewTypes();
         }
 
+        Initialize?.Invoke(_alone);
         _session.Executes(statement.Driver.Text);
         return new StatementRoute(_statements, _alone, transaction);
     }
@@ -370,6 +374,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
             branch.EnlistTransaction(scope); // throws if an entered action hides the scope
         }
 
+        Initialize?.Invoke(branch.Inner);
         _joined = _lastJoined = new JoinedBranch(branch, scope, _lastJoined);
         branch.Statements.Settings?.Open(_lastJoined.Settings);
         branch.Ending += OnBranchEnding;

@@ -22,8 +22,7 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
     public DbProviderFactory Driver => field ??= FindDriver();
 
     /// <summary>The data source's own settings may differ from the string that it was made from.</summary>
-    private string[] Targets =>
-        field ??= [ConnectionTarget.Of(Driver, FullString), ConnectionTarget.Of(Driver, ConnectionString)];
+    private string[] Targets => field ??= [TargetOf(FullString), TargetOf(ConnectionString)];
 
     public static JoiningDataSource Of(XaDatabase database) => Known.GetValue(database, static one => new(one));
 
@@ -42,7 +41,7 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
             return this;
         }
 
-        string target = ConnectionTarget.Of(Driver, connectionString);
+        string target = TargetOf(connectionString);
         return (DatabaseHost.Of(database)?.Databases ?? []).Select(Of).Prepend(this)
             .FirstOrDefault(one => one.Driver == Driver && one.Targets.Contains(target));
     }
@@ -53,6 +52,9 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
     private static string WithoutSetting(string text) =>
         $";{text}".Replace(Setting, "", StringComparison.OrdinalIgnoreCase)
             .Replace("; Enlist=False", "", StringComparison.OrdinalIgnoreCase).TrimStart(';');
+
+    private string TargetOf(string? text) =>
+        database.Dialect.Local is null ? ConnectionTarget.Of(Driver, text) : ConnectionTarget.OfAny(Driver, text);
 
     private DbProviderFactory FindDriver()
     {

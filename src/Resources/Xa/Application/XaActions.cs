@@ -68,6 +68,12 @@ public static class XaActions
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(database);
+        options = OptionsFor(database, options);
+        if (database.IsOnePhase && options.Mode != BranchMode.ReadOnly && context.Find(database.Name) is null)
+        {
+            throw OnePhaseChoice.RejectInService(context, database);
+        }
+
         if (database.Registration is { } registration)
         {
             await registration.EnsureAsync(context, cancellation).ConfigureAwait(false);
@@ -80,8 +86,8 @@ public static class XaActions
         async Task<IApplicationBranch> BeginAsync(CancellationToken stop)
         {
             XaBranch begun = await XaBranch.BeginAsync(
-                database, XaBranch.NameOf(context, context.NewBranch()), options ?? XaOpenOptions.Default, stop,
-                context: context).ConfigureAwait(false);
+                database, XaBranch.NameOf(context, context.NewBranch()), options, stop, context: context)
+                .ConfigureAwait(false);
             begun.Connection.Refuse = why => context.Refuse(why);
             return begun;
         }
@@ -156,21 +162,34 @@ public static class XaActions
             await registration.EnsureAsync(action.Client, cancellation).ConfigureAwait(false);
         }
 
-        XaOpenOptions asked = options ?? XaOpenOptions.Default;
+        XaOpenOptions asked = OptionsFor(database, options);
         if (asked.Isolation == System.Data.IsolationLevel.Unspecified)
         {
             asked = asked with { Isolation = action.Isolation };
         }
 
+        XaBranch begun = await (database.IsOnePhase ? OnePhaseChoice.BeginAsync(action, database, asked, cancellation)
+            : action.OnePhase is OnePhaseChoice onePhase && asked.Mode != BranchMode.ReadOnly
+                ? onePhase.BeginOtherAsync(database, asked, cancellation)
+            : BeginTwoPhaseAsync(action, database, asked, cancellation)).ConfigureAwait(false);
+        begun.Connection.Refuse = action.State.CanOnlyRollBack;
+        return begun;
+    }
+
+    private static XaOpenOptions OptionsFor(XaDatabase database, XaOpenOptions? asked) => database.IsReadOnly
+        ? (asked ?? XaOpenOptions.Default) with { Mode = BranchMode.ReadOnly }
+        : asked ?? XaOpenOptions.Default;
+
+    private static async ValueTask<XaBranch> BeginTwoPhaseAsync(
+        AtomicAction action, XaDatabase database, XaOpenOptions asked, CancellationToken cancellation)
+    {
         XaDatabase? decider = database.Choice.For(action, asked.Mode);
         await (decider?.Decider.WaitAsync(action, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         decider?.Decider.SayWhyNot(action.Client);
-        XaBranch begun = action.AtManager.Standalone is null
+        return action.AtManager.Standalone is null
             ? await XaBranch.BeginAsync(
                 database, XaBranch.NameOf(action, action.NewBranch(), decider), asked, cancellation, action)
                 .ConfigureAwait(false)
             : await StandaloneBranch.BeginAsync(action, database, decider, asked, cancellation).ConfigureAwait(false);
-        begun.Connection.Refuse = action.State.CanOnlyRollBack;
-        return begun;
     }
 }

@@ -9,6 +9,8 @@ public sealed partial class XaBranch : IRegisteredBranch
 {
     internal XaDatabase Where => _database;
 
+    internal XaName Name => _promised;
+
     /// <summary>A standalone branch has a decider only after its database was listed there.</summary>
     bool IRegisteredBranch.IsRecovered =>
         Action is { } action && (action.AtManager.Standalone is not null || _database.IsRecoveredFor(action));
@@ -17,11 +19,17 @@ public sealed partial class XaBranch : IRegisteredBranch
 
     /// <inheritdoc/>
     public bool DecidesFor(IApplicationBranch other) => other is XaBranch { _promised.DecidedBy: not 0 } its
-        && its._promised.DecidedBy == _database.Decider.KnownId && !Dialect.MayLoseOnePhase(_inner);
+        && its._promised.DecidedBy == (LocalDecider?.Number ?? _database.Decider.KnownId)
+        && !Dialect.MayLoseOnePhase(_inner);
 
     /// <inheritdoc/>
     public async ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation)
     {
+        if (Local is not null)
+        {
+            return await CommitLocalAsync(DecisionTable.KeyOf(_promised)).ConfigureAwait(false);
+        }
+
         if (!await IsReadyToEndAsync().ConfigureAwait(false))
         {
             return await LostAsync().ConfigureAwait(false);
@@ -53,6 +61,9 @@ public sealed partial class XaBranch : IRegisteredBranch
         }
     }
 
+    /// <summary>Only before it is prepared, and only if <see cref="XaDialect.NamesAtPrepare"/>.</summary>
+    internal void Rename(XaName name) => (_name, _promised) = (NativeNameOf(_database, ref name), name);
+
     /// <summary>Where the table is the cause, the next action does without it, and so is worth trying.</summary>
     private Refusal AfterRefusal(OnePhaseResult result)
     {
@@ -63,6 +74,11 @@ public sealed partial class XaBranch : IRegisteredBranch
         }
 
         _database.Decider.Refused();
+        if (_database.IsOnePhase && fault == TableFault.Denied)
+        {
+            return result.Refusal;
+        }
+
         if (_database.SharesDecisions && fault == TableFault.Denied)
         {
             // SET ROLE, for example, or SET TRANSACTION READ ONLY.
@@ -82,6 +98,11 @@ public sealed partial class XaBranch : IRegisteredBranch
         {
             try
             {
+                if (_database.Outcomes is { } table)
+                {
+                    return await table.SettleAsync(action, LocalDecider!.Number, default).ConfigureAwait(false);
+                }
+
                 if (Action?.AtManager.Standalone is { } standalone)
                 {
                     return await standalone.SettleAsync(Database, action).ConfigureAwait(false);

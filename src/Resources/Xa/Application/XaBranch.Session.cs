@@ -28,6 +28,11 @@ public sealed partial class XaBranch
     /// <summary>What is thrown in the place of a statement's error; null: that error.</summary>
     internal XaSessionEndedException? Explain(Exception error)
     {
+        if (Local is not null && _localState == LocalState.Active)
+        {
+            (Local.HasFailed, _lastError) = (true, error);
+        }
+
         Watch?.Note(Database, error);
         Action?.HadConflict |= TransientErrors.IsConflict(error);
         Context?.HadConflict |= TransientErrors.IsConflict(error);
@@ -78,7 +83,7 @@ public sealed partial class XaBranch
     /// <summary>The level of a part of the branch, which cannot have another one than the whole.</summary>
     internal IsolationLevel LevelOfPart(IsolationLevel asked) =>
         asked is IsolationLevel.Unspecified or IsolationLevel.ReadUncommitted or IsolationLevel.ReadCommitted
-        || asked == _level || _level == IsolationLevel.Serializable
+        || asked == _level || _level == IsolationLevel.Serializable || Dialect.Local is { HasOneWriter: true }
         || (asked, _level) is (IsolationLevel.Snapshot, IsolationLevel.RepeatableRead)
             or (IsolationLevel.RepeatableRead, IsolationLevel.Snapshot)
             ? _level
@@ -146,6 +151,7 @@ public sealed partial class XaBranch
     {
         Connection.OnEnding();
         await EndInterruptionsAsync().ConfigureAwait(false);
+        await (Local is null ? default : EndLocalAsync()).ConfigureAwait(false);
         await Ticket.ReturnAsync(_inner).ConfigureAwait(false);
     }
 }

@@ -20,10 +20,10 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
 
     private readonly XaDatabase _database;
     private readonly DbConnection _inner;
-    private readonly XaName _promised;
-    private readonly string _name;
     private readonly BranchMode _mode;
     private readonly IsolationLevel _level;
+    private XaName _promised;
+    private string _name;
     private DriverUse _use;
     private BranchNote _note;
     private PreparedSession _session;
@@ -97,8 +97,9 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         AtomicAction? action = null, BranchContext? context = null)
     {
         XaBranch? branch = null;
+        PoolQueue pool = options.Mode == BranchMode.ReadOnly ? database.ReadPool : database.Pool;
         (DbConnection inner, PoolTicket ticket) =
-            await database.Pool.OpenAsync(action ?? context ?? new object(), cancellation).ConfigureAwait(false);
+            await pool.OpenAsync(action ?? context ?? new object(), cancellation).ConfigureAwait(false);
         try
         {
             IManagerHost? host = action?.AtManager.Standalone is null ? database.Host : null;
@@ -115,6 +116,12 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
                 Context = context,
                 Ticket = ticket,
             };
+            if (database.Outcomes is { } table)
+            {
+                await branch.BeginLocalAsync(table, cancellation).ConfigureAwait(false);
+                return ticket.Branch = branch;
+            }
+
             string? tag = database.Sessions.Pins ? null : database.SessionTag;
             DbTransaction? own = await database.Dialect
                 .BeginTaggedAsync(inner, branch._name, level, options.Mode, tag, cancellation)
@@ -131,6 +138,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         {
             Refusal? copy = branch is null ? null : await branch.CopyShownByAsync(e).ConfigureAwait(false);
             XaSessionEndedException? ended = branch?.Explain(e);
+            await (branch?.Local is null ? default : branch.EndLocalAsync()).ConfigureAwait(false);
             await ticket.ReturnAsync(inner).ConfigureAwait(false);
             if (copy is not null || ended is not null)
             {
@@ -232,6 +240,11 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         NoteFailedSession();
         await EndInterruptionsAsync().ConfigureAwait(false);
         await StopWorkAsync(cancels: true).ConfigureAwait(false);
+        if (Local is not null)
+        {
+            return await RollbackLocalAsync().ConfigureAwait(false);
+        }
+
         EndResult result = _stage == Stage.Prepared
             ? await Dialect.EndPreparedAsync(_inner, _name, commits: false, _session, cancellation)
                 .ConfigureAwait(false)
@@ -252,6 +265,11 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
     /// <inheritdoc/>
     public async ValueTask<AloneEnd> CommitAloneAsync(CancellationToken cancellation)
     {
+        if (Local is not null)
+        {
+            return await CommitLocalAsync(action: null).ConfigureAwait(false);
+        }
+
         if (!await IsReadyToEndAsync().ConfigureAwait(false))
         {
             return await LostAsync().ConfigureAwait(false);
@@ -266,6 +284,11 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
     /// <inheritdoc/>
     public AloneEnd CommitAlone()
     {
+        if (Local is not null)
+        {
+            return Blocking.Run(CommitLocalAsync(action: null));
+        }
+
         if (!Blocking.Run(IsReadyToEndAsync()))
         {
             return Blocking.Run(LostAsync());

@@ -24,7 +24,10 @@ public class XaConnection : DbConnection, IStatementOwner
         GC.SuppressFinalize(this);
         _branch = branch;
         Inner = inner;
-        Statements = new XaStatements(branch.Database, branch, time);
+        Statements = new XaStatements(branch.Database, branch, time)
+        {
+            AllowsOpenReaders = branch.Where.Dialect.Local?.AllowsOpenReaders(inner) == true,
+        };
         if (branch.Where.UseDriverCommands)
         {
             inner.StateChange += RejectReopening;
@@ -39,6 +42,12 @@ public class XaConnection : DbConnection, IStatementOwner
     /// it, loses the branch.
     /// </summary>
     public DbConnection Inner { get; }
+
+    /// <summary>
+    /// The driver's transaction on <see cref="Inner"/>, for drivers that require it with each command. Do not commit it
+    /// or roll it back. Null for PostgreSQL, MariaDB and MySQL.
+    /// </summary>
+    public DbTransaction? InnerTransaction => _branch.Local?.Transaction;
 
     /// <inheritdoc/>
     [AllowNull]
@@ -169,8 +178,14 @@ public class XaConnection : DbConnection, IStatementOwner
     internal DbCommand CreateDriverCommand()
     {
         _branch.ThrowUnlessActive();
-        return CreateCommandOn(Inner);
+        DbCommand command = CreateCommandOn(Inner);
+        command.Transaction = InnerTransaction;
+        return command;
     }
+
+    /// <inheritdoc cref="DecisionDialect.Savepoint"/>
+    internal string? Savepoint(string verb, string name) =>
+        _branch.Where.Dialect.Local is { } local ? local.Savepoint(verb, name) : $"{verb} {name}";
 
     internal string NewPart() =>
         string.Create(CultureInfo.InvariantCulture, $"ccr_part_{Interlocked.Increment(ref _parts)}");
@@ -198,7 +213,7 @@ public class XaConnection : DbConnection, IStatementOwner
     StatementRoute IStatementOwner.RouteFor(ManagedStatement statement) =>
         Scope is not null && _branch.IsActive && !JoinedBranch.IsCurrentScope(Scope) && EfCoreCaller.IsCalling
             ? throw JoinedBranch.NotCurrent(_branch.Database)
-            : new StatementRoute(Statements, Inner);
+            : new StatementRoute(Statements, Inner, InnerTransaction);
 
     bool IStatementOwner.Is(DbConnection connection) =>
         connection == this || connection == _lent || connection == Inner;

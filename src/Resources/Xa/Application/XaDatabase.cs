@@ -49,7 +49,11 @@ public sealed class XaDatabase
         Time = time ?? TimeProvider.System;
         Decider = new Decider(this);
         Choice = new DeciderChoice(this);
-        Pool = new PoolQueue(new DriverPool(this, settings));
+        bool hasOneWriter = dialect.Local is { HasOneWriter: true };
+        Pool = new PoolQueue(new DriverPool(this, settings, hasOneWriter));
+        ReadPool = hasOneWriter ? new PoolQueue(new DriverPool(this, settings)) : Pool;
+        Outcomes = dialect.Local is { } local ? new OutcomeTable(this, local) : null;
+        IsOnePhase = Outcomes is not null;
     }
 
     /// <summary>
@@ -117,7 +121,7 @@ public sealed class XaDatabase
     /// transaction, and do not wait for other statements. The default is the AppContext switch
     /// Ccr.Resources.Xa.UseDriverCommands.
     /// </summary>
-    public bool UseDriverCommands { get; init; } =
+    public bool UseDriverCommands { get => field && Outcomes is null; init; } =
         AppContext.TryGetSwitch("Ccr.Resources.Xa.UseDriverCommands", out bool isOn) && isOn;
 
     /// <summary>A connection has waited for a transaction that its own caller had begun on another one.</summary>
@@ -129,7 +133,22 @@ public sealed class XaDatabase
     /// <summary>A callback has found it. The manager's log decides all its transactions (ADR 0032).</summary>
     internal bool IsTenant { get; set; }
 
+    /// <summary>It is never prepared, so it decides every transaction that writes to it (ADR 0035).</summary>
+    internal bool IsOnePhase { get; set; }
+
+    /// <summary>All its branches are read-only.</summary>
+    internal bool IsReadOnly { get; set; }
+
+    /// <summary>Null unless it has a <see cref="DecisionDialect"/>.</summary>
+    internal OutcomeTable? Outcomes { get; }
+
+    /// <summary>That of the runtime to which it was added.</summary>
+    internal CcrClient? Client { get; set; }
+
     internal PoolQueue Pool { get; }
+
+    /// <summary>The queue of read-only branches. It differs only if the engine has one writer at a time.</summary>
+    internal PoolQueue ReadPool { get; }
 
     /// <summary>All databases of its application. A deadlock between replicas can pass through any of them.</summary>
     internal IReadOnlyCollection<XaDatabase> Related { get; set; } = [];

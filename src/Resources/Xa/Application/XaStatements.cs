@@ -23,6 +23,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     private readonly SemaphoreSlim _free = new(1, 1);
     private DbDataReader? _reader;
+    private List<DbDataReader>? _openReaders;
     private ManagedStatement? _readerOf;
     private bool _keepsCommands, _isTagged;
     private object? _atWork;
@@ -32,6 +33,9 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     public SharedSettings? Settings { get; } =
         branch?.Where.Dialect.SessionSettings is { } sql ? new(branch, sql) : null;
+
+    /// <inheritdoc cref="DecisionDialect.AllowsOpenReaders"/>
+    public bool AllowsOpenReaders { get; init; }
 
     public bool HasOpenReader => _reader is { IsClosed: false };
 
@@ -129,7 +133,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     /// </summary>
     /// <param name="cancels">What is at work is of no use any more; it gets some seconds to end.</param>
     public ValueTask StopAsync(bool cancels) =>
-        _reader is null && _atWork is null ? ValueTask.CompletedTask : StopWorkAsync(cancels);
+        _reader is null && _atWork is null && _openReaders is null ? ValueTask.CompletedTask : StopWorkAsync(cancels);
 
     private async ValueTask StopWorkAsync(bool cancels)
     {
@@ -143,6 +147,11 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Task free = _free.WaitAsync();
             await (cancels ? free.WaitAsync(ClientLimits.RequestStopPatience, time) : free).ConfigureAwait(false);
             _free.Release(); // who waited finds the branch over
+            foreach (DbDataReader earlier in Interlocked.Exchange(ref _openReaders, null) ?? [])
+            {
+                await (earlier.IsClosed ? Task.CompletedTask : earlier.CloseAsync()).ConfigureAwait(false);
+            }
+
             if (Interlocked.Exchange(ref _reader, null) is { } last
                 && branch?.Connection.Inner.State == ConnectionState.Open)
             {
@@ -202,8 +211,8 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     /// Drivers use one reader object for all statements of a session, and libraries close it before they dispose of
     /// it. So a closed reader is free only when its command is disposed of too, or its connection is closed.
     /// </summary>
-    private bool IsReadByOther(IStatementOwner? owner) =>
-        _reader is { } reader && _readerOf is { Owner: { } other } command && other != owner && (!reader.IsClosed
+    private bool IsReadByOther(IStatementOwner? owner) => !AllowsOpenReaders
+        && _reader is { } reader && _readerOf is { Owner: { } other } command && other != owner && (!reader.IsClosed
             || !(command.IsDisposed || _keepsCommands || other.Connection.State == ConnectionState.Closed));
 
     private async ValueTask<bool> WaitForReaderAsync(IStatementOwner? owner, CancellationToken cancellation)
@@ -226,7 +235,12 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         branch?.Watch?.Executing = database;
         Interlocked.MemoryBarrier(); // either the branch sees it here, or it sees the branch's end
         branch?.ThrowUnlessActive();
-        if (HasOpenReader)
+        if (AllowsOpenReaders && HasOpenReader)
+        {
+            (_openReaders ??= []).RemoveAll(static one => one.IsClosed);
+            _openReaders.Add(_reader!);
+        }
+        else if (HasOpenReader)
         {
             throw new InvalidOperationException(
                 $"A reader is open on the connection to {database}, and a session runs one statement at a time: read "
@@ -253,6 +267,11 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private async ValueTask<bool> ApplySettingsAsync(
         object? statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
     {
+        if (branch is { Local: not null })
+        {
+            return await branch.BeforeStatementAsync(statement, owner, blocks, cancellation).ConfigureAwait(false);
+        }
+
         if (owner?.Lasting is { HasLost: true } lasting)
         {
             await lasting.ThrowIfLostAsync(statement, effects, Settings?.SessionOf(blocks, cancellation))
@@ -278,6 +297,11 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private T Keep<T>(T result, ManagedStatement? by)
     {
         (_reader, _readerOf) = (result as DbDataReader, by);
+        if (_reader is not null || _openReaders is not null)
+        {
+            branch?.OpenedReader();
+        }
+
         return result;
     }
 

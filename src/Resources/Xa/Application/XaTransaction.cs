@@ -137,31 +137,31 @@ internal sealed class XaTransaction : DbTransaction
         : throw new InvalidOperationException("This transaction has already been committed or rolled back: begin "
             + "another.");
 
-    private string Beginning()
+    private string? Beginning()
     {
         Stack.Push(this);
-        return $"SAVEPOINT {_name}";
+        return _connection.Savepoint("SAVEPOINT", _name);
     }
 
-    private string? Committing() => Stack.Commit(this) ? $"RELEASE SAVEPOINT {_name}" : null;
+    private string? Committing() => Stack.Commit(this) ? _connection.Savepoint("RELEASE SAVEPOINT", _name) : null;
 
-    private string RollingBack()
+    private string? RollingBack()
     {
-        string text = RollingBackTo(_name);
+        string? text = RollingBackTo(_name);
         Stack.Pop(this);
         return text;
     }
 
-    private string RollingBackTo(string savepoint)
+    private string? RollingBackTo(string savepoint)
     {
         Stack.ThrowIfRollbackHitsOthers(this);
         return Named("ROLLBACK TO SAVEPOINT", savepoint);
     }
 
-    private string Named(string verb, string savepoint)
+    private string? Named(string verb, string savepoint)
     {
         Stack.Executes(Owner);
-        return $"{verb} {Quoted(savepoint)}";
+        return _connection.Savepoint(verb, Quoted(savepoint));
     }
 
     /// <summary>A plain name is left as it is, so that a statement of the application's own may use it too.</summary>

@@ -24,6 +24,7 @@ internal sealed class DeadlockDetector
     private readonly Dictionary<OpenTransaction, long> _victims = [];
     private Dictionary<XaBranch, Session> _sessions = [];
     private XaDatabase[] _related = [];
+    private WriteLockWait[] _writeLocks = [];
     private WaitGraph _previous = new();
     private long _alertUntilMs;
 
@@ -66,6 +67,11 @@ internal sealed class DeadlockDetector
             SessionOwner[] own = [.. links.Where(link => link.Session.Database == database).Select(link => link.Owner)];
             graph.Add(database, database.Name, reading.Waits, [.. own, .. reading.Published]);
             requests.Add(_observers[database].PublishAsync(own));
+            foreach (WriteLockWait ended in _writeLocks.Where(wait => wait.TryEnd(database, reading.Waits)))
+            {
+                _victims[ended.Waiter.Transaction] = Environment.TickCount64;
+                _alertUntilMs = Environment.TickCount64 + AlertMs;
+            }
         }
 
         WaitGraph confirmed = graph.ConfirmedBy(_previous);
@@ -95,6 +101,7 @@ internal sealed class DeadlockDetector
         lock (OpenTransaction.Lock)
         {
             tickets = [.. OpenTransaction.All.SelectMany(one => one.Tickets).Where(one => one.Branch is not null)];
+            _writeLocks = WriteLockWait.All();
         }
 
         _sessions = tickets
@@ -111,7 +118,8 @@ internal sealed class DeadlockDetector
         Session[] suspects =
         [
             .. open.Where(sessions => sessions.Key.Deadlock is not null
-                    || (sessions.Count() > 1 && sessions.Any(one => one.Statement != 0 && one.SinceMs <= slowSince)))
+                    || ((sessions.Count() > 1 || _writeLocks.Any(wait => wait.Holder.Transaction == sessions.Key))
+                        && sessions.Any(one => one.Statement != 0 && one.SinceMs <= slowSince)))
                 .SelectMany(sessions => sessions),
         ];
         HashSet<XaDatabase> needed = suspects is [] ? [] : [.. suspects.Select(one => one.Database), .. _related];

@@ -19,7 +19,7 @@ internal sealed class Decider(XaDatabase database)
     private Task _opening = Task.CompletedTask;
     private long _openedAt;
     private ulong _id;
-    private volatile bool _hasGivenUp;
+    private volatile bool _hasGivenUp, _isTransient;
     private volatile string? _objection;
     private volatile ManagerIdentity? _recordedFor;
     private string? _unsaid;
@@ -48,7 +48,8 @@ internal sealed class Decider(XaDatabase database)
 
     /// <summary>Why it cannot decide; null when it can, or is worth another try.</summary>
     public string? Objection => _objection is { } why
-        && (_hasGivenUp || database.Time.GetElapsedTime(Volatile.Read(ref _openedAt)) < Pause) ? why : null;
+        && (_hasGivenUp || database.Time.GetElapsedTime(Volatile.Read(ref _openedAt)) < Pause)
+        && !database.IsOnePhase ? why : null;
 
     /// <summary>Ends when the last attempt to make it known has.</summary>
     public Task Opened
@@ -73,6 +74,22 @@ internal sealed class Decider(XaDatabase database)
         bool isShort = action.AtManager.WhyNoLog is null && (database.Sessions.Pins || !database.Pool.Driver.CanBypass);
         TimeSpan left = (isShort ? PoolWaitMax : WaitMax) - database.Time.GetElapsedTime(Volatile.Read(ref _openedAt));
         return Task.WhenAny(Opened, Task.Delay(left.Ticks > 0 ? left : default, database.Time, cancellation));
+    }
+
+    /// <summary>For a one-phase database, whose transactions cannot use the log instead.</summary>
+    public async ValueTask<DeciderState> RequireAsync(CancellationToken cancellation)
+    {
+        if (Id is not 0 and ulong id)
+        {
+            return new(id);
+        }
+
+        Task opened = Opened;
+        await opened.WaitAsync(Pause, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+        return opened.IsCompleted && _objection is { } why
+            ? new(0, why, _isTransient)
+            : new(KnownId, "Its table could not be checked in time.", IsTransient: true);
     }
 
     /// <summary>Why it cannot decide, once for each new reason; then null.</summary>
@@ -134,7 +151,7 @@ internal sealed class Decider(XaDatabase database)
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
-            Object(e.Message);
+            Object(e.Message, TransientErrors.IsTransient(e));
         }
     }
 
@@ -160,8 +177,9 @@ internal sealed class Decider(XaDatabase database)
         }
     }
 
-    private void Object(string why)
+    private void Object(string why, bool isTransient = false)
     {
+        _isTransient = isTransient;
         if (_objection != why)
         {
             _unsaid = $"{database.Name} cannot decide for other databases, so the manager does"

@@ -11,6 +11,8 @@ internal static class ConnectionTarget
     private static readonly string[] Keys =
         ["Host", "Server", "Port", "Database", "Username", "User ID", "Search Path", "Options"];
 
+    private static readonly string[] Unrelated = ["Enlist", "Pool", "Timeout", "Password", "Application Name"];
+
     private static readonly ConcurrentDictionary<Type, FieldInfo?> Initializers = new();
 
     /// <summary>Equal for two strings that name one server, database, user and search path.</summary>
@@ -27,6 +29,17 @@ internal static class ConnectionTarget
                 ("Port", "") => $"{settings[key]}",
                 (_, string other) => other,
             }));
+    }
+
+    /// <summary>The same for a driver whose keywords are unknown. All count that could choose a database.</summary>
+    public static string OfAny(DbProviderFactory driver, string? connectionString)
+    {
+        DbConnectionStringBuilder settings = driver.CreateConnectionStringBuilder() ?? [];
+        settings.ConnectionString = connectionString;
+        DbConnectionStringBuilder written = new() { ConnectionString = settings.ConnectionString };
+        return string.Join('\n', written.Keys.Cast<string>()
+            .Where(key => !Unrelated.Any(word => key.Contains(word, StringComparison.OrdinalIgnoreCase)))
+            .Order(StringComparer.Ordinal).Select(key => $"{key}={written[key]}"));
     }
 
     /// <summary>True for an Npgsql data source, or its builder, with UsePhysicalConnectionInitializer.</summary>

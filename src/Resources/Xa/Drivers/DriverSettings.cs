@@ -37,7 +37,7 @@ internal sealed class DriverSettings
         {
             return _settings[written ?? setting];
         }
-        catch (ArgumentException)
+        catch (Exception e) when (e is ArgumentException or KeyNotFoundException or NotSupportedException)
         {
             return null; // the driver has no such setting
         }

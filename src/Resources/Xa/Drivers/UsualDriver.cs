@@ -13,11 +13,17 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
 
     public static UsualDriver MySqlConnector { get; } = new("mysql", "MySqlConnector", MySqlDialect.Instance);
 
+    public static UsualDriver Sqlite { get; } =
+        new("sqlite", "Microsoft.Data.Sqlite", new OnePhaseDialect(new SqliteDialect())) { Factory = "SqliteFactory" };
+
+    /// <summary>The class of its DbProviderFactory.</summary>
+    public string Factory { get; init; } = $"{Package}Factory";
+
     /// <summary>A name of the kind that only those managers know which ask its table of decisions.</summary>
     public string DecidingKind => Dialect.CanDecide ? Kind : $"{Kind}-deciding";
 
     /// <summary>"TYPE, ASSEMBLY".</summary>
-    public string Provider => $"{Package}.{Package}Factory, {Package}";
+    public string Provider => $"{Package}.{Factory}, {Package}";
 
     /// <summary>A database that registers itself, with a source that does not enlist.</summary>
     public XaDatabase Make(
@@ -35,9 +41,17 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
         {
             DbProviderFactory factory = Load();
             DbConnectionStringBuilder settings = factory.CreateConnectionStringBuilder()!;
-            connectionString = ConnectionUrl.ToConnectionString(connectionString, Kind);
-            settings.ConnectionString = connectionString;
-            settings[Dialect.EnlistSettingOf(Package)!] = false;
+            if (Dialect.Local is { } local)
+            {
+                settings.ConnectionString = connectionString;
+                local.Configure(settings);
+            }
+            else
+            {
+                settings.ConnectionString = connectionString = ConnectionUrl.ToConnectionString(connectionString, Kind);
+                settings[Dialect.EnlistSettingOf(Package)!] = false;
+            }
+
             makeSource ??= factory.CreateDataSource;
             source = makeSource(settings.ConnectionString);
             settings["Pooling"] = false;
@@ -46,14 +60,15 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
         catch (Exception e) when (e is ArgumentException or FormatException)
         {
             // The driver's message is left out where it may repeat a URL with a password.
-            string why = ConnectionUrl.IsUrl(connectionString) || !e.Message.Contains("://", StringComparison.Ordinal)
-                ? e.Message
+            string why = !e.Message.Contains("://", StringComparison.Ordinal) ? e.Message
+                : Dialect.Local is not null ? "Write Data Source=..., and not a URL."
+                : ConnectionUrl.IsUrl(connectionString) ? e.Message
                 : "Write only a URL, or Host=...;Database=...;Username=...;Password=....";
             throw new ArgumentException($"{Package} cannot parse the connection string of '{name}'. {why}");
         }
 
         XaDatabase made = new(name, source, Dialect) { SharesDecisions = databasesDecide };
-        made.Registration = new Registration(made, this, connectionString);
+        made.Registration = Dialect.Local is null ? new Registration(made, this, connectionString) : null;
         made.Pool.Driver.CreateUnpooled = () => makeSource(unpooled);
         EfCoreCommands.Guard(made);
         return made;

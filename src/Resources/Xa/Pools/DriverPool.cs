@@ -20,16 +20,20 @@ internal sealed class DriverPool
 
     private readonly Lock _lock = new();
     private readonly XaDatabase _database;
+    private readonly bool _enlists;
     private DbDataSource? _unpooled;
     private long _mayClearAtMs;
 
-    public DriverPool(XaDatabase database, DriverSettings settings)
+    public DriverPool(XaDatabase database, DriverSettings settings, bool isWriteLock = false)
     {
         _database = database;
-        Size = settings.IsOn("Pooling") && settings.Number("Maximum Pool Size") is > 0 and int size
-            ? size
+        _enlists = database.Dialect.Local is not null && (settings.IsOn("Enlist") || settings.IsOn("AutoEnlist"));
+        IsWriteLock = isWriteLock;
+        Size = isWriteLock ? 1
+            : settings.IsOn("Pooling") && settings.Number("Maximum Pool Size") is > 0 and int size ? size
             : int.MaxValue;
-        TimeoutSeconds = settings.Number("Timeout") ?? settings.Number("Connection Timeout") ?? 0;
+        TimeoutSeconds = settings.Number(isWriteLock ? "Default Timeout" : "Timeout")
+            ?? settings.Number("Connection Timeout") ?? 0;
         Server = $"{settings.ValueOf("Host")}:{settings.ValueOf("Port")}";
         CreateUnpooled = UnpooledNpgsql.FactoryFor(database.Source);
     }
@@ -41,6 +45,9 @@ internal sealed class DriverPool
 
     public int Size { get; }
 
+    /// <summary>Its one place stands for the database's write lock. The driver would poll for that.</summary>
+    public bool IsWriteLock { get; }
+
     /// <summary>How long the driver waits for a connection; 0 for no limit.</summary>
     public int TimeoutSeconds { get; }
 
@@ -48,11 +55,22 @@ internal sealed class DriverPool
     public Func<DbDataSource>? CreateUnpooled { get; set; }
 
     /// <summary>True if an unpooled connection has the application's type mappings and session settings.</summary>
-    public bool CanBypass => CreateUnpooled is not null
+    public bool CanBypass => (CreateUnpooled is not null && !IsWriteLock)
         || _database.Source.GetType().FullName == "MySqlConnector.MySqlDataSource"; // its clones keep the callbacks
 
-    public ValueTask<DbConnection> OpenAsync(CancellationToken cancellation) =>
-        _database.Source.OpenConnectionAsync(cancellation);
+    public ValueTask<DbConnection> OpenAsync(CancellationToken cancellation)
+    {
+        if (!_enlists)
+        {
+            return _database.Source.OpenConnectionAsync(cancellation);
+        }
+
+        // The application's own data source must not see the TransactionScope.
+        using (ExecutionContext.SuppressFlow())
+        {
+            return new(Task.Run(() => _database.Source.OpenConnectionAsync(cancellation).AsTask(), cancellation));
+        }
+    }
 
     /// <summary>Opens a connection that does not wait for the pool, if the driver has a way.</summary>
     public async ValueTask<DbConnection> OpenUnpooledAsync(CancellationToken cancellation)
@@ -130,8 +148,10 @@ internal sealed class DriverPool
     /// <param name="serverLimit">The connections that the server has accepted, if it has rejected more.</param>
     public Exception Exhausted(int? serverLimit)
     {
-        PoolTimeoutException cause = new(
-            $"The connection pool has been exhausted: no connection to {_database.Name} became free within "
+        PoolTimeoutException cause = new(IsWriteLock
+            ? $"{_database.Name} allows one writing transaction at a time, and was not free within {TimeoutSeconds} s "
+                + "(Default Timeout). Keep transactions short, and open it read-only where they only read."
+            : $"The connection pool has been exhausted: no connection to {_database.Name} became free within "
             + $"{TimeoutSeconds} s. " + (serverLimit is { } limit
                 ? $"Its server accepts only {limit} from this process (max_connections). "
                 : $"All {Size} are in use (Maximum Pool Size). ")

@@ -53,7 +53,9 @@ internal sealed class PoolDeadlock
         {
             if (ticket.IsWaiting && IsStuck(ticket.Pool))
             {
-                _oldest = _oldest?.Transaction.Began <= ticket.Transaction.Began ? _oldest : ticket;
+                _oldest = ticket.Pool.Driver.IsWriteLock || _oldest?.Transaction.Began <= ticket.Transaction.Began
+                    ? _oldest
+                    : ticket;
                 return true;
             }
         }

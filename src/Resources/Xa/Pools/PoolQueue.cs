@@ -16,6 +16,9 @@ internal sealed class PoolQueue(DriverPool driver)
     /// <summary>Finding the server's limit reconnects the pool, so a large pool tries less often.</summary>
     private const int ServerLimitMsPerConnection = 500;
 
+    /// <summary>An outer transaction ends during an inner one only if it does not wait for that one.</summary>
+    private static readonly TimeSpan OuterLockTimeout = TimeSpan.FromSeconds(2);
+
     private readonly LinkedList<PoolTicket> _admitted = [], _starting = [], _continuing = [];
     private (int Count, long UntilMs) _reserve, _serverLimit;
     private long _usedAtMs;
@@ -156,6 +159,7 @@ internal sealed class PoolQueue(DriverPool driver)
     private async Task WaitAsync(PoolTicket ticket, long began, CancellationToken cancellation)
     {
         object[] suspended = [.. OpenTransaction.FindSuspended?.Invoke() ?? []];
+        bool isLockedByOuter;
         lock (OpenTransaction.Lock)
         {
             if (suspended.Length > 0 && ticket is { State: TicketState.Queued, Outer: [] })
@@ -167,6 +171,7 @@ internal sealed class PoolQueue(DriverPool driver)
             }
 
             PoolDeadlock.Resolve(ticket);
+            isLockedByOuter = driver.IsWriteLock && _admitted.Any(one => ticket.Outer.Contains(one.Transaction));
         }
 
         using CancellationTokenSource either =
@@ -174,12 +179,24 @@ internal sealed class PoolQueue(DriverPool driver)
         TimeSpan left = driver.TimeoutSeconds == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(
             Math.Clamp(began + (driver.TimeoutSeconds * 1_000L) - Environment.TickCount64, 0, int.MaxValue));
         Task admitted = ticket.Admitted!.Task;
-        await admitted.WaitAsync(left, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await admitted.WaitAsync(isLockedByOuter ? OuterLockTimeout : left, either.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (driver.IsWriteLock && ticket.Transaction.Deadlock is { } why)
+        {
+            throw new XaSessionEndedException(why.Text, new Client.CcrRefusedException(why))
+            {
+                MayRetry = true,
+                State = "40001",
+            };
+        }
+
         if (!admitted.IsCompleted)
         {
             cancellation.ThrowIfCancellationRequested();
-            throw either.IsCancellationRequested
-                ? new Client.CcrRefusedException(ticket.Transaction.RollbackReason)
+            throw either.IsCancellationRequested ? new Client.CcrRefusedException(ticket.Transaction.RollbackReason)
+                : isLockedByOuter ? new InvalidOperationException(
+                    $"{driver.Database} allows one writing transaction at a time, and the outer transaction is that "
+                    + "one. Do this work in the outer transaction, or after it.")
                 : driver.Exhausted(ServerLimit);
         }
     }

@@ -73,14 +73,21 @@ public sealed partial class PostgreSqlDialect
         if (s.Prepared == 0)
         {
             yield return new(true, "max_prepared_transactions is 0, so PostgreSQL cannot prepare transactions. Set it "
-                + $"to at least {branches} in postgresql.conf, then restart the server; {StandbysFirst}.");
+                + $"to at least {branches} in postgresql.conf, then restart the server; {StandbysFirst}. "
+                + "If you cannot change it, use AddOnePhasePostgreSql.")
+            {
+                IsOfPrepare = true,
+            };
         }
         else if (s.Prepared < branches)
         {
             yield return new(false,
                 $"max_prepared_transactions is {s.Prepared} and {branches} branches may be prepared "
                 + "at a time: the rest will be refused. Raise it in postgresql.conf, then restart the server; "
-                + $"{StandbysFirst}.");
+                + $"{StandbysFirst}.")
+            {
+                IsOfPrepare = true,
+            };
         }
 
         if (!s.SeesBackends)

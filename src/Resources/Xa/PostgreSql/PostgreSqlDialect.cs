@@ -28,6 +28,8 @@ public sealed partial class PostgreSqlDialect : XaDialect
     /// <inheritdoc/>
     public override string NativeName(XaName name) => name.ToGid();
 
+    internal override bool NamesAtPrepare => true;
+
     /// <inheritdoc/>
     public override async Task<DbTransaction?> BeginAsync(
         DbConnection connection, string branch, IsolationLevel isolation = IsolationLevel.Unspecified,

@@ -59,4 +59,8 @@ public enum BranchMode
 /// <param name="Blocks">True when no branch can be prepared, or recovered, like this.</param>
 /// <param name="Sentence">What is wrong and what to do.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RegistrationFinding(bool Blocks, string Sentence);
+public sealed record RegistrationFinding(bool Blocks, string Sentence)
+{
+    /// <summary>True if it does not concern a database that is never prepared.</summary>
+    internal bool IsOfPrepare { get; init; }
+}

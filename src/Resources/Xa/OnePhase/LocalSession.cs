@@ -1,0 +1,90 @@
+using System.Data.Common;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>Whether the transaction that a branch has begun is still that of its session.</summary>
+internal enum LocalState
+{
+    Active,
+
+    /// <summary>It has ended, and nothing was committed.</summary>
+    RolledBack,
+
+    /// <summary>It has ended, perhaps by the application's own COMMIT.</summary>
+    Unknown,
+}
+
+/// <summary>The local transaction of a one-phase branch. Its methods throw what the driver throws.</summary>
+internal class LocalSession(DecisionDialect dialect, DbConnection connection, DbTransaction transaction)
+{
+    private object? _id;
+
+    public DbConnection Connection => connection;
+
+    public DbTransaction Transaction => transaction;
+
+    /// <summary>Set by the branch: the last statement has failed.</summary>
+    public bool HasFailed { get; set; }
+
+    /// <summary>Set by the branch: the last statement had COMMIT or DDL, or called a procedure.</summary>
+    public bool MayHaveCommitted { get; set; }
+
+    /// <summary>The state of a transaction that is found to have ended.</summary>
+    public virtual LocalState Ended => MayHaveCommitted ? LocalState.Unknown : LocalState.RolledBack;
+
+    /// <summary>Called once, before the application's first statement.</summary>
+    public virtual async ValueTask StartAsync(CancellationToken cancel) =>
+        _id = dialect.TransactionIdQuery is { } query
+            ? await ScalarAsync(query, blocks: false, cancel).ConfigureAwait(false)
+            : null;
+
+    /// <summary>Called before each statement, and before the commit. Any answer but Active is final.</summary>
+    /// <param name="isInDoubt">True before the commit, and after a statement that may have ended it unseen.</param>
+    /// <param name="blocks">Use the driver's synchronous methods.</param>
+    /// <param name="cancel">Cancels a query.</param>
+    public virtual async ValueTask<LocalState> CheckAsync(bool isInDoubt, bool blocks, CancellationToken cancel) =>
+        transaction.Connection is null || (isInDoubt && dialect.TransactionIdQuery is { } query
+            && !Equals(_id, await ScalarAsync(query, blocks, cancel).ConfigureAwait(false)))
+            ? Ended
+            : LocalState.Active;
+
+    /// <summary>Called in the turn of each statement, after the check. It may throw to reject the statement.</summary>
+    public virtual ValueTask BeforeStatementAsync(
+        object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancel) => default;
+
+    /// <summary>Inserts the decision row. After an exception the transaction is rolled back.</summary>
+    public virtual async ValueTask WriteDecisionAsync(string insert, CancellationToken cancel) =>
+        await ExecuteAsync(insert, blocks: false, cancel).ConfigureAwait(false);
+
+    /// <summary>After an exception the outcome is unknown, unless <see cref="IsRefusal"/> holds.</summary>
+    public virtual Task CommitAsync() => transaction.CommitAsync(CancellationToken.None);
+
+    /// <summary>True if this error of the commit proves that nothing was committed.</summary>
+    public virtual bool IsRefusal(Exception error) => false;
+
+    /// <summary>Always called last, also after a commit. It rolls back what is still open.</summary>
+    public virtual ValueTask EndAsync() => transaction.DisposeAsync();
+
+    protected async ValueTask<object?> ScalarAsync(string sql, bool blocks, CancellationToken cancel)
+    {
+        using DbCommand command = CommandOf(sql);
+        return blocks ? Run(command) : await command.ExecuteScalarAsync(cancel).ConfigureAwait(false);
+
+        static object? Run(DbCommand command) => command.ExecuteScalar();
+    }
+
+    protected async ValueTask<int> ExecuteAsync(string sql, bool blocks, CancellationToken cancel)
+    {
+        using DbCommand command = CommandOf(sql);
+        return blocks ? Run(command) : await command.ExecuteNonQueryAsync(cancel).ConfigureAwait(false);
+
+        static int Run(DbCommand command) => command.ExecuteNonQuery();
+    }
+
+    private DbCommand CommandOf(string sql)
+    {
+        DbCommand command = connection.CreateCommand();
+        (command.CommandText, command.Transaction) = (sql, transaction);
+        return command;
+    }
+}

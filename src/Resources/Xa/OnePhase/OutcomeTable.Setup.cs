@@ -1,0 +1,135 @@
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>What branch names call a one-phase database, or 0 and the reason why it cannot decide.</summary>
+internal sealed record DeciderState(ulong Number, string? WhyNot = null, bool IsTransient = false);
+
+/// <content>
+/// Creates the tables, and commits a random number to the database before a branch name has that number. No other
+/// database has it, and no copy from before this process started.
+/// </content>
+[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle has nothing to dispose of.")]
+internal sealed partial class OutcomeTable
+{
+    private const int CheckMs = 30_000, RetryMs = 2_000;
+
+    private static readonly DeciderState NotNeeded = new(0, "Add both databases in the same call of AddCcr.");
+
+    private readonly SemaphoreSlim _checking = new(1);
+    private volatile DeciderState? _state;
+    private long _checkAtMs;
+    private ulong _number;
+
+    /// <summary>False if the program has no database for which it could decide. It then gets no tables.</summary>
+    public bool IsNeeded { get; set; }
+
+    /// <summary>Why it could not decide at the last check, or null.</summary>
+    public string? Objection => _state?.WhyNot;
+
+    /// <summary>Is told each new objection.</summary>
+    public Action<string>? OnObjection { get; set; }
+
+    private bool IsCheckDue => Environment.TickCount64 >= Volatile.Read(ref _checkAtMs);
+
+    /// <summary>A decision could not be written, so the next transaction checks the tables.</summary>
+    public void CheckAgain() => Volatile.Write(ref _checkAtMs, 0);
+
+    /// <summary>Returns the objection that still holds, for the health report.</summary>
+    public async Task<string?> ObjectionAsync(CancellationToken cancel) => Objection is null ? null
+        : (await UseAsync(BranchMode.ReadWrite, (c, late) => ProvideAsync(c, late).AsTask(), cancel)
+            .ConfigureAwait(false)).WhyNot;
+
+    /// <summary>Called before a branch begins on the connection, so that its snapshot has the number.</summary>
+    public async ValueTask<DeciderState> ProvideAsync(DbConnection connection, CancellationToken cancel)
+    {
+        if (!IsNeeded || !IsCheckDue)
+        {
+            return _state ?? NotNeeded;
+        }
+
+        await _checking.WaitAsync(cancel).ConfigureAwait(false);
+        try
+        {
+            if (IsCheckDue)
+            {
+                string? before = Objection;
+                DeciderState now = _state = await CheckAsync(connection, cancel).ConfigureAwait(false);
+                Volatile.Write(ref _checkAtMs, Environment.TickCount64 + (now.Number == 0 ? RetryMs : CheckMs));
+                if (now.WhyNot is { } why && why != before)
+                {
+                    OnObjection?.Invoke(why);
+                }
+            }
+
+            return _state!;
+        }
+        finally
+        {
+            _checking.Release();
+        }
+    }
+
+    private async Task<DeciderState> CheckAsync(DbConnection connection, CancellationToken cancel)
+    {
+        try
+        {
+            foreach ((string probe, string create) in Statements.Tables)
+            {
+                // Another replica may create it at the same time.
+                if (await ErrorOfAsync(probe, BranchMode.ReadOnly).ConfigureAwait(false) is not null
+                    && await ErrorOfAsync(create, BranchMode.ReadWrite).ConfigureAwait(false) is { } error
+                    && await ErrorOfAsync(probe, BranchMode.ReadOnly).ConfigureAwait(false) is not null)
+                {
+                    return await ObjectAsync(error, $" As the database's owner, run: {create}").ConfigureAwait(false);
+                }
+            }
+
+            if (await dialect.CheckAsync(connection, cancel).ConfigureAwait(false) is { } why)
+            {
+                return new(0, why);
+            }
+
+            string origin = await OriginAsync(connection, cancel).ConfigureAwait(false);
+            if (_number == 0
+                || !(await QueryAsync(connection, Statements.ReadOrigin(_number), cancel).ConfigureAwait(false))
+                    .Contains(origin))
+            {
+                ulong random = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+                _number = (Mark << RandomBits) | (random & ((1UL << RandomBits) - 1));
+                await WriteAsync(connection, Statements.AddDecider(_number, origin), cancel).ConfigureAwait(false);
+            }
+
+            return new(_number);
+        }
+        catch (DbException e) when (connection.State == ConnectionState.Open && !cancel.IsCancellationRequested)
+        {
+            return await ObjectAsync(e, "").ConfigureAwait(false);
+        }
+
+        async Task<DeciderState> ObjectAsync(DbException error, string advice)
+        {
+            // This throws if the cause is a broken connection, which says nothing about the next one.
+            DbTransaction test = await dialect
+                .BeginAsync(connection, IsolationLevel.ReadCommitted, BranchMode.ReadOnly, cancel).ConfigureAwait(false);
+            await test.DisposeAsync().ConfigureAwait(false);
+            return new(0, error.Message + advice, error.IsTransient);
+        }
+
+        async Task<DbException?> ErrorOfAsync(string sql, BranchMode mode)
+        {
+            try
+            {
+                await ExecuteAsync(connection, sql, mode, cancel).ConfigureAwait(false);
+                return null;
+            }
+            catch (DbException e) when (connection.State == ConnectionState.Open && !cancel.IsCancellationRequested)
+            {
+                return e;
+            }
+        }
+    }
+}

@@ -1,0 +1,201 @@
+using System.Data;
+using System.Data.Common;
+using System.Globalization;
+using System.Text;
+using Ccr.Protocol.Names;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// The decisions in a database with a <see cref="DecisionDialect"/> (ADR 0035). No error code is interpreted: only a
+/// row that was read, or a fence that was committed, is an answer. Methods throw what the driver throws.
+/// </summary>
+internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect dialect)
+{
+    /// <summary>The first 20 bits of the numbers of such databases. Another table format needs another mark.</summary>
+    private const ulong Mark = 0x1F5E1;
+    private const int RandomBits = 44, DeletedAtOnce = 500, StatementSeconds = 5;
+
+    private static readonly TimeSpan UseTimeout = TimeSpan.FromSeconds(8);
+
+    public string Name => database.Name;
+
+    public DecisionDialect Dialect => dialect;
+
+    /// <summary>The branch of this process that has the write lock, if the engine has only one.</summary>
+    public XaBranch? Writer { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    private OnePhaseSql Statements { get; } = new(dialect);
+
+    private long UnixSeconds => database.Time.GetUtcNow().ToUnixTimeSeconds();
+
+    /// <summary>True for their branches, and for those of one other decider in a million.</summary>
+    public static bool MayDecide(DecisionPlace? place) => place?.Decider >> RandomBits == Mark;
+
+    /// <summary>Asks the one that has the branch's number. Null: there is no answer, for the reason given.</summary>
+    public static async Task<(bool? Commits, string WhyNot)> AskAsync(
+        IEnumerable<OutcomeTable> tables, DecisionPlace place, CancellationToken cancel)
+    {
+        string why = $"a one-phase database decides it under the key {place.Action:N}, and this process cannot reach "
+            + "that database. Run the application with it. For SQLite, another file of the same name will not do.";
+        foreach (OutcomeTable table in tables)
+        {
+            try
+            {
+                if (await table.SettleAsync(place.Action, place.Decider, cancel).ConfigureAwait(false) is { } commits)
+                {
+                    return (commits, "");
+                }
+            }
+            catch (Exception e) when (!cancel.IsCancellationRequested)
+            {
+                why = $"{why} {table.Name} gives no answer: {e.Message}";
+            }
+        }
+
+        return (null, why);
+    }
+
+    public string DecisionOf(Guid action, ulong number) => Statements.Decide(action, number, true, UnixSeconds);
+
+    /// <summary>Returns the decision, which is a rollback if there was none. Null: this is another database.</summary>
+    /// <exception cref="IOException">It is a copy, which may lack the decision.</exception>
+    public async Task<bool?> SettleAsync(Guid action, ulong number, CancellationToken cancel)
+    {
+        // Branches are prepared while their decider has the lock. So another holder proves that it has ended, and a
+        // fence would wait for that holder, which may in turn wait for the prepared branch.
+        bool hasEnded = Writer is { } writer && DecisionTable.KeyOf(writer.Name) != action;
+        (bool isDecider, bool? commits) = await UseAsync(BranchMode.ReadOnly, ReadAsync, cancel).ConfigureAwait(false);
+        return !isDecider ? null
+            : commits is not null || hasEnded ? commits == true
+            : await UseAsync(BranchMode.ReadWrite, FenceAsync, cancel).ConfigureAwait(false);
+
+        async Task<(bool, bool?)> ReadAsync(DbConnection connection, CancellationToken late)
+        {
+            if (await QueryAsync(connection, Statements.ReadOrigin(number), late).ConfigureAwait(false)
+                is not [string origin])
+            {
+                return (false, null);
+            }
+
+            // A commit is true in every copy.
+            List<string> rows = await QueryAsync(connection, Statements.Read(action), late).ConfigureAwait(false);
+            return rows is [string row] ? (true, row == "1")
+                : origin == await OriginAsync(connection, late).ConfigureAwait(false) ? (true, null)
+                : throw new IOException("It has been copied or moved, and may lack the decision.");
+        }
+
+        async Task<bool?> FenceAsync(DbConnection connection, CancellationToken late)
+        {
+            (bool isSame, bool? found) = await ReadAsync(connection, late).ConfigureAwait(false);
+            if (!isSame || found is not null)
+            {
+                return found; // this connection may lead elsewhere
+            }
+
+            try
+            {
+                await WriteAsync(connection, Statements.Decide(action, number, false, UnixSeconds), late)
+                    .ConfigureAwait(false);
+                return false;
+            }
+            catch (DbException e)
+            {
+                // Firebird also reports a duplicate key for a row that is not committed.
+                return (await ReadAsync(connection, late).ConfigureAwait(false)).Item2
+                    ?? throw new IOException($"The deciding transaction may still be open. {e.Message}", e);
+            }
+        }
+    }
+
+    /// <summary>The old commit decisions of a log. Call it before the scans that show which are still needed.</summary>
+    public async Task<Guid[]> ReadOldAsync(ulong logHash, CancellationToken cancel)
+    {
+        string query = Statements.ReadOld(logHash, UnixSeconds - (long)DecisionTable.Kept.TotalSeconds);
+        return _state is not { Number: not 0 } ? [] :
+        [
+            .. (await UseAsync(BranchMode.ReadOnly, (c, late) => QueryAsync(c, query, late), cancel)
+                .ConfigureAwait(false)).Select(Guid.Parse),
+        ];
+    }
+
+    /// <summary>Fences are never deleted: no portable query shows that their transactions have ended.</summary>
+    public async Task<int> DeleteAsync(IEnumerable<Guid> actions, CancellationToken cancel)
+    {
+        int deleted = 0;
+        foreach (Guid[] some in actions.Chunk(DeletedAtOnce))
+        {
+            await UseAsync(BranchMode.ReadWrite, (c, late) => WriteAsync(c, Statements.Delete(some), late), cancel)
+                .ConfigureAwait(false);
+            deleted += some.Length;
+        }
+
+        return deleted;
+    }
+
+    private async Task<string> OriginAsync(DbConnection connection, CancellationToken cancel) => StableHash
+        .Of64(Encoding.UTF8.GetBytes(await dialect.IdentifyAsync(connection, cancel).ConfigureAwait(false)))
+        .ToString("x16", CultureInfo.InvariantCulture);
+
+    /// <summary>On another thread and with a time limit, because some drivers block and ignore the token.</summary>
+    private Task<T> UseAsync<T>(
+        BranchMode mode, Func<DbConnection, CancellationToken, Task<T>> use, CancellationToken cancel)
+    {
+        using (ExecutionContext.SuppressFlow())
+        {
+            return Task.Run(RunAsync, cancel).WaitAsync(UseTimeout, cancel);
+        }
+
+        async Task<T> RunAsync()
+        {
+            using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+            late.CancelAfter(UseTimeout);
+            (DbConnection connection, PoolTicket? ticket) = dialect.HasOneWriter && mode == BranchMode.ReadWrite
+                ? await database.Pool.OpenAsync(new object(), late.Token).ConfigureAwait(false)
+                : (await database.Pool.Driver.OpenUnpooledAsync(late.Token).ConfigureAwait(false), null!);
+            try
+            {
+                return await use(connection, late.Token).ConfigureAwait(false);
+            }
+            finally
+            {
+                await (ticket?.ReturnAsync(connection) ?? connection.DisposeAsync()).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private Task<List<string>> QueryAsync(DbConnection connection, string sql, CancellationToken cancel) =>
+        ExecuteAsync(connection, sql, BranchMode.ReadOnly, cancel);
+
+    private Task<List<string>> WriteAsync(DbConnection connection, string sql, CancellationToken cancel) =>
+        ExecuteAsync(connection, sql, BranchMode.ReadWrite, cancel);
+
+    /// <summary>In a transaction of its own, because a pooled session may keep its last isolation level.</summary>
+    private async Task<List<string>> ExecuteAsync(
+        DbConnection connection, string sql, BranchMode mode, CancellationToken cancel)
+    {
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
+        DbTransaction transaction =
+            await dialect.BeginAsync(connection, IsolationLevel.ReadCommitted, mode, cancel).ConfigureAwait(false);
+        await using (transaction.ConfigureAwait(false))
+        {
+            using DbCommand command = connection.CreateCommand();
+            (command.CommandText, command.Transaction, command.CommandTimeout) = (sql, transaction, StatementSeconds);
+            if (mode == BranchMode.ReadWrite)
+            {
+                await command.ExecuteNonQueryAsync(cancel).ConfigureAwait(false);
+                await transaction.CommitAsync(CancellationToken.None).ConfigureAwait(false);
+                return [];
+            }
+
+            List<string> rows = [];
+            using DbDataReader reader = await command.ExecuteReaderAsync(cancel).ConfigureAwait(false);
+            while (await reader.ReadAsync(cancel).ConfigureAwait(false))
+            {
+                rows.Add(reader.Text(0).Trim());
+            }
+
+            return rows;
+        }
+    }
+}

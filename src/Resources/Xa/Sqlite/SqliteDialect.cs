@@ -1,0 +1,57 @@
+using System.Data;
+using System.Data.Common;
+using Ccr.Os;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>SQLite through Microsoft.Data.Sqlite.</summary>
+internal sealed class SqliteDialect : DecisionDialect
+{
+    public override string Product => "SQLite";
+
+    public override string? TransactionIdQuery => null;
+
+    internal override bool HasOneWriter => true;
+
+    internal override string ApplicationTableQuery =>
+        "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT IN ('ccr_deciders', 'ccr_outcomes')";
+
+    public override string CreateTable(string table, string columns) =>
+        $"{base.CreateTable(table, columns)} WITHOUT ROWID";
+
+    public override async Task<string?> CheckAsync(DbConnection connection, CancellationToken cancellation) =>
+        await Sql.ScalarAsync(connection, "PRAGMA journal_mode", cancellation).ConfigureAwait(false)
+            is "memory" or "off"
+            ? "It is in memory, or has no journal on disk, so a crash can lose a commit. Use a file in WAL mode."
+            : null;
+
+    /// <summary>Not the host's name or the device: both change when a volume moves to another container.</summary>
+    public override Task<string> IdentifyAsync(DbConnection connection, CancellationToken cancellation) =>
+        FileStat.Behind(connection.DataSource) is { } file
+            ? Task.FromResult(FormattableString.Invariant($"{file.Inode}/{file.BornNs}"))
+            : throw new IOException($"The SQLite file {connection.DataSource} was deleted, or cannot be examined.");
+
+    /// <summary>A writer takes the lock at once. Upgrading a read lock later can fail without waiting.</summary>
+    public override async ValueTask<DbTransaction> BeginAsync(
+        DbConnection connection, IsolationLevel isolation, BranchMode mode, CancellationToken cancellation)
+    {
+        if (mode == BranchMode.ReadWrite)
+        {
+            // EXTRA equals FULL in WAL mode. With a rollback journal, FULL does not flush the journal's deletion.
+            await Sql.ExecuteAsync(connection, "PRAGMA synchronous = EXTRA", cancellation).ConfigureAwait(false);
+        }
+
+        return SqliteDriver.Of(connection).Begin(connection, isDeferred: mode == BranchMode.ReadOnly);
+    }
+
+    internal override LocalSession CreateSession(DbConnection connection, DbTransaction transaction, BranchMode mode) =>
+        new SqliteSession(this, connection, transaction, mode == BranchMode.ReadOnly);
+
+    internal override void Configure(DbConnectionStringBuilder settings)
+    {
+        if ($"{settings["Data Source"]}" is "" or ":memory:")
+        {
+            throw new ArgumentException("Each connection would have its own empty database. Write Data Source=FILE.");
+        }
+    }
+}

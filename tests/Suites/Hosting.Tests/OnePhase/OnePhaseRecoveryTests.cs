@@ -1,0 +1,150 @@
+using Ccr.Client;
+using Xunit.Abstractions;
+
+namespace Ccr.Hosting.Tests;
+
+/// <summary>Only the very file that decided finishes the branches of a killed replica (ADR 0035).</summary>
+[Trait("Category", "Long")]
+public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper output) : OnePhaseTest(servers, output)
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_next_start_asks_the_file(bool isDecided)
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock", isMariaDb: true);
+        await using Worker killed =
+            await StartProcessAsync([$"Ccr:LogFolder={Folder}", .. DefaultsOf(orders, stock), .. CartIn(Cart)]);
+        await CrashAsync(killed, isDecided, orders, stock);
+
+        await using CcrRuntime ccr = await StartAsync([orders, stock], more => more.AddSqlite("cart", Cart));
+
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(1, isDecided, orders, stock);
+        Assert.Equal(isDecided ? "1" : null, RowsOf(Cart));
+    }
+
+    [Fact]
+    public async Task A_replica_with_a_copy_keeps_the_slot_and_one_with_the_file_finishes_the_branches()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        await using Worker killed = await StartProcessAsync([.. SettingsOf(orders, stock), .. CartIn(Cart)]);
+        killed.Send("0 cart orders");
+        Assert.Equal("database", await killed.AnswerAsync());
+        File.Copy($"{Folder}/cart.db", $"{Folder}/copy.db");
+        await CrashAsync(killed, isDecided: true, orders, stock);
+        File.Move($"{Folder}/cart.db", $"{Folder}/original.db");
+        File.Move($"{Folder}/copy.db", $"{Folder}/cart.db");
+
+        CcrRuntime other = await StartWithCartAsync([orders, stock]);
+
+        await Until.TrueAsync(() => Seen.Lines("stays prepared: a one-phase") is [_, ..], "it has the slot", 60_000);
+        await Until.TrueAsync(() => Seen.Lines("copied or moved") is [_, ..], "it is reported", 60_000);
+        Assert.True(await orders.HasPreparedAsync());
+        await using Worker back =
+            await StartProcessAsync([.. SettingsOf(orders, stock), .. CartIn($"Data Source={Folder}/original.db")]);
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(1, isThere: true, orders, stock);
+        await IsHealthyAsync(other);
+    }
+
+    [Fact]
+    public async Task It_commits_and_recovers_while_the_store_is_down()
+    {
+        Db logs = await DatabaseAsync("logs"), orders = await DatabaseAsync("orders");
+        Db stock = await DatabaseAsync("stock", isMariaDb: true);
+        string[] settings = [.. SettingsOf(logs, orders, stock), .. CartIn(Cart)];
+        logs.Gate.Shut();
+        await using Worker killed = await StartProcessAsync(settings);
+        await CrashAsync(killed, isDecided: true, orders, stock);
+
+        CcrRuntime ccr = CcrOf(await StartReplicaAsync(settings));
+        await SaveAsync(ccr, 2, "orders", "cart", "stock");
+
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(1, isThere: true, orders, stock);
+        await AssertEndedAsync(2, isThere: true, orders, stock);
+        Ask(Cart, "UPDATE ccr_outcomes SET created = 0");
+        await ccr.Setup.Recovery.Standalone!.SweepAsync();
+        Assert.Equal("1", Ask(Cart, "SELECT count(*) FROM ccr_outcomes")); // that of the killed process
+    }
+
+    [Fact]
+    [Needs("git")]
+    public async Task The_last_release_leaves_the_branches_alone()
+    {
+        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        string[] settings = [$"Ccr:LogFolder={Folder}", "Ccr:RecoveryTimeoutMs=2000", .. DefaultsOf(orders, stock)];
+        await using Worker killed = await StartProcessAsync([.. settings, .. CartIn(Cart)]);
+        await CrashAsync(killed, isDecided: true, orders, stock);
+
+        await using Worker old = await Worker.RunAsync([.. released, .. settings, "Replica=managed"]);
+        await GoesOnAsync(old, 2, orders, stock);
+        await old.KillAsync();
+
+        Assert.Contains("prepared", await old.Errors, StringComparison.Ordinal);
+        Assert.True(await orders.HasPreparedAsync() && await stock.HasPreparedAsync());
+        await StartReplicaAsync([.. settings, .. CartIn(Cart)]);
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(1, isThere: true, orders, stock);
+    }
+
+    [Fact]
+    public async Task Old_decisions_are_deleted_unless_a_branch_needs_them()
+    {
+        Db orders = await DatabaseAsync("orders");
+        await using CcrRuntime ccr = await StartAsync([orders], more => more.AddSqlite("cart", Cart));
+        await SaveAsync(ccr, 1, "cart", "orders");
+        string? finished = Ask(Cart, "SELECT id FROM ccr_outcomes");
+        Task held = orders.Gate.SwallowAsync(orders.SecondPhase);
+        Task saving = Task.Run(() => SaveAsync(ccr, 2, "cart", "orders"));
+        await held;
+
+        Ask(Cart, "UPDATE ccr_outcomes SET created = 0");
+
+        await Until.TrueAsync(
+            () => Ask(Cart, $"SELECT id FROM ccr_outcomes WHERE id = '{finished}'") is null, "it is deleted", 90_000);
+        Assert.Equal("1", Ask(Cart, "SELECT count(*) FROM ccr_outcomes"));
+        orders.Gate.Shut();
+        orders.Gate.Open();
+        await saving;
+        await RecoveredAsync(orders);
+        await AssertEndedAsync(2, isThere: true, orders);
+    }
+
+    [Fact]
+    [Trait("Category", "Soak")]
+    public async Task A_replica_with_another_file_reports_the_branches_in_its_health()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        string[] original = [.. SettingsOf(orders, stock), .. CartIn(CreateFile("original"))];
+        await using Worker killed = await StartProcessAsync(original);
+        await CrashAsync(killed, isDecided: false, orders, stock);
+
+        CcrRuntime other = await StartWithCartAsync([orders, stock]);
+        await SaveAsync(other, 2, "cart", "orders");
+
+        await Until.TrueAsync(
+            async () => (await other.Health.RefreshAsync(default)).Problems.Any(one =>
+                one.Kind == ProblemKinds.PreparedBranches && one.Cause.Contains("one-phase", StringComparison.Ordinal)),
+            "it is reported", 120_000);
+        await using Worker back = await StartProcessAsync(original);
+        await RecoveredAsync(orders);
+        await AssertEndedAsync(1, isThere: false, orders, stock);
+    }
+
+    /// <summary>Leaves row 1 prepared in orders, which is opened before the deciding database.</summary>
+    private static async Task CrashAsync(Worker killed, bool isDecided, Db orders, Db stock)
+    {
+        Task held = isDecided
+            ? Task.WhenAll(orders.Gate.SwallowAsync(orders.SecondPhase), stock.Gate.SwallowAsync(stock.SecondPhase))
+            : stock.Gate.SwallowAsync("XA PREPARE", "PREPARE TRANSACTION");
+        killed.Send("1 orders cart stock");
+        await held;
+        await PreparedAsync(orders);
+        await killed.KillAsync();
+        orders.Gate.Open();
+        stock.Gate.Open();
+    }
+}
