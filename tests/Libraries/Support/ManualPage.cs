@@ -23,7 +23,7 @@ internal static class ManualPage
     /// <summary>All of them, from the repository's folder on.</summary>
     public static IEnumerable<string> All =>
     [
-        "README.md", "CONTRIBUTING.md", "deploy/README.md",
+        "README.md", "CONTRIBUTING.md", "deploy/README.md", "tests/README.md",
         .. Files("docs", SearchOption.TopDirectoryOnly), .. Files("samples", SearchOption.AllDirectories),
     ];
 

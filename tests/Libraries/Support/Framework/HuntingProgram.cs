@@ -5,7 +5,7 @@ using Xunit.Sdk;
 namespace Ccr.TestSupport;
 
 /// <summary>
-/// Makes a group of tests a program that hunts for one seeded fault (docs/TESTING.md, teeth): it runs the tests in this
+/// Makes a group of tests a program that hunts for one seeded fault (tests/README.md, teeth): it runs the tests in this
 /// process and ends it at the first that fails, which is many times quicker than the test platform where that comes
 /// soon. With an argument it runs the tests of the namespaces that hold it. Ends with 0 when all passed, 1 when one
 /// failed, 2 when there was none.

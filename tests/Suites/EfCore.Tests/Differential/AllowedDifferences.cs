@@ -8,18 +8,18 @@ internal static class AllowedDifferences
     private const string Rejected = "InvalidOperationException orders(sales=)";
 
     [Scenario("north orders(sales=)")]
-    [Differs(Rejected, "DATABASES.md", "| `ConfigureDataSource` |")]
+    [Differs(Rejected, "CONNECTIONS.md", "| `ConfigureDataSource` |")]
     public static Task ConfigureDataSource_with_a_search_path(Shop shop) =>
         ShowPathAsync(shop, source => source.ConnectionStringBuilder.SearchPath = "north");
 
     [Scenario("north orders(sales=)")]
-    [Differs(Rejected, "DATABASES.md", "| `ConfigureDataSource` |")]
+    [Differs(Rejected, "CONNECTIONS.md", "| `ConfigureDataSource` |")]
     public static Task ConfigureDataSource_with_an_initializer(Shop shop) => ShowPathAsync(shop, source =>
         source.UsePhysicalConnectionInitializer(
             one => one.Execute("SET search_path = north"), one => one.ExecuteAsync("SET search_path = north")));
 
     [Scenario("")]
-    [Differs("InvalidOperationException orders(sales=1)", "DATABASES.md", "`EnsureDeleted` is rejected")]
+    [Differs("InvalidOperationException orders(sales=1)", "CONNECTIONS.md", "`EnsureDeleted` is rejected")]
     public static async Task EnsureDeleted_after_an_earlier_string_for_another_database(Shop shop)
     {
         shop.Builder.Services.AddDbContext<OrdersContext>(options => options.UseNpgsql(shop.At("other")));
@@ -30,7 +30,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("orders(sales=) other(sales=1) stock(sales=1)")]
-    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "DATABASES.md",
+    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "CONNECTIONS.md",
         "also uses Ccr's connections is rolled back")]
     public static async Task A_scope_with_a_database_that_Ccr_does_not_know(Shop shop)
     {
@@ -56,7 +56,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("Closed orders(sales=)")]
-    [Differs("InvalidCastException orders(sales=)", "DATABASES.md", "Unable to cast object of type")]
+    [Differs("InvalidCastException orders(sales=)", "CONNECTIONS.md", "Unable to cast object of type")]
     public static async Task A_cast_to_NpgsqlConnection(Shop shop)
     {
         await shop.BuildAsync();
@@ -64,7 +64,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("orders(sales=)")]
-    [Differs(Rejected, "DATABASES.md", "| `ChangeDatabase` | Rejected")]
+    [Differs(Rejected, "CONNECTIONS.md", "| `ChangeDatabase` | Rejected")]
     public static async Task ChangeDatabase(Shop shop)
     {
         await shop.BuildAsync();
@@ -74,7 +74,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("orders(sales=1)")]
-    [Differs(Rejected, "DATABASES.md", "A connection that was opened before the scope")]
+    [Differs(Rejected, "CONNECTIONS.md", "A connection that was opened before the scope")]
     public static async Task A_lock_from_before_the_scope(Shop shop)
     {
         await shop.StartAsync();
@@ -100,7 +100,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("0 1 orders(sales=)")]
-    [Differs("1 " + Rejected, "DATABASES.md", "share one database session")]
+    [Differs("1 " + Rejected, "CONNECTIONS.md", "share one database session")]
     public static async Task Uncommitted_rows_of_another_context_and_a_read_under_Suppress(Shop shop)
     {
         await shop.StartAsync();

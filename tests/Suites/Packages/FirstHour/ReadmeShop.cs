@@ -21,6 +21,10 @@ public sealed class ReadmeShop : IAsyncLifetime, IDisposable
     /// <summary>The README's commands after the build.</summary>
     internal string Runs { get; private set; } = "";
 
+    /// <summary>Those of them that set the connection strings.</summary>
+    internal string Exports =>
+        string.Join('\n', Runs.Split('\n').Where(line => line.StartsWith("export ", StringComparison.Ordinal)));
+
     public async Task InitializeAsync()
     {
         // The first block has ./ccr demo and ./ccr test.
@@ -31,9 +35,9 @@ public sealed class ReadmeShop : IAsyncLifetime, IDisposable
 
         long began = Stopwatch.GetTimestamp();
         await User.In().RunAsync(fences[0][1]);
-        await File.WriteAllTextAsync(Path.Combine(User.Home, "shop", "Program.cs"), WithPorts(Program));
+        await File.WriteAllTextAsync(Path.Combine(User.Home, "shop", "Program.cs"), Program);
         Assert.DoesNotMatch("warning (?!NU1603|NU1900)", await User.In("shop").RunAsync(fences[1][0])); // of a mirror
-        (Took, Runs) = (Stopwatch.GetElapsedTime(began), fences[1][1]);
+        (Took, Runs) = (Stopwatch.GetElapsedTime(began), WithPorts(fences[1][1]));
     }
 
     public Task DisposeAsync() => Task.CompletedTask;

@@ -33,7 +33,8 @@ public sealed partial class OperatorPageTests
     [Fact]
     public void No_command_for_a_whole_machine_stands_where_no_test_runs_it()
     {
-        Assert.Equal(4, Manual.Fences(Manual.Start).Length); // FirstHourTests runs three, LibraryTests the last
+        // LibraryTests runs the last block, and FirstHourTests all others.
+        Assert.Equal(Manual.Commands(Manual.Start, "dotnet tool install"), Manual.Fences(Manual.Start)[^1]);
         Assert.Empty(
             from page in ManualPage.All.Where(p => !p.StartsWith("samples/", StringComparison.Ordinal))
             from piece in ManualPage.PiecesOf(page)

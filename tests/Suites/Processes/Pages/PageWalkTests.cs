@@ -8,7 +8,7 @@ public sealed class PageWalkTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
-    [InlineData("docs/start.md")]
+    [InlineData("docs/NODES.md")]
     [InlineData("docs/ARTEMIS.md")]
     public async Task A_page_goes_as_it_says(string page)
     {

@@ -6,7 +6,7 @@ using Ccr.Protocol.Machine;
 namespace Ccr.Protocol.Tests.Machine;
 
 /// <summary>
-/// docs/STATE-TABLES.md, written from the tables themselves and from the summaries of their states, events and actions.
+/// The README, written from the tables themselves and from the summaries of their states, events and actions.
 /// </summary>
 internal static partial class StateTablesPage
 {
@@ -23,13 +23,13 @@ internal static partial class StateTablesPage
 
         An APDU (a protocol message) without a row in the current state is a protocol error. The association is then
         aborted with a message such as "C-COMMIT-RI cannot come in UA", and the event LOSS follows.
-        [The CCR standard](ccr-standard.md) explains the terms and the rules. [ADR 5](adr/0005-protocol-table.md) gives
-        the reasons for some cells.
+        [The CCR standard](../../../docs/ccr-standard.md) explains the terms and the rules.
+        [ADR 5](../../../docs/adr/0005-protocol-table.md) gives the reasons for some cells.
 
         """;
 
     /// <summary>Where the page is in this checkout.</summary>
-    public static string Path { get; } = System.IO.Path.Combine(Root(), "docs", "STATE-TABLES.md");
+    public static string Path { get; } = System.IO.Path.Combine(Root(), "src", "Protocol", "Machine", "README.md");
 
     /// <summary>What it has to say.</summary>
     public static string Text()

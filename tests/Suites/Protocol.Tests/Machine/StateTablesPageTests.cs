@@ -13,7 +13,7 @@ public sealed class StateTablesPageTests
         }
 
         Assert.True(File.Exists(StateTablesPage.Path) && File.ReadAllText(StateTablesPage.Path) == text,
-            "docs/STATE-TABLES.md is not what src/Protocol/Machine says. It is written again by: "
+            "src/Protocol/Machine/README.md differs from the tables. It is written again by: "
             + "CCR_WRITE_PAGE=state-tables ./ccr test --group Protocol.Tests");
     }
 }
