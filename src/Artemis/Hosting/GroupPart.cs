@@ -138,6 +138,7 @@ public sealed class GroupPart
             ChainMax = homes.ChainMax,
             SpaceLimitOctets = homes.SpaceLimitOctets,
             Backup = homes.Backup,
+            Ignored = homes.Ignored,
             PartHost = welcome.Host,
         };
     }

@@ -41,7 +41,7 @@ internal sealed class PrimaryChecks(
             wanted.Set();
         }
 
-        return status;
+        return new UncoveredWrites(server.Options.Folder, Settings).AddTo(status);
     }
 
     private IEnumerable<StatusProblem> CheckpointProblems()

@@ -12,6 +12,7 @@
 #include "common.h"
 #include "conversation.h"
 #include "end_restart.h"
+#include "identity.h"
 #include "keep.h"
 #include "maps.h"
 #include "presence.h"
@@ -161,6 +162,7 @@ static void run(void)
 /* Most children end before any checkpoint: all that can wait for their first one does. */
 static void run_as_child(void)
 {
+    identity_map();
     ARENA->must_be_full = 1;
     give_first_stack();
     ARENA->on = 1;

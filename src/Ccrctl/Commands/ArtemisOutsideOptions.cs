@@ -53,6 +53,14 @@ internal sealed class ArtemisOutsideOptions
         HelpName = "HOST",
     };
 
+    private readonly Option<string[]> _ignored = new("--ignore")
+    {
+        Description =
+            "a socket, or a file or directory outside --files, whose writes may be lost or repeated; may be given "
+            + "several times",
+        HelpName = "PATH",
+    };
+
     /// <summary>Each node of 'up' may have either role.</summary>
     public void DescribeForUp()
     {
@@ -62,7 +70,8 @@ internal sealed class ArtemisOutsideOptions
 
     public void AddTo(Command command)
     {
-        foreach (Option option in new Option[] { _backup, _witness, _aloneAfter, _doors, _address, _listen, _host })
+        Option[] all = [_backup, _witness, _aloneAfter, _doors, _address, _listen, _host, _ignored];
+        foreach (Option option in all)
         {
             command.Options.Add(option);
         }
@@ -89,6 +98,7 @@ internal sealed class ArtemisOutsideOptions
                     ? ServiceAddress.Parse(address).ToString()
                     : settings.Address,
                 Listen = parse.GetValue(_listen) ?? settings.Listen,
+                Ignored = ArtemisOptions.FoldersOf(parse, _ignored) is { Length: > 0 } paths ? paths : settings.Ignored,
             };
         }
         catch (FormatException wrong)

@@ -3,6 +3,7 @@
 
 #include <stdbool.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 static bool has_guards;
@@ -116,11 +117,19 @@ static void guards_look(void)
     MUST(!has_guards || (madvise(memory + 3 * PAGE, 2 * PAGE, GUARD_REMOVE) == 0 && memory[3 * PAGE] == 0));
 }
 
+/* Bypasses the C library, through which a group gets no key. */
+static int raw_key(long rights)
+{
+    long result;
+    __asm__ volatile("syscall" : "=a"(result) : "a"(SYS_pkey_alloc), "D"(0L), "S"(rights) : "rcx", "r11", "memory");
+    return (int)result;
+}
+
 /* The first of two keys is free again. Only some processors have them: eng/guest.sh runs this. */
 static void keys_enter(void)
 {
-    int first = pkey_alloc(0, 0);
-    one = pkey_alloc(0, PKEY_DISABLE_ACCESS);
+    int first = raw_key(0);
+    one = raw_key(PKEY_DISABLE_ACCESS);
     memory = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     MUST(first > 0 && one > 0 && memory != MAP_FAILED && pkey_free(first) == 0);
     *memory = 's';

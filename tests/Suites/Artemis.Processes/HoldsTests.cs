@@ -30,6 +30,7 @@ public sealed class HoldsTests
         "addresses peer-gone", "addresses waiting", "attributes mapped-lock", "attributes released-lock",
         "attributes lock-owner", "attributes memfd", "attributes time", "attributes pipe", "attributes deleted-watch",
         "attributes hints", "service no-forks", "service full", "service few", "service pidfd", "service async-io",
+        "ordinary expired", "ordinary removed", "ordinary key",
     ];
 
     private static readonly Dictionary<string, string> Refused = new()

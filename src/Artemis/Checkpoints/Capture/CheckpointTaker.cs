@@ -20,6 +20,8 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private readonly Slabs _slabs = new();
     private readonly BusyFiles _busyFiles = new();
     private readonly ManifestCapture _manifest = new(store);
+    private readonly OutsideCapture _outside = new(options.Folder, options.Settings);
+    private readonly ExtendedAttributes _attributes = new();
     private HashSet<int> _lastFrozen = []; // nothing was against these: that can wait until they are paused
     private bool _hasSeveral; // a jacket has said so, and no checkpoint has found the first process alone since
 
@@ -117,6 +119,8 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         {
             Reader = new FileReader(options.Folder.Root, _busyFiles),
             Manifest = _manifest,
+            Outside = _outside,
+            Attributes = _attributes,
         };
         try
         {
@@ -192,6 +196,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private StoredCheckpoint Store(FrozenGroup frozen)
     {
         List<CapturedFile> files = frozen.FilesOf(out IReadOnlyList<CapturedFile> changed);
+        files.AddRange(IdentityTable.Capture(options.Folder, frozen.Before, frozen.Reader));
         if (LibraryCapture.Read(options.Folder, new SlabView(frozen.Head), frozen.Before, frozen.Reader)
             is { } library)
         {

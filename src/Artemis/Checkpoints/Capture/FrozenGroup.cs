@@ -10,6 +10,7 @@ internal sealed class FrozenGroup : IDisposable
     private List<(string Path, FileState State)>? _inFolders;
     private IOException? _failure;
     private CapturedFile[]? _manifest;
+    private bool _hasOutside;
 
     internal long Number { get; set; }
 
@@ -18,6 +19,11 @@ internal sealed class FrozenGroup : IDisposable
 
     /// <summary>For the files that it maps or reads.</summary>
     internal required ManifestCapture Manifest { get; init; }
+
+    /// <summary>For the closed files that it has written outside --files.</summary>
+    internal required OutsideCapture Outside { get; init; }
+
+    internal required ExtendedAttributes Attributes { get; init; }
 
     /// <summary>The process that has the program's descriptors.</summary>
     internal int Pid { get; set; }
@@ -66,7 +72,10 @@ internal sealed class FrozenGroup : IDisposable
         try
         {
             _files = FileCapture.Read(pid, new SlabView(Head), Before, Reader);
-            DirectoryCapture.Read(_inFolders!, Before, _files, Reader);
+            _hasOutside = Outside.IsActive;
+            _inFolders!.AddRange(_hasOutside ? Outside.Select(_files) : []);
+            DirectoryCapture.Read(_inFolders, Before, _files, Reader);
+            Attributes.Read(_inFolders, Before);
             _manifest = Manifest.NeedsPause ? ReadManifest() : null;
             Reader.EndPause();
         }
@@ -98,7 +107,18 @@ internal sealed class FrozenGroup : IDisposable
             }
         }
 
-        return [.. _files, .. _manifest ?? ReadManifest()];
+        List<CapturedFile> all = [.. _files, .. _manifest ?? ReadManifest()];
+        if (_files.Count > 0 || _inFolders is { Count: > 0 })
+        {
+            all.Add(FileMetadata.Of(_files, _inFolders!, Attributes).ToFile());
+        }
+
+        if (_hasOutside)
+        {
+            all.Add(Outside.Save());
+        }
+
+        return all;
     }
 
     public void Dispose() => Reader.Dispose();

@@ -8,7 +8,8 @@ namespace Ccr.Artemis;
 internal sealed class SingleProcessFreeze(
     JacketConnection member, FrozenGroup frozen, Slab slab, CheckpointServerOptions options)
 {
-    private bool ReadsFolders => options.Settings.Files.Count > 0 || frozen.Manifest.NeedsPause;
+    private bool ReadsFolders { get; } =
+        options.Settings.Files.Count > 0 || frozen.Manifest.NeedsPause || frozen.Outside.IsActive;
 
     /// <summary>Runs from the signal until the program resumes.</summary>
     internal async Task RunAsync(TimeSpan timeout, CancellationToken cancellation)

@@ -20,6 +20,8 @@ internal sealed class HeadEditor(bool isTrial)
     internal void Redirect(FileStamp file, string path, string root = "") => _targets[file] = new Target(
         path, FileState.Behind(root + path) ?? throw new IOException($"'{path}' no longer exists."));
 
+    internal string PathOf(FileStamp file) => _targets[file].Path;
+
     internal byte[] Edit(byte[] original)
     {
         if (ProcessResources.Of(original) is not { } process)

@@ -55,7 +55,6 @@ public sealed record RestartReport(long Number, long Pages, int Files, Task<int>
 internal sealed class ProgramRestart(
     CheckpointServerOptions options, GroupStore store, JacketListener jackets, RestartRequest request)
 {
-    private const int ToldMax = 5;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LastFrameTimeout = TimeSpan.FromSeconds(1);
@@ -78,12 +77,15 @@ internal sealed class ProgramRestart(
             PinnedJacket? library = LibraryRestore.PutBack(options.Folder, number, image, store.Segments, head);
             HeadEditor editor = new(isTrial: false);
             FileManifest? manifest = FileManifest.Of(image, store.Segments);
-            Dictionary<int, string> files = request.RestoresFiles ? RestoreFiles(number, image, head, manifest) : [];
+            Dictionary<int, string> files =
+                request.RestoresFiles ? new RestartFiles(options, store, request.Tell).Run(image, head, manifest) : [];
             if (manifest is not null)
             {
                 ManifestRestore.ProvideFiles(manifest, new(options.Folder, store.Segments), editor, request.Tell);
             }
 
+            options.Folder.UndoLog.Create();
+            new IdentityRestore(options.Folder, image, store.Segments).Run(head, manifest, editor);
             GroupPlans plans = new(options.Folder, store.Segments, editor, library);
             PendingRestore restore = new(options.Folder, image, plans.Write(head, pages.Span, files));
             RestartLaunch launch = new(number, new SlabView(head).Head.MonotonicNs)
@@ -168,92 +170,6 @@ internal sealed class ProgramRestart(
             throw new InvalidDataException(
                 $"Checkpoint {number} cannot be restored: page {damaged[0].Address:x} (segment {damaged[0].Segment}, "
                 + $"byte {damaged[0].Offset}) is damaged, and {damaged.Count - 1} more. Nothing was modified.");
-        }
-    }
-
-    /// <summary>First names and files that were closed, then those that the checkpoint holds.</summary>
-    private Dictionary<int, string> RestoreFiles(
-        long number, CheckpointImage image, byte[] head, FileManifest? manifest)
-    {
-        UndoLog before = options.Folder.UndoLog;
-        long sinceNs = store.Segments.Of(number)!.ProgramTimeNs;
-        if (before.BranchOf(number) is { } branch)
-        {
-            request.Tell(
-                $"An earlier restart went back to before checkpoint {number}. Files that were closed at that "
-                + $"checkpoint are restored to their state at checkpoint {branch.Number}.");
-            sinceNs = branch.AtNs;
-        }
-
-        if (before.HasLostSince(sinceNs))
-        {
-            request.Tell(
-                $"Some files that the program changed after checkpoint {number} could not be restored (full disk, no "
-                + "read permission, or a child without the jacket). Check its files.");
-        }
-
-        if (store.Read(state => state.Checkpoints.Any(
-            c => c.Number > number && c.Status == CheckpointStatus.Committed)))
-        {
-            before.LeaveBehind(number, store.Read(state => state.LastNumber), sinceNs);
-        }
-
-        DisplacedFiles displaced = new(options.Folder.Undone);
-        new FileChangeUndo(before, sinceNs, displaced, request.Tell).PutBack();
-        DirectoryCapture.MoveOthers(options.Settings.Files, options.Folder.GroupRoot, image, displaced);
-        DirectoryStructure.Make(image, displaced);
-        TellMoved(number, displaced.Moved);
-        KeepAppended(image, head, displaced);
-        if (manifest is not null)
-        {
-            ManifestRestore.MakeDirectories(manifest, options.Settings.Files, request.Tell);
-        }
-
-        Dictionary<int, string> files = FileRestore.All(
-            image, store.Segments, options.Folder.Unlinked,
-            [.. new SlabView(head).Captures.ToArray().Select(capture => capture.MtimeNs)]);
-        DirectoryStructure.GiveRights(image);
-        before.ForgetSince(sinceNs);
-        return files;
-    }
-
-    /// <summary>Other programs may append to the same log. An old jacket does not say which files are logs.</summary>
-    private void KeepAppended(CheckpointImage image, byte[] head, DisplacedFiles displaced)
-    {
-        List<ProcessResources> processes = ProcessResources.AllOf(head);
-        HashSet<FileKey> logs = [.. processes.SelectMany(one => one.Descriptors).Where(one => one.IsAppendedTo)
-            .Select(one => one.Stamp.Key)];
-        foreach (FileImage file in image.Files.Values.Where(
-            file => file.IsOrdinary && !file.Version.Flags.HasFlag(CaptureFlags.Unlinked)))
-        {
-            if (logs.Contains(file.Version.Key))
-            {
-                displaced.KeepEnd(file.Version.Path, FileRestore.FirstDifference(file));
-            }
-            else if (processes.Count == 0 || file.Version.Capture == 0)
-            {
-                displaced.KeepEnd(file.Version.Path, file.Version.Size);
-            }
-        }
-
-        if (displaced.Cut is [var (from, to), ..])
-        {
-            request.Tell(
-                $"What was appended to '{from}' after checkpoint {image.Number} was moved to '{to}'."
-                + (displaced.Cut.Count > 1 ? $" The ends of {displaced.Cut.Count - 1} more files are beside it." : ""));
-        }
-    }
-
-    private void TellMoved(long number, List<(string From, string To)> moved)
-    {
-        foreach ((string from, string to) in moved.Take(ToldMax))
-        {
-            request.Tell($"'{from}' was created after checkpoint {number}, and was moved to '{to}'.");
-        }
-
-        if (moved.Count > ToldMax)
-        {
-            request.Tell($"{moved.Count - ToldMax} more files were moved to '{options.Folder.Undone}'.");
         }
     }
 

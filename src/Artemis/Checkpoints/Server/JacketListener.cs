@@ -192,7 +192,7 @@ internal sealed class JacketListener : IAsyncDisposable
                 _store.Forget();
                 if (isNew && _store.Restartable().Length == 0)
                 {
-                    _options.Folder.UndoLog.Clear(); // of an earlier run, whose clock was another one
+                    _options.Folder.ForgetRun(); // an earlier one, whose clock was another one
                 }
             }
             else

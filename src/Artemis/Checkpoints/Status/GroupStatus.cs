@@ -31,7 +31,8 @@ internal sealed record GroupStatus(
         int? server = folder.Server;
         if (server is not null && last is not null && (now - confirmed).Duration() < Stale)
         {
-            return last;
+            // A client may have its response before the server's next report.
+            return last is { IsProtected: true, Role: not "backup" } ? UncoveredWrites.Update(last, folder) : last;
         }
 
         StatusProblem problem = (server, folder.AnyMember) switch

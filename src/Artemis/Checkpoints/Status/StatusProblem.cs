@@ -20,6 +20,8 @@ internal sealed record StatusProblem(string Kind, string Text)
     internal const string TrialPostponed = "trial-postponed";
     internal const string OldJacket = "old-jacket";
     internal const string MissingDirectory = "missing-directory";
+    internal const string UncoveredFiles = "uncovered-files";
+    internal const string UncoveredSocket = "uncovered-socket";
 
     /// <summary>A backup reports this until it gets a checkpoint of the program that runs now.</summary>
     internal static readonly StatusProblem EarlierRun =

@@ -44,7 +44,9 @@ internal sealed partial class BackupBranch
     /// <summary>What speaks against a switchover. An old jacket does not, because an upgrade needs one.</summary>
     internal StatusProblem[] Obstacles() =>
         [.. WithBackup(new GroupStatus("", [.. Problems()], [])).Problems
-            .Where(one => one.Kind != StatusProblem.OldJacket)];
+            .Where(one => one.Kind != StatusProblem.OldJacket),
+            .. new UncoveredWrites(_options.Folder, _options.Settings).Problems
+                .Where(one => one.Kind == StatusProblem.UncoveredFiles)];
 
     /// <summary>
     /// The program has ended at a checkpoint that the backup has committed. The backup still claims at the witness, so

@@ -44,7 +44,7 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
         folder.Claim().Dispose();
         await DoorSupervisor.RemoveLeftoversAsync(options, cancellation).ConfigureAwait(false);
         folder.RemoveJournal(); // first, so that a crash never leaves checkpoints without their pairing
-        folder.Remove();
+        folder.RemoveOutdated();
         options.Events.OutdatedCheckpointsRemoved(pairing.Partner);
     }
 

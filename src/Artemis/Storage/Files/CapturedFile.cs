@@ -9,6 +9,9 @@ internal sealed class CapturedFile
     /// <summary>What it is; which of its blocks changed is known when they are stored.</summary>
     internal required FileVersion Version { get; init; }
 
+    /// <summary>Its state, if the program has it open.</summary>
+    internal FileState? Opened { get; init; }
+
     /// <summary>What may have changed of it; empty: nothing has.</summary>
     internal List<FileChunk> Chunks { get; } = [];
 

@@ -37,19 +37,19 @@ internal static class DirectoryCapture
 
     /// <summary>What was made since a checkpoint is moved aside. Reserved directories stay as they are.</summary>
     internal static void MoveOthers(
-        IReadOnlyList<string> folders, string own, CheckpointImage image, DisplacedFiles displaced)
+        IReadOnlyList<string> folders, string own, CheckpointImage image, DisplacedFiles displaced,
+        FileMetadata? metadata = null)
     {
         List<string> reserved = [];
         List<(string Path, FileState State)> inside = Inside(folders, own, reserved);
         ReservedDirectories.DropFrom(image, folders, reserved);
-        HashSet<string> paths = [.. image.Files.Values.Select(file => file.Version.Path)];
-        foreach ((string path, FileState state) in inside.Where(one => one.State.IsPlain))
+        if (metadata is not null)
         {
-            if (!paths.Contains(path) && !image.Files.ContainsKey(state.Key))
-            {
-                displaced.Take(path, state);
-            }
+            IEnumerable<string> embedded = ReservedDirectories.Embedded(image.Files.Values.Select(one => one.Version));
+            inside.AddRange(Inside([.. embedded.Intersect(reserved)], "", reserved));
         }
+
+        new StaleNames(folders, image, metadata).Move(inside, reserved, displaced);
     }
 
     /// <summary>Some directories, and all that is in them.</summary>

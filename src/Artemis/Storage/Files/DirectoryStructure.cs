@@ -86,7 +86,7 @@ internal static class DirectoryStructure
         }
         else
         {
-            File.CreateSymbolicLink(path, target);
+            NamedFiles.MakeSymbolicLink(path, target);
         }
     }
 

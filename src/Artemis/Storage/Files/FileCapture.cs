@@ -82,6 +82,7 @@ internal static class FileCapture
     private static CapturedFile Captured(
         CaptureBody capture, string path, int index, FileState state, long capturedAtNs) => new()
         {
+            Opened = state,
             Version = new FileVersion
             {
                 Key = new FileKey(capture.Device, capture.Inode),

@@ -12,9 +12,27 @@ internal sealed class UndoLog(string folder)
     private const string LostFile = "lost";
     private const string LeftFile = "left";
 
+    /// <summary>The path of the <see cref="IdentityTable"/>, which ends with the run as the records do.</summary>
+    internal string Identities => Path.Combine(folder, IdentityTable.FileName);
+
+    /// <summary>Whether the jacket has written records from the program's start, as it does with a backup.</summary>
+    internal bool IsComplete => File.Exists(Path.Combine(folder, "complete"));
+
+    /// <summary>Makes the jacket write records from a restart on, also on a machine that has none yet.</summary>
+    internal void Create()
+    {
+        string lost = Path.Combine(folder, LostFile);
+        if (!File.Exists(lost))
+        {
+            NamedFiles.MakeFolders(folder);
+            File.WriteAllBytes(lost, []);
+            File.SetLastWriteTimeUtc(lost, DateTime.UnixEpoch);
+        }
+    }
+
     /// <summary>All that was kept after a time, the latest first.</summary>
     internal IReadOnlyList<UndoRecord> Since(long atNs) =>
-        [.. Entries().Select(UndoRecord.Read).OfType<UndoRecord>().Where(note => note.AtNs > atNs)
+        [.. Entries().Where(path => TimeOf(path) > atNs).Select(UndoRecord.Read).OfType<UndoRecord>()
             .OrderByDescending(note => note.AtNs)];
 
     /// <summary>Where what was kept after a time is, by which file it is.</summary>
@@ -115,7 +133,7 @@ internal sealed class UndoLog(string folder)
     }
 
     private IEnumerable<string> Entries() =>
-        Directory.Exists(folder) ? Directory.EnumerateFileSystemEntries(folder) : [];
+        Directory.Exists(folder) ? NamedFiles.Inside(folder).Select(name => Path.Combine(folder, name)) : [];
 
     /// <summary>The note goes first: something kept without one harms nobody.</summary>
     private void Remove(Func<long, bool> isMeant)

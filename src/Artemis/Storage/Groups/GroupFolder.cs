@@ -150,7 +150,7 @@ public sealed partial class GroupFolder
             store.Append(
                 new CheckpointsDropped(store.Read(state => state.Checkpoints.Select(c => c.Number).ToArray())));
             store.Compact();
-            UndoLog.Clear();
+            ForgetRun();
             Array.ForEach(PartFolders, partFolder => partFolder.Remove());
             NoteEnded(false);
         }

@@ -35,6 +35,11 @@ public sealed record GroupSettings
     /// </summary>
     public IReadOnlyList<string> Files { get; init; } = [];
 
+    /// <summary>The full paths of files, directories and sockets whose writes need no protection, or null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<string>? Ignored { get; init; }
+
     /// <summary>The node that stores the group's backup, or null.</summary>
     public string? Backup { get; init; }
 

@@ -22,9 +22,8 @@ internal readonly record struct FileId(ulong Inode, long BornNs);
 internal readonly record struct FileState(
     FileId Id, ulong Device, int Kind, int Rights, uint Links, long Size, long ChangedNs, long WrittenNs)
 {
-    private const int KindBits = 0xF000;
-    private const int Folder = 0x4000;
-    private const int Plain = 0x8000;
+    internal const int KindBits = 0xF000;
+    internal const int Fifo = 0x1000, Folder = 0x4000, Plain = 0x8000, Link = 0xA000, Socket = 0xC000;
 
     /// <summary>Which file it is, on this machine.</summary>
     internal FileKey Key => new(Device, Id.Inode);

@@ -10,6 +10,7 @@ namespace Ccr.Artemis;
 internal static class NamedFiles
 {
     private const int BufferBytes = 1 << 16;
+    private const int PathBytes = 4096;
     private const int CopyBytes = 1 << 20;
     private const int EntryHead = 19; // of struct dirent64: before the name
     private const uint AllRights = 0x1FF;
@@ -22,10 +23,32 @@ internal static class NamedFiles
     /// <summary>What a symbolic link leads to; null: it is none.</summary>
     internal static string? LinkTarget(string path)
     {
-        byte[] target = new byte[BufferBytes];
+        byte[] target = new byte[PathBytes];
         nint length = Libc.readlink(path, target, target.Length);
         return length < 0 ? null : FileNames.Read(target.AsSpan(0, (int)length));
     }
+
+    /// <summary>Resolves the symbolic links in a full path, as far as it exists.</summary>
+    internal static string RealPath(string path)
+    {
+        byte[] real = new byte[PathBytes];
+        path = Path.TrimEndingDirectorySeparator(path);
+        return path is not ['/', _, ..] ? path
+            : Libc.realpath(path, real) != 0 ? FileNames.Read(real.AsSpan(0, Array.IndexOf(real, (byte)0)))
+            : Path.Combine(RealPath(SystemPaths.ParentOf(path)), Path.GetFileName(path));
+    }
+
+    /// <summary>The nearest directory above a path that exists.</summary>
+    internal static string ExistingAbove(string path) =>
+        SystemPaths.ParentOf(path) is var above && (above == "/" || FileState.Behind(above) is { IsFolder: true })
+            ? above
+            : ExistingAbove(above);
+
+    internal static bool Permits(string path, int access) =>
+        Libc.faccessat(Libc.AtFdCwd, path, access, Libc.AtEffectiveUser) == 0;
+
+    internal static void MakeSymbolicLink(string path, string target) =>
+        Succeeds(Libc.symlink(target, path), $"The link '{path}' could not be created");
 
     /// <summary>Makes a directory in one that is there.</summary>
     internal static void MakeFolder(string path) =>

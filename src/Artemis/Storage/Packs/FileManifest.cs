@@ -47,23 +47,8 @@ internal sealed class FileManifest
     /// <exception cref="InvalidDataException">It is damaged, or of a later version.</exception>
     internal static FileManifest? Of(CheckpointImage image, SegmentStore segments)
     {
-        if (image.Files.GetValueOrDefault(ContentKey) is not { IsManifest: true } file)
-        {
-            return null;
-        }
-
-        byte[] bytes = new byte[file.Version.Size];
-        foreach (PageEntry block in file.Blocks.InOrder().Span)
-        {
-            Span<byte> page = bytes.AsSpan((int)block.Address, Page);
-            if (!block.Place.IsZero && (!segments.TryRead(block.Place, page) || PageHash.Of(page) != block.Hash))
-            {
-                throw new InvalidDataException($"The list of files of checkpoint {image.Number} is damaged.");
-            }
-        }
-
-        using BinaryReader reader = new(new MemoryStream(bytes));
-        return reader.ReadInt32() == Version ? Read(reader) : throw new InvalidDataException(
+        using BinaryReader? reader = AttachedFile.Open(image.Files.GetValueOrDefault(ContentKey), segments);
+        return reader is null ? null : reader.ReadInt32() == Version ? Read(reader) : throw new InvalidDataException(
             $"Checkpoint {image.Number} lists its files in a newer format. Use the Ccr that took it.");
     }
 

@@ -16,6 +16,9 @@ internal sealed record FileVersion
 
     internal required string Path { get; init; }
 
+    /// <summary>The path without the target that follows it for a symbolic link.</summary>
+    internal string Name => Path.IndexOf('\0', StringComparison.Ordinal) is >= 0 and int end ? Path[..end] : Path;
+
     internal required long Size { get; init; }
 
     /// <summary>The kernel's time of change (ctime), which no program can set.</summary>

@@ -4,8 +4,8 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include "common.h"
+#include "outside.h"
 #include "presence.h"
 #include "spare.h"
 
@@ -120,24 +120,13 @@ static bool tcp_leaves(int fd)
     return !COMMON->listens_on[peer.four.sin_port] || !is_local(&own, &peer);
 }
 
-/* Name resolution, logging and D-Bus take part in no transaction. */
-static bool is_system_service(const struct sockaddr *address, socklen_t length)
-{
-    static const char places[][16] = {"/run/systemd/", "/run/dbus/", "/run/nscd/", "/run/nslcd/", "/var/lib/sss/",
-                                      "/run/avahi-", "/dev/log"};
-    char name[sizeof(struct sockaddr_un) + 1] = "";
-    copy_octets(name, address, length < sizeof name ? length : sizeof name - 1);
-    for (unsigned i = 0; i < sizeof places / sizeof *places; i++)
-        if (text_find(name + sizeof(sa_family_t), places[i]))
-            return true;
-    return false;
-}
-
 /* A listener in another PID namespace has the ID 0. A datagram socket has no user. */
 static bool unix_leaves(int fd, const struct sockaddr *address, socklen_t length)
 {
     struct ucred peer = {0};
     RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer});
+    if (peer.uid == (uid_t)-1)
+        outside_sending(address, length);
     return !peer.pid && peer.uid != (uid_t)-1 && !is_system_service(address, length);
 }
 
@@ -150,6 +139,7 @@ bool ccr_guard_allows(int fd, const struct sockaddr *address, socklen_t length)
     if (may_reach_database && COMMON->has_ccr && (COMMON->has_own_network || has_backup()))
         return deny_without_door();
     has_outside_socket = true;
+    outside_connected(address, length);
     if (may_reach_database)
         COMMON->has_left_group = 1;
     return invalidate_if_exposed();

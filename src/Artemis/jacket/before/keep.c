@@ -14,12 +14,20 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include "common.h"
 #include "folders.h"
+#include "identity.h"
 #include "keeper.h"
 #include "known.h"
 #include "note.h"
+#include "outside.h"
 #include "syscalls.h"
 #include "text.h"
+
+bool keep_is_recording(void)
+{
+    return KEEPER->is_on || KEEPER->notes_names;
+}
 
 /* What stands under a name goes on existing; where another file system is in the way, a copy does, if one is needed. */
 static bool keep_file(const struct found *there)
@@ -35,7 +43,7 @@ static void keep_standing(int folder, const struct found *there)
     begin_note();
     if (!there)
         note("-nothing-", 0, 0);
-    else if (keep_file(there))
+    else if (!KEEPER->is_on || keep_file(there))
         note("-name-", there, there->mode & PERMISSIONS);
     else
         lose();
@@ -44,10 +52,12 @@ static void keep_standing(int folder, const struct found *there)
 void keep_name(struct change *change, int folder, const char *path, enum name_change what)
 {
     struct found there, above;
-    if (!KEEPER->is_on)
+    if (!keep_is_recording())
         return;
     long error = find(folder, path, AT_SYMLINK_NOFOLLOW, &there);
     bool is_there = error == 0 && what != NAME_MADE;
+    if (is_there && change->makes_file && S_ISLNK(there.mode))
+        KEEPER->follows_link = (uint32_t)RAW(SYS_gettid);
     if ((error < 0 && error != -ENOENT) || what == (is_there ? NAME_GIVEN : NAME_TAKEN))
         return; /* the call will fail */
     if (is_there && S_ISDIR(there.mode))
@@ -77,7 +87,7 @@ static void keep_octets(int folder, const char *path, const struct found *file, 
         return;
     if (file->links && find_path(folder, path) && !kernel_makes_it(KEEPER->path)) {
         begin_note();
-        if (goes_on || !file->size)
+        if (goes_on || !file->size || !KEEPER->is_on)
             note("-length-", file, file->size);
         else if (copy_apart())
             note("-content-", file, file->size);
@@ -96,7 +106,9 @@ bool keep_opened(struct change *change, int folder, const char *path, int flags)
         keep_name(change, folder, path, NAME_GIVEN);
     if (error < 0 || (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL))
         return true;
-    if (S_ISREG(file.mode) && KEEPER->is_on) {
+    if (S_ISFIFO(file.mode) && (flags & O_ACCMODE) == O_WRONLY)
+        outside_pipe_opened(folder, path);
+    if (S_ISREG(file.mode) && keep_is_recording()) {
         bool goes_on = (flags & (O_ACCMODE | O_APPEND | O_TRUNC)) == (O_WRONLY | O_APPEND);
         keeper_lock();
         keep_octets(folder, path, &file, goes_on);
@@ -109,7 +121,7 @@ void keep_cut(int descriptor)
 {
     char path[48];
     struct found file;
-    if (!KEEPER->is_on || find(descriptor, "", AT_EMPTY_PATH, &file) < 0 || !S_ISREG(file.mode))
+    if (!keep_is_recording() || find(descriptor, "", AT_EMPTY_PATH, &file) < 0 || !S_ISREG(file.mode))
         return;
     numbered_path(path, sizeof path, "/proc/thread-self/fd/", (uint64_t)descriptor, "");
     keeper_lock();
@@ -117,12 +129,27 @@ void keep_cut(int descriptor)
     keeper_unlock();
 }
 
+/* An open with O_CREAT has followed a dangling symbolic link, so the new name is known only now. */
+static void keep_link_target(int descriptor)
+{
+    char path[48];
+    if (KEEPER->follows_link != RAW(SYS_gettid))
+        return;
+    KEEPER->follows_link = 0;
+    numbered_path(path, sizeof path, "/proc/thread-self/fd/", (uint64_t)descriptor, "");
+    begin_note();
+    if (find_path(AT_FDCWD, path))
+        note("-nothing-", 0, 0);
+}
+
 void keep_made(int folder, const char *path)
 {
     struct found file;
-    if (!KEEPER->is_on || find(folder, path, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW, &file) < 0)
+    if (!keep_is_recording() || find(folder, path, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW, &file) < 0)
         return;
     keeper_lock();
+    if (KEEPER->follows_link && !*path)
+        keep_link_target(folder);
     known_add(file.inode, file.device, KNOWN_WHOLE);
     keeper_unlock();
 }
@@ -161,19 +188,33 @@ void keep_held(uint64_t inode, uint64_t device)
     keeper_unlock();
 }
 
+static void note_names_for_backup(void)
+{
+    char path[GROUP_PATH_BYTES];
+    in_group_folder(path, "has-backup");
+    if (RAW(SYS_access, path, 0) < 0 || !make_folder())
+        return;
+    KEEPER->notes_names = 1;
+    in_group_folder(path, "before/complete");
+    RAW(SYS_mknodat, AT_FDCWD, path, S_IFREG | 0600, 0);
+}
+
 void keep_if_begun(void)
 {
+    identity_map();
     if (KEEPER->round)
         return;
     in_folder(KEEPER->note);
     known_forget_all();
     KEEPER->is_on = RAW(SYS_access, KEEPER->note, 0) == 0;
+    if (!KEEPER->is_on)
+        note_names_for_backup();
 }
 
 void keep_unseen(void)
 {
     struct change change = change_begin();
-    if (change.is_held && KEEPER->is_on) {
+    if (change.is_held && keep_is_recording()) {
         keeper_lock();
         lose();
         keeper_unlock();

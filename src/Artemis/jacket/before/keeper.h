@@ -7,11 +7,17 @@
 #include "arena.h"
 
 #define PATH_BYTES 4096
+#define CREATED_WORDS 512
+#define LINKS_MOST 256
 
 struct keeper {
     volatile uint32_t lock;       /* the thread that has it, or 0 */
     uint32_t is_on;               /* there is a checkpoint to go back to */
+    uint32_t notes_names;         /* even without one, a backup needs to know which files change */
+    uint32_t connections;         /* these two: outside.c */
+    uint64_t created[CREATED_WORDS];
     uint32_t round;               /* of what is known; 0 is none's */
+    uint32_t follows_link;        /* the thread that is creating a file through a symbolic link */
     uint32_t has_copied;          /* the copier's answer */
     volatile uint32_t is_copying;
     uint64_t noted_ns;            /* CLOCK_MONOTONIC of the note that is being written */
@@ -20,6 +26,8 @@ struct keeper {
     char path[PATH_BYTES];        /* the whole name, in the kernel's words */
     char note[PATH_BYTES];
     char kept[PATH_BYTES];
+    uint32_t link_count;          /* these two: links.c */
+    char links[LINKS_MOST][512];
     uint8_t stack[16384] __attribute__((aligned(64))); /* the copier's */
 };
 

@@ -3,12 +3,11 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include "keep.h"
-#include "keeper.h"
 
 void keep_renamed(struct change *change, struct name from, struct name to, bool exchanges)
 {
     struct found moved, there;
-    if (!KEEPER->is_on || find(from.folder, from.path, AT_SYMLINK_NOFOLLOW, &moved) < 0)
+    if (!keep_is_recording() || find(from.folder, from.path, AT_SYMLINK_NOFOLLOW, &moved) < 0)
         return;
     bool is_there = find(to.folder, to.path, AT_SYMLINK_NOFOLLOW, &there) == 0;
     bool goes = S_ISDIR(moved.mode), comes = exchanges && is_there && S_ISDIR(there.mode);

@@ -2,6 +2,7 @@
 #include "accepting.h"
 #include "real.h"
 #include "common.h"
+#include "outside.h"
 #include "passing.h"
 #include "syscalls.h"
 
@@ -14,6 +15,8 @@ int accepted(int fd, int listener, struct sockaddr *address, socklen_t *octets, 
         return fd; /* only a UNIX socket has a user at its other end */
     if (RAW(SYS_fstat, listener, &file) == 0)
         COMMON->accepts_by_hook[file.st_ino % SOCKETS_KNOWN] = 1;
+    if (!peer.pid)
+        outside_accepted(fd);
     long inner = peer.pid == 1 ? passed_descriptor(fd) : -1;
     if (inner < 0)
         return fd;

@@ -9,6 +9,7 @@
 #include "accepting.h"
 #include "ccr_guard.h"
 #include "notes.h"
+#include "outside.h"
 #include "socket_notes.h"
 
 #include <netinet/in.h>
@@ -133,6 +134,8 @@ HOOK int recvmmsg(int descriptor, struct mmsghdr *messages, unsigned count, int 
 
 HOOK int sendmmsg(int descriptor, struct mmsghdr *messages, unsigned count, int flags)
 {
+    for (unsigned i = 0; messages && i < count; i++)
+        outside_sending(messages[i].msg_hdr.msg_name, messages[i].msg_hdr.msg_namelen);
     TRANSFER(int, SO_SNDTIMEO, sendmmsg(descriptor, messages, count, flags));
 }
 
@@ -309,6 +312,8 @@ HOOK ssize_t sendto(int descriptor, const void *buffer, size_t octets, int flags
     do
         result = real()->sendto(descriptor, buffer, octets, flags, address, address_octets);
     while (transfer_again(&transfer, result));
+    if (address && result >= 0)
+        outside_sending(address, address_octets);
     if (!(flags & MSG_DONTWAIT) && cut_short(&transfer, result, octets) && writes_whole(descriptor))
         TRANSFER_REST(octets, result, sendto(descriptor, (const char *)buffer + result, octets - (size_t)result, flags,
                                              address, address_octets));
@@ -327,6 +332,8 @@ HOOK ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags)
     do
         result = real()->sendmsg(descriptor, message, flags);
     while (transfer_again(&transfer, result));
+    if (result >= 0 && message->msg_name)
+        outside_sending(message->msg_name, message->msg_namelen);
     if (result > 0 && jacket_generation() != transfer.watch.generation && !(flags & MSG_DONTWAIT)
         && cut_short(&transfer, result, octets_of(message->msg_iov, (int)message->msg_iovlen))
         && writes_whole(descriptor))

@@ -2,6 +2,8 @@
 #define _GNU_SOURCE
 #include "real.h"
 #include "keep.h"
+#include "links.h"
+#include "outside.h"
 #include "renames.h"
 #include "names.h"
 
@@ -63,12 +65,13 @@ HOOK int renameat2(int from_folder, const char *from, int to_folder, const char 
 
 HOOK int link(const char *from, const char *to)
 {
-    CHANGING(keep_name(&change, AT_FDCWD, to, NAME_GIVEN), link(from, to));
+    CHANGING(keep_name(&change, AT_FDCWD, to, NAME_GIVEN); links_note(AT_FDCWD, to), link(from, to));
 }
 
 HOOK int linkat(int from_folder, const char *from, int to_folder, const char *to, int flags)
 {
-    CHANGING(keep_name(&change, to_folder, to, NAME_GIVEN), linkat(from_folder, from, to_folder, to, flags));
+    CHANGING(keep_name(&change, to_folder, to, NAME_GIVEN); links_note(to_folder, to),
+             linkat(from_folder, from, to_folder, to, flags));
 }
 
 HOOK int symlink(const char *target, const char *path)
@@ -83,12 +86,12 @@ HOOK int symlinkat(const char *target, int folder, const char *path)
 
 HOOK int mkfifo(const char *path, mode_t mode)
 {
-    CHANGING(keep_name(&change, AT_FDCWD, path, NAME_GIVEN), mkfifo(path, mode));
+    CHANGING(keep_name(&change, AT_FDCWD, path, NAME_GIVEN); outside_created(path), mkfifo(path, mode));
 }
 
 HOOK int mkfifoat(int folder, const char *path, mode_t mode)
 {
-    CHANGING(keep_name(&change, folder, path, NAME_GIVEN), mkfifoat(folder, path, mode));
+    CHANGING(keep_name(&change, folder, path, NAME_GIVEN); outside_created(path), mkfifoat(folder, path, mode));
 }
 
 /* What is made in a new folder goes with it. */
@@ -133,8 +136,10 @@ HOOK int bind(int descriptor, const struct sockaddr *address, socklen_t octets)
     if (!*path) /* another kind, or a name outside the file system */
         return real()->bind(descriptor, address, octets);
     struct change change = change_begin();
-    if (change.is_held)
+    if (change.is_held) {
         keep_name(&change, AT_FDCWD, path, NAME_GIVEN);
+        outside_created(path);
+    }
     int result = real()->bind(descriptor, address, octets);
     if (result < 0 && change.noted)
         change_failed(&change);

@@ -8,6 +8,7 @@
 #include "presence.h"
 #include "wire.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <mqueue.h>
@@ -57,7 +58,8 @@ int __openat_2(int folder, const char *path, int flags);
     X(shmget) X(shmat) X(semget) X(msgget) X(msgrcv) X(msgsnd) X(semctl) X(semtimedop) \
     X(open) X(openat) X(__open_2) X(__openat_2) X(fopen) X(freopen) X(mkostemps) X(mkdtemp) X(truncate) X(ftruncate) \
     X(unlink) X(unlinkat) X(remove) X(rmdir) X(rename) X(renameat) X(renameat2) X(link) X(linkat) X(symlink) \
-    X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(bind)
+    X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(bind) \
+    X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(readdir64) X(readdir64_r) X(scandirat64)
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations" /* sigset is old, and is still called */

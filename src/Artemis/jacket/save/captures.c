@@ -11,6 +11,7 @@
 #include "holdings.h"
 #include "keep.h"
 #include "layout.h"
+#include "links.h"
 #include "names.h"
 #include "syscalls.h"
 #include "text.h"
@@ -99,7 +100,9 @@ static uint32_t name_of(const struct shown *shown, struct capture *capture)
     leads = leads || leads_to(path, shown->device, shown->inode) ||
             (has_name && find_other_name(path, shown->inode, ~0ull) &&
              leads_to(path, shown->device, shown->inode));
-    if (!leads && shown->descriptor && has_name) {
+    bool is_elsewhere = !leads && shown->descriptor && has_name && links_has_own((int)shown->descriptor->fd);
+    leads = leads || (is_elsewhere && links_find(path, shown->device, shown->inode));
+    if (!leads && is_elsewhere) {
         blame(shown->descriptor->fd);
         fail_with(FAILURE_UNSUPPORTED, "The program has a file open that was called ", path,
                   " and has another name now, in another directory, which cannot be found: close it, or give it that "

@@ -18,6 +18,7 @@
 #include "mapped.h"
 #include "maps.h"
 #include "numbers.h"
+#include "outside.h"
 #include "presence.h"
 #include "process.h"
 #include "shared_marks.h"
@@ -57,6 +58,7 @@ static bool take(void)
         keep_from_here();
     captures_tell();
     ccr_guard_saved();
+    outside_saved();
     ARENA->must_be_full = 1; /* from here on the marks of changed pages are used up */
     if (!tracking_scan(full))
         return false;

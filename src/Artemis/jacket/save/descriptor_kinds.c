@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "descriptor_kinds.h"
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -85,6 +86,30 @@ static uint64_t read_time(const char *info, const char *name)
     return seconds * 1000000000ull + read_number(&at, 10);
 }
 
+/*
+ * The kernel arms an expired periodic timer again only when it is read or queried. Until then it shows no time left,
+ * like a disarmed one. The poll waits for an expiry whose interrupt is still due.
+ */
+static void timer_save(struct descriptor *descriptor, const char *info)
+{
+    char path[48];
+    uint64_t interval = read_time(info, "it_interval:");
+    bool has_expired = interval && !read_time(info, "it_value:") &&
+                       RAW(SYS_poll, (&(struct pollfd){(int)descriptor->fd, POLLIN, 0}), 1, 1) == 1;
+    if (has_expired) {
+        RAW(SYS_timerfd_gettime, descriptor->fd, (uint64_t[4]){0});
+        numbered_path(path, sizeof path, "/proc/self/fdinfo/", (uint64_t)descriptor->fd, "");
+        read_whole(path);
+        info = (const char *)table(SCRATCH_TEXT)->data;
+    }
+    uint64_t left = read_time(info, "it_value:");
+    descriptor->values[0] = read_field(info, "clockid:", 10, 0);
+    descriptor->values[1] = read_field(info, "ticks:", 10, 0);
+    descriptor->values[2] = has_expired && !left ? interval : left;
+    descriptor->values[3] = interval;
+    descriptor->settime_flags = (uint32_t)read_field(info, "settime flags:", 8, 0);
+}
+
 /* Kernels before 6.5 do not tell, but a semaphore gives one at a time. While all stand it is asked, and refilled. */
 static bool gives_one(int64_t fd, uint64_t count)
 {
@@ -124,11 +149,7 @@ static bool classify_anonymous(struct descriptor *descriptor, const char *link, 
     }
     if (text_equal(link, "anon_inode:[timerfd]")) {
         descriptor->type = DESCRIPTOR_TIMERFD;
-        descriptor->values[0] = read_field(info, "clockid:", 10, 0);
-        descriptor->values[1] = read_field(info, "ticks:", 10, 0);
-        descriptor->values[2] = read_time(info, "it_value:");
-        descriptor->values[3] = read_time(info, "it_interval:");
-        descriptor->settime_flags = (uint32_t)read_field(info, "settime flags:", 8, 0);
+        timer_save(descriptor, info);
         return true;
     }
     if (text_equal(link, "anon_inode:[io_uring]"))

@@ -11,6 +11,7 @@
 #include "go_program.h"
 #include "hints.h"
 #include "notes.h"
+#include "outside.h"
 #include "posix_timers.h"
 #include "signals.h"
 #include "spare.h"
@@ -165,6 +166,7 @@ static void settings_restore(const struct process_state *state)
     register_barriers(state->barriers);
     hints_repeat();
     ccr_guard_restored();
+    outside_restored();
     if (state->locked_memory)
         RAW(SYS_mlockall, state->locked_memory);
 }

@@ -45,6 +45,9 @@ internal sealed class Jacketed : IAsyncDisposable
     /// <summary>The command that the launcher is run through from now on.</summary>
     internal string[] Wrapper { get; set; } = [];
 
+    /// <summary>For the servers that start from now on.</summary>
+    internal GroupSettings Settings { get; set; } = new();
+
     /// <summary>Starts a command of the shell's language; it must end in one program.</summary>
     internal static async Task<Jacketed> StartAsync(string work, string command, string? jacket = null)
     {
@@ -135,7 +138,7 @@ internal sealed class Jacketed : IAsyncDisposable
     internal async Task ServeAnewAsync()
     {
         await _host!.DisposeAsync();
-        await HostAsync(new GroupSettings());
+        await HostAsync(Settings);
     }
 
     /// <summary>The exit code.</summary>

@@ -24,6 +24,12 @@ internal sealed class Scripted : IAsyncDisposable
 
     internal Jacketed Program => _program!;
 
+    /// <summary>The name of a directory for --files.</summary>
+    internal string? Files { get; init; }
+
+    /// <summary>Whether its files are captured as for a backup, although there is none.</summary>
+    internal bool HasBackup { get; init; }
+
     internal string PathOf(string name) => Path.Combine(_work.Folder, name);
 
     /// <summary>Starts it, and takes a checkpoint.</summary>
@@ -36,7 +42,21 @@ internal sealed class Scripted : IAsyncDisposable
     {
         string fork = hasParent ? "if os.fork(): os.wait(); os._exit(1)\n" : "";
         _work.Write("script.py", "import ctypes, fcntl, mmap, os, socket, time\n" + fork + statements + Loop);
-        _program = await Jacketed.StartAsync(_work.Folder, $"-- {python} script.py > {Jacketed.Output} 2>&1", jacket);
+        _program = await Jacketed.ServeAsync(_work.Folder, jacket);
+        if (Files is not null)
+        {
+            Program.Settings = new GroupSettings { Files = [PathOf(Files)] };
+            await Program.ServeAnewAsync();
+        }
+
+        if (HasBackup)
+        {
+            new GroupSettings { Backup = "osaka" }.Write(Program.Folder.Root);
+            new OutsideList().Save(Program.Folder);
+        }
+
+        Program.Launch($"-- {python} script.py > {Jacketed.Output} 2>&1");
+        await Program.ArrivedAsync();
         await AskAsync("1");
         await Program.TakeAsync();
     }

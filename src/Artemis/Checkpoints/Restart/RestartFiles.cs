@@ -1,0 +1,136 @@
+namespace Ccr.Artemis;
+
+/// <summary>The step of a <see cref="ProgramRestart"/> that restores the files which the program has changed.</summary>
+internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore store, Action<string> tell)
+{
+    private const int ToldMax = 5;
+
+    /// <summary>First names and files that were closed, then those that the checkpoint holds.</summary>
+    internal Dictionary<int, string> Run(CheckpointImage whole, byte[] head, FileManifest? manifest)
+    {
+        long sinceNs = UndoFromNs(whole.Number);
+        DisplacedFiles displaced = new(options.Folder.Undone);
+        new FileChangeUndo(options.Folder.UndoLog, sinceNs, displaced, tell).PutBack();
+
+        List<ProcessResources> processes = ProcessResources.AllOf(head);
+        OutsideRestore outside = new(options.Folder, OutsideList.Of(whole, store.Segments));
+        HashSet<string> skipped =
+            outside.Prepare([.. new NamedResources(processes).Files.Values.Select(one => one.Path)], displaced, tell);
+        CheckpointImage image = Without(whole, skipped);
+        FileMetadata? metadata = FileMetadata.Of(whole, store.Segments);
+        DirectoryCapture.MoveOthers(options.Settings.Files, options.Folder.GroupRoot, image, displaced, metadata);
+        DirectoryStructure.Make(image, displaced);
+        TellMoved(whole.Number, displaced.Moved);
+        KeepAppended(image, processes, outside, displaced);
+        TellCut(whole.Number, displaced.Cut);
+        if (manifest is not null)
+        {
+            ManifestRestore.MakeDirectories(manifest, options.Settings.Files, tell);
+        }
+
+        Dictionary<int, string> files = FileRestore.All(
+            image, store.Segments, options.Folder.Unlinked,
+            [.. new SlabView(head).Captures.ToArray().Select(capture => capture.MtimeNs)]);
+        if (metadata is not null)
+        {
+            // A directory that the image no longer has is reserved here.
+            HashSet<string> restored = [.. FileMetadata.NamesOf(image).Select(one => one.Path)];
+            metadata.Names.RemoveAll(one => skipped.Contains(one.Path)
+                || !(outside.Has(one.Path) || restored.Contains(SystemPaths.ParentOf(one.Path))));
+            MetadataRestore.MakeNames(image, metadata, displaced);
+            MetadataRestore.SetAttributes(image, metadata, tell);
+        }
+
+        DirectoryStructure.GiveRights(image);
+        options.Folder.UndoLog.ForgetSince(sinceNs);
+        outside.Finish();
+        return files;
+    }
+
+    /// <summary>A copy of the list of files. The next checkpoint builds on the whole image.</summary>
+    private static CheckpointImage Without(CheckpointImage whole, HashSet<string> paths)
+    {
+        CheckpointImage image = new();
+        foreach ((FileKey key, FileImage file) in whole.Files)
+        {
+            if (file.Version.Capture > 0 || !paths.Contains(file.Version.Name))
+            {
+                image.Files[key] = file;
+            }
+        }
+
+        return image;
+    }
+
+    /// <summary>The time from which the undo log is applied. It reports what the log cannot restore.</summary>
+    private long UndoFromNs(long number)
+    {
+        UndoLog before = options.Folder.UndoLog;
+        long sinceNs = store.Segments.Of(number)!.ProgramTimeNs;
+        if (before.BranchOf(number) is { } branch)
+        {
+            tell(
+                $"An earlier restart went back to before checkpoint {number}. Files that were closed at that "
+                + $"checkpoint are restored to their state at checkpoint {branch.Number}.");
+            sinceNs = branch.AtNs;
+        }
+
+        if (before.HasLostSince(sinceNs))
+        {
+            tell(
+                $"Some files that the program changed after checkpoint {number} could not be restored (full disk, no "
+                + "read permission, or a child without the jacket). Check its files.");
+        }
+
+        if (store.Read(state => state.Checkpoints.Any(
+            c => c.Number > number && c.Status == CheckpointStatus.Committed)))
+        {
+            before.LeaveBehind(number, store.Read(state => state.LastNumber), sinceNs);
+        }
+
+        return sinceNs;
+    }
+
+    /// <summary>Other programs may append to the same log. An old jacket does not say which files are logs.</summary>
+    private static void KeepAppended(
+        CheckpointImage image, List<ProcessResources> processes, OutsideRestore outside, DisplacedFiles displaced)
+    {
+        HashSet<FileKey> logs = [.. processes.SelectMany(one => one.Descriptors).Where(one => one.IsAppendedTo)
+            .Select(one => one.Stamp.Key)];
+        foreach (FileImage file in image.Files.Values.Where(
+            file => file.IsOrdinary && !file.Version.Flags.HasFlag(CaptureFlags.Unlinked)))
+        {
+            if (logs.Contains(file.Version.Key) || outside.Has(file.Version.Path))
+            {
+                displaced.KeepEnd(file.Version.Path, FileRestore.FirstDifference(file));
+            }
+            else if (processes.Count == 0 || file.Version.Capture == 0)
+            {
+                displaced.KeepEnd(file.Version.Path, file.Version.Size);
+            }
+        }
+    }
+
+    private void TellCut(long number, List<(string From, string To)> cut)
+    {
+        if (cut is [var (from, to), ..])
+        {
+            tell(
+                $"What was appended to '{from}' after checkpoint {number} was moved to '{to}'."
+                + (cut.Count > 1 ? $" The ends of {cut.Count - 1} more files are beside it." : ""));
+        }
+    }
+
+    private void TellMoved(long number, List<(string From, string To)> moved)
+    {
+        foreach ((string from, string to) in moved.Take(ToldMax))
+        {
+            tell($"'{from}' was created after checkpoint {number}, and was moved to '{to}'.");
+        }
+
+        if (moved.Count > ToldMax)
+        {
+            tell($"{moved.Count - ToldMax} more files were moved to '{options.Folder.Undone}'.");
+        }
+    }
+}

@@ -1,0 +1,108 @@
+namespace Ccr.Artemis;
+
+/// <summary>Finds what the program writes and no checkpoint covers, for the group's status.</summary>
+internal sealed class UncoveredWrites
+{
+    /// <summary>An operator's client connects now and then, and a proxy all the time.</summary>
+    private const long RecentNs = 60_000_000_000;
+
+    private readonly UncoveredPaths _uncovered;
+
+    internal UncoveredWrites(GroupFolder folder, GroupSettings settings)
+    {
+        _uncovered = new UncoveredPaths(folder, settings);
+        if (settings.Backup is not null && OutsideList.Of(folder) is { } list)
+        {
+            AddFiles(list, folder);
+        }
+
+        if (Directory.Exists(folder.Connections))
+        {
+            AddConnections(folder, hasDoor: settings.HasOwnNetwork);
+        }
+    }
+
+    internal List<StatusProblem> Problems { get; } = [];
+
+    internal List<string> Notes { get; } = [];
+
+    /// <summary>Adds what has happened since the server's report, from any process.</summary>
+    internal static GroupStatus Update(GroupStatus status, GroupFolder folder)
+    {
+        try
+        {
+            return new UncoveredWrites(folder, GroupSettings.Read(folder) ?? new GroupSettings()).AddTo(status);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
+        {
+            return status; // the server makes the same check, with its own version and permissions
+        }
+    }
+
+    internal GroupStatus AddTo(GroupStatus status) =>
+        status with { Problems = [.. status.Problems.Union(Problems)], Notes = [.. status.Notes.Union(Notes)] };
+
+    private void AddFiles(OutsideList list, GroupFolder folder)
+    {
+        string[] missed = [.. list.Paths.Where(one => one.Value.State == OutsideState.Skipped).Select(one => one.Key)
+            .Concat(list.Overflow).Where(_uncovered.Contains)];
+        if (missed.Length > 0)
+        {
+            Problems.Add(new(
+                StatusProblem.UncoveredFiles,
+                $"A failover would lose the program's changes to {UncoveredPaths.Quoted(missed)}. Outside --files, "
+                + $"at most {OutsideCapture.PathsMax} readable files with {OutsideCapture.BytesMax >> 20} MiB in all "
+                + "are replicated. Add the directory to --files, or to --ignore if it may be lost."));
+        }
+
+        if (!list.IsComplete && !folder.UndoLog.IsComplete)
+        {
+            Notes.Add(
+                "The program was started without a backup, or by an earlier release. Files that it wrote outside "
+                + "--files at that time are not replicated. With an earlier release's jacket, it also sees other "
+                + "inode numbers after a failover, which breaks SQLite. Start it from the beginning to fix both.");
+        }
+
+        if (folder.UndoLog.HasLostSince(0))
+        {
+            Notes.Add(
+                "Some file changes could not be recorded (full disk, no read permission, or a child without the "
+                + "jacket). They are replicated only below --files.");
+        }
+    }
+
+    /// <summary>Only a door promises that no output is repeated or undone. Without one, this is a note.</summary>
+    private void AddConnections(GroupFolder folder, bool hasDoor)
+    {
+        HashSet<string> bypassing = [], others = [];
+        foreach (string record in NamedFiles.Inside(folder.Connections))
+        {
+            string link = Path.Combine(folder.Connections, record);
+            if (NamedFiles.LinkTarget(link) is not { } name || _uncovered.IsIgnored(name)
+                || _uncovered.IsIgnored(NamedFiles.RealPath(name)))
+            {
+                continue;
+            }
+
+            // A transaction at a manager can include the checkpoint.
+            bool isCcr = Path.GetFileName(name) is "manager.sock" or "location.sock";
+            bool isCurrent = record.StartsWith("to-", StringComparison.Ordinal)
+                || FileClock.NowNs - FileState.Under(link)?.WrittenNs < RecentNs;
+            (hasDoor && isCurrent && !isCcr ? bypassing : others).Add(name);
+        }
+
+        if (bypassing.Count > 0)
+        {
+            Problems.Add(new(
+                StatusProblem.UncoveredSocket,
+                $"The program bypasses its doors through {UncoveredPaths.Quoted(bypassing)}. A restart would repeat "
+                + "or undo what it has sent there. Use TCP through a door, or run the other process in the group. If "
+                + "that is harmless, add the path to --ignore."));
+        }
+
+        if (others.Count > 0)
+        {
+            Notes.Add($"No checkpoint covers what the program has sent through {UncoveredPaths.Quoted(others)}.");
+        }
+    }
+}

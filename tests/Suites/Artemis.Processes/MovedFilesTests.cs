@@ -1,0 +1,109 @@
+using System.Diagnostics;
+using Ccr.Artemis.Processes.Support;
+
+namespace Ccr.Artemis.Processes;
+
+/// <summary>
+/// A program finds its files as it left them on another disk. That disk has other inodes, no undo records, and
+/// whatever an earlier stay has left there.
+/// </summary>
+public sealed class MovedFilesTests
+{
+    /// <summary>"look" describes a tree as the program and a child see it.</summary>
+    private const string Tools = """
+        import pathlib, subprocess
+        def sh(line): return subprocess.check_output(["sh", "-ec", line], text=True)
+        def look(top):
+            rows = sh(f"find {top} -exec stat -c '%N %d %i %h %A %y %z %w' {{}} +").splitlines()
+            for one in os.scandir(top):
+                s = one.stat(follow_symlinks=False)
+                rows.append(f"{one.name} {one.inode()} {s.st_ino} {s.st_dev} {s.st_ctime_ns}")
+                if one.is_file(follow_symlinks=False):
+                    rows[-1] += f" {pathlib.Path(one).read_text()} {[os.getxattr(one, n) for n in os.listxattr(one)]}"
+            return "\n".join(sorted(rows))
+
+        """;
+
+    [Fact]
+    public async Task A_directory_comes_back_exactly_over_stale_content_and_on_another_file_system()
+    {
+        const string Look = "look('data/'), [os.fstat(one)[1:3] for one in held]";
+        using Work memory = new(inMemory: true);
+        await using Scripted script = new() { Files = "data" };
+        await script.StartAsync(Tools + """
+            sh('''mkdir data; cd data; mkdir dir was-file was-link; mkfifo pipe; ln -s nowhere link
+                for name in one two three open was-dir was-pointer dir/inner; do echo $name >$name; done
+                ln one dir/same; ln open open-too; chmod 640 two; chmod 500 dir
+                touch -h -d 2001-02-03 one link pipe dir; touch -d '1960-01-01 00:00:00.5' three''')
+            held = [os.open("data/open", os.O_RDWR), os.open("data", os.O_TMPFILE | os.O_RDWR), os.open("script.py", 0)]
+            """);
+        await script.AskAsync("os.setxattr('data/one', 'user.type', b'text')");
+        string before = await script.AskAsync(Look);
+
+        await MoveAsync(script, """
+            mv data first; mkdir data; cd data; mkdir -p was-dir/x gone/deep dir; mkfifo old-pipe; ln -s one old-link
+            echo two >two; ln two three; ln two gone/deep/name; touch was-file dir/same; chmod 500 gone
+            ln -s dir was-link; ln -s two was-pointer; ln -s other link; mv ../first/one same-inode
+            """);
+        Assert.Equal(before, await script.AskAsync(Look));
+        Assert.NotEqual(await script.AskAsync("os.stat('data/two')[1:3]"), await script.AskAsync(
+            "os.stat('first/two')[1:3]")); // this one really has those numbers
+
+        await script.AskAsync("os.removexattr('data/one', 'user.type'), sh('echo new >data/new; chmod 700 */dir')");
+        before = await script.AskAsync(Look);
+        await MoveAsync(script, $"mv data second; ln -s {memory.Folder} data");
+        Assert.Equal(before, await script.AskAsync(Look));
+        Assert.Equal("1\n", await script.AskAsync("sh('touch data/later; stat -c %d data/* | uniq | wc -l')"));
+    }
+
+    [Fact]
+    public async Task Files_outside_are_replicated_and_a_local_restart_keeps_the_changes_of_others()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await ShellAsync(script, "mkdir -p state/old; cd state; touch removed changed old/inner; cp -a . ../backup");
+        await script.StartAsync(Tools + "sh('echo early >state/early; ln -s state/target link; echo linked >link')");
+        await script.AskAsync("sh('cd state; rm removed; echo x >changed; mv old new; mkdir -p a/b; echo y >a/b/c')");
+        const string Look = "sh('find state | sort; grep -r . state | sort; stat -c \"%i %y\" state/changed')";
+        string before = await script.AskAsync(Look);
+        await script.Program.TakeAsync();
+        await script.AskAsync("sh('echo uncommitted >state/journal')");
+
+        await MoveAsync(script, "mv state/journal backup; mv state first; mv backup state", takes: false);
+        Assert.Equal(before, await script.AskAsync(Look));
+
+        await script.Program.TakeAsync();
+        await script.Program.KillAsync();
+        await ShellAsync(script, "echo edited >state/early");
+        await script.Program.RestartAsync();
+        Assert.Equal("edited\n", await script.AskAsync("sh('cat state/early')"));
+        Assert.Empty(Uncovered(script).Problems);
+        Assert.Empty(Uncovered(script).Notes);
+
+        await script.AskAsync("sh('truncate -s 300M large; mkdir many; cd many; touch $(seq 1100)')");
+        await script.Program.TakeAsync();
+        Assert.Matches("/large', '.*/many'", Assert.Single(Uncovered(script).Problems).Text);
+        Assert.Empty(Uncovered(script, "large", "many/").Problems);
+        await script.AskAsync("sh('rm -r large many')");
+        await script.Program.TakeAsync();
+        Assert.Empty(Uncovered(script).Problems);
+    }
+
+    private static UncoveredWrites Uncovered(Scripted script, params string[] ignored) => new(
+        script.Program.Folder, new GroupSettings { Backup = "osaka", Ignored = [.. ignored.Select(script.PathOf)] });
+
+    private static async Task MoveAsync(Scripted script, string otherDisk, bool takes = true)
+    {
+        await (takes ? script.Program.TakeAsync() : Task.CompletedTask);
+        await script.Program.KillAsync();
+        script.Program.Folder.ForgetRun();
+        await ShellAsync(script, otherDisk);
+        await script.Program.RestartAsync();
+    }
+
+    private static async Task ShellAsync(Scripted script, string line)
+    {
+        using Process shell = Process.Start("env", ["-C", script.PathOf(""), "sh", "-ec", line]);
+        await shell.WaitForExitAsync();
+        Assert.Equal(0, shell.ExitCode);
+    }
+}
