@@ -39,6 +39,7 @@ internal static class Registry
         new OneDatabaseBenchmark(),
         new EfCoreBenchmark(),
         new MixedBenchmark(),
+        new OnePhaseBenchmark(),
         new RecoveryBenchmark(),
         new LocksBenchmark(isKilled: true),
         new LocksBenchmark(isKilled: false),

@@ -83,7 +83,7 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     public bool IsOwn(XaName name) => StandaloneIdentity.TagOf(name) == options.SessionTag;
 
     /// <summary>
-    /// No log decides the branch of a one-phase database either. The replica that holds its slot may lack that database.
+    /// No log decides the branch of a one-phase database either. Its slot's owner may lack that database.
     /// </summary>
     public bool IsOfApplication(PreparedBranch branch) => branch is { IsHere: true, Managed: { } name }
         && (name.DeciderOrigin is not null ? name.Manager.Node == Node

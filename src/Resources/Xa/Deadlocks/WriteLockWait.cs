@@ -5,7 +5,7 @@ namespace Ccr.Resources.Xa;
 /// <summary>A transaction waits for a database's only write lock, which another one of this process holds.</summary>
 internal sealed record WriteLockWait(PoolTicket Waiter, PoolTicket Holder)
 {
-    /// <summary>Those whose waiter may hold locks elsewhere. The caller has <see cref="OpenTransaction.Lock"/>.</summary>
+    /// <summary>Those of waiters with other sessions. The caller has <see cref="OpenTransaction.Lock"/>.</summary>
     public static WriteLockWait[] All() =>
     [
         .. from transaction in OpenTransaction.All

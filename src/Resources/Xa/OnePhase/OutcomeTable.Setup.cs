@@ -113,9 +113,7 @@ internal sealed partial class OutcomeTable
         async Task<DeciderState> ObjectAsync(DbException error, string advice)
         {
             // This throws if the cause is a broken connection, which says nothing about the next one.
-            DbTransaction test = await dialect
-                .BeginAsync(connection, IsolationLevel.ReadCommitted, BranchMode.ReadOnly, cancel).ConfigureAwait(false);
-            await test.DisposeAsync().ConfigureAwait(false);
+            await database.Dialect.RequirePrimaryAsync(connection, cancel).ConfigureAwait(false);
             return new(0, error.Message + advice, error.IsTransient);
         }
 

@@ -30,7 +30,9 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
     private long UnixSeconds => database.Time.GetUtcNow().ToUnixTimeSeconds();
 
     /// <summary>True for their branches, and for those of one other decider in a million.</summary>
-    public static bool MayDecide(DecisionPlace? place) => place?.Decider >> RandomBits == Mark;
+    public static bool MayDecide(DecisionPlace? place) => MayDecide(place?.Decider ?? 0);
+
+    public static bool MayDecide(ulong number) => number >> RandomBits == Mark;
 
     /// <summary>Asks the one that has the branch's number. Null: there is no answer, for the reason given.</summary>
     public static async Task<(bool? Commits, string WhyNot)> AskAsync(

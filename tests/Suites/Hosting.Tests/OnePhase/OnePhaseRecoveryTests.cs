@@ -49,6 +49,21 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
+    public async Task Recovery_does_not_wait_for_a_writer_that_waits_for_the_prepared_branch()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        await orders.AskAsync("ALTER TABLE t ADD UNIQUE (id)");
+        CcrRuntime ccr = await StartWithCartAsync([With(orders, "Command Timeout=120"), stock]);
+        await using Worker killed = await StartProcessAsync([.. SettingsOf(orders, stock), .. CartIn(Cart)]);
+        await CrashAsync(killed, isDecided: false, orders, stock);
+
+        await SaveAsync(ccr, 1, "cart", "orders");
+
+        await AssertEndedAsync(1, isThere: true, orders);
+        await AssertEndedAsync(1, isThere: false, stock);
+    }
+
+    [Fact]
     public async Task It_commits_and_recovers_while_the_store_is_down()
     {
         Db logs = await DatabaseAsync("logs"), orders = await DatabaseAsync("orders");
