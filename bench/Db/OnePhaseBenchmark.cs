@@ -10,7 +10,8 @@ namespace Ccr.Bench.Db;
 internal sealed class OnePhaseBenchmark : IBenchmark
 {
     private const int ClientsMax = 64;
-    private const double TurnSeconds = 0.3, WarmSeconds = 2;
+    private const double TurnSeconds = 0.3, WarmSecondsPerPair = 0.3;
+    private const string Commits = "two plain commits";
 
     public string Name => "one-phase";
 
@@ -40,38 +41,41 @@ internal sealed class OnePhaseBenchmark : IBenchmark
                 + $"CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES {rows}");
         }
 
-        await CompareAsync("one-phase PostgreSQL", Atomic("hosted"), "default mode", Atomic("orders"), 0.95, pairs: 17);
-        await CompareAsync("SQLite, WAL", Atomic("wal"), "two plain commits", Plain("wal"), 0.5, pairs: 5);
-        await CompareAsync("SQLite, journal", Atomic("journal"), "two plain commits", Plain("journal"), 0.5, pairs: 5);
+        await CompareAsync(
+            "one-phase PostgreSQL", Atomic("hosted", "stock"), "default mode", Atomic("orders", "stock"), 0.95, 13);
+        await CompareAsync("SQLite journal, last", Atomic("stock", "journal"), Commits, Plain("journal"), 0.5, 5);
+        await CompareAsync("SQLite WAL, last", Atomic("stock", "wal"), Commits, Plain("wal"), 0.5, 5);
+        await CompareAsync("SQLite WAL, first", Atomic("wal", "stock"), Commits, Plain("wal"), 0.5, 3);
 
         async Task CompareAsync(
             string name, Func<int, Task> work, string against, Func<int, Task> baseline, double target, int pairs)
         {
-            await RateAsync(work, ClientsMax, WarmSeconds);
-            await RateAsync(baseline, ClientsMax, WarmSeconds);
+            await RateAsync(work, ClientsMax, pairs * WarmSecondsPerPair);
+            await RateAsync(baseline, ClientsMax, pairs * WarmSecondsPerPair);
             foreach (int clients in (int[])[1, 8, ClientsMax])
             {
                 report.Progress($"{name}: {DbFigures.Clients(clients)}");
                 PairedFigure figure = new($"{name}, {DbFigures.Clients(clients)}", "a second", against);
+                double seconds = clients < ClientsMax ? TurnSeconds : 2 * TurnSeconds;
                 for (int pair = 0; pair < (ReplicaServers.IsQuick ? 3 : pairs); pair++)
                 {
                     await figure.AddAsync(
-                        () => RateAsync(work, clients, TurnSeconds), () => RateAsync(baseline, clients, TurnSeconds));
+                        () => RateAsync(work, clients, seconds), () => RateAsync(baseline, clients, seconds));
                 }
 
                 report.Add(figure.AtLeast(target));
             }
         }
 
-        Func<int, Task> Atomic(string decider) => client => ccr.RunAsync(
+        Func<int, Task> Atomic(string one, string other) => client => ccr.RunAsync(
             async cancel =>
             {
-                await ExecuteAsync(await ccr.OpenAsync(decider, cancel), Update(client));
-                await ExecuteAsync(await ccr.OpenAsync("stock", cancel), Update(client));
+                await ExecuteAsync(await ccr.OpenAsync(one, cancel), Update(client));
+                await ExecuteAsync(await ccr.OpenAsync(other, cancel), Update(client));
             },
             cancellation);
 
-        // The same code with two local transactions, which are committed one after the other.
+        // Two local transactions in sequence, so SQLite's write lock is free while PostgreSQL works.
         Func<int, Task> Plain(string file) => async client =>
         {
             await using DbConnection one = await ccr.Database(file).Source.OpenConnectionAsync(cancellation);

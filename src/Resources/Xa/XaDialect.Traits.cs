@@ -15,6 +15,9 @@ public abstract partial class XaDialect
     /// <summary>True if a branch's name is first used when it is prepared.</summary>
     internal virtual bool NamesAtPrepare => false;
 
+    /// <summary>True if the SQL would end the session's transaction. False if that cannot be told.</summary>
+    internal virtual bool EndsTransaction(string sql) => false;
+
     /// <summary>Null if connections that share a session share its settings too.</summary>
     internal virtual SettingsSql? SessionSettings => null;
 

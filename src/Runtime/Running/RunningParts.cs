@@ -142,8 +142,10 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             foreach (XaDatabase database in setup.Databases.Values.Except(setup.Registered))
             {
                 database.Pool.Driver.CloseUnpooled();
-                await (setup.OnePhase.IsBorrowed(database) ? default : database.Source.DisposeAsync())
-                    .ConfigureAwait(false);
+                if (!setup.OnePhase.IsBorrowed(database))
+                {
+                    await database.Source.DisposeAsync().ConfigureAwait(false);
+                }
             }
         }
     }

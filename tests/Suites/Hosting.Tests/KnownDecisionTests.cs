@@ -12,6 +12,7 @@ namespace Ccr.Hosting.Tests;
 public sealed class KnownDecisionTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_deciding_database_cannot_be_removed_or_replaced_while_the_other_is_down()
     {
         (Db orders, Db stock, _) = await HalfCommittedAsync();
@@ -42,6 +43,7 @@ public sealed class KnownDecisionTests(Servers servers, ITestOutputHelper output
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Soak")]
     public async Task A_deciding_database_that_is_not_configured_is_served_until_it_is_not_needed(bool isPlainNode)
     {
         (Db orders, Db stock, string folder) = await HalfCommittedAsync();

@@ -87,6 +87,7 @@ public sealed class ReplicationTests(Servers servers, ITestOutputHelper output) 
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task An_asynchronous_standby_and_a_failover_are_reported()
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
@@ -153,6 +154,7 @@ public sealed class ReplicationTests(Servers servers, ITestOutputHelper output) 
     [InlineData(true, false, true)]
     [InlineData(false, true, true)]
     [Trait("Servers", "All")]
+    [Trait("Category", "Soak")]
     public async Task A_MariaDB_with_only_asynchronous_replicas_gets_a_warning(
         bool primaryWaits, bool replicaConfirms, bool warns)
     {

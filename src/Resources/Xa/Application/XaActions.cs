@@ -168,10 +168,11 @@ public static class XaActions
             asked = asked with { Isolation = action.Isolation };
         }
 
-        XaBranch begun = await (database.IsOnePhase ? OnePhaseChoice.BeginAsync(action, database, asked, cancellation)
+        XaBranch begun = database.IsOnePhase
+            ? await OnePhaseChoice.BeginAsync(action, database, asked, cancellation).ConfigureAwait(false)
             : action.OnePhase is OnePhaseChoice onePhase && asked.Mode != BranchMode.ReadOnly
-                ? onePhase.BeginOtherAsync(database, asked, cancellation)
-            : BeginTwoPhaseAsync(action, database, asked, cancellation)).ConfigureAwait(false);
+                ? await onePhase.BeginOtherAsync(database, asked, cancellation).ConfigureAwait(false)
+            : await BeginTwoPhaseAsync(action, database, asked, cancellation).ConfigureAwait(false);
         begun.Connection.Refuse = action.State.CanOnlyRollBack;
         return begun;
     }

@@ -46,9 +46,7 @@ public sealed partial class XaBranch
             };
         }
 
-        string text = statement is DbBatch batch
-            ? string.Join(';', batch.BatchCommands.Select(one => one.CommandText))
-            : (statement as DbCommand)?.CommandText ?? "";
+        string text = TextOf(statement);
         if (IsReadOnly && Writes().IsMatch(text))
         {
             throw new InvalidOperationException(
@@ -56,8 +54,8 @@ public sealed partial class XaBranch
         }
 
         await Local!.BeforeStatementAsync(statement, owner, blocks, cancellation).ConfigureAwait(false);
-        Local.MayHaveCommitted =
-            statement is DbCommand { CommandType: CommandType.StoredProcedure } || MayCommit().IsMatch(text);
+        Local.MayHaveCommitted = !IsReadOnly
+            && (statement is DbCommand { CommandType: CommandType.StoredProcedure } || MayCommit().IsMatch(text));
         _mayHaveEnded = Local.MayHaveCommitted || text.Contains("ROLLBACK", StringComparison.OrdinalIgnoreCase);
         (Local.HasFailed, _lastError) = (false, null);
         return true;
@@ -65,6 +63,28 @@ public sealed partial class XaBranch
 
     /// <summary>Errors while rows are read do not pass through Ccr.</summary>
     internal void OpenedReader() => _mayHaveEnded = true;
+
+    /// <summary>The decision of a one-phase database would then be stored without the work, or after it.</summary>
+    internal void ThrowIfItEnds(object? statement)
+    {
+        if (_database.IsOnePhase && Dialect.EndsTransaction(TextOf(statement)))
+        {
+            _localState = LocalState.RolledBack;
+        }
+
+        if (_localState != LocalState.Active)
+        {
+            Refusal why = Of(new Refusal(RefusalCode.WrongState,
+                "The application's COMMIT or ROLLBACK was not executed, and the transaction can only be rolled back. "
+                + "Let Ccr commit and roll back."));
+            Connection.Refuse?.Invoke(why);
+            throw new XaSessionEndedException(why.Text, new CcrRefusedException(why));
+        }
+    }
+
+    private static string TextOf(object? statement) => statement is DbBatch batch
+        ? string.Join(';', batch.BatchCommands.Select(one => one.CommandText))
+        : (statement as DbCommand)?.CommandText ?? "";
 
     /// <summary>Some engines commit before DDL.</summary>
     [GeneratedRegex(@"\b(COMMIT|CALL|EXEC|EXECUTE|CREATE|ALTER|DROP|TRUNCATE)\b", RegexOptions.IgnoreCase)]
@@ -166,7 +186,7 @@ public sealed partial class XaBranch
         return _localState == LocalState.Unknown ? DoneEnd.Hazard(WhyEnded.Text) : DoneEnd.RolledBack;
     }
 
-    private async ValueTask EndLocalAsync()
+    private async Task EndLocalAsync()
     {
         try
         {

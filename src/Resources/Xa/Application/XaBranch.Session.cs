@@ -151,7 +151,7 @@ public sealed partial class XaBranch
     {
         Connection.OnEnding();
         await EndInterruptionsAsync().ConfigureAwait(false);
-        await (Local is null ? default : EndLocalAsync()).ConfigureAwait(false);
+        await (Local is null ? Task.CompletedTask : EndLocalAsync()).ConfigureAwait(false);
         await Ticket.ReturnAsync(_inner).ConfigureAwait(false);
     }
 }

@@ -138,7 +138,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         {
             Refusal? copy = branch is null ? null : await branch.CopyShownByAsync(e).ConfigureAwait(false);
             XaSessionEndedException? ended = branch?.Explain(e);
-            await (branch?.Local is null ? default : branch.EndLocalAsync()).ConfigureAwait(false);
+            await (branch?.Local is null ? Task.CompletedTask : branch.EndLocalAsync()).ConfigureAwait(false);
             await ticket.ReturnAsync(inner).ConfigureAwait(false);
             if (copy is not null || ended is not null)
             {
@@ -213,6 +213,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
                 TransactionFate.Committed => await CommittedByOtherAsync(cancellation).ConfigureAwait(false),
                 TransactionFate.RolledBack => new DoneEnd(DoneOutcome.RolledBack,
                     $"the prepared branch {_name} was rolled back by somebody else before it was committed."),
+                _ when OutcomeTable.MayDecide(_promised.DecidedBy) => DoneEnd.HandedOver, // any replica may commit it
                 _ => DoneEnd.Hazard(
                     $"the prepared branch {_name} is missing, and Ccr did not finish it."),
             },

@@ -272,6 +272,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             return await branch.BeforeStatementAsync(statement, owner, blocks, cancellation).ConfigureAwait(false);
         }
 
+        branch?.ThrowIfItEnds(statement);
         if (owner?.Lasting is { HasLost: true } lasting)
         {
             await lasting.ThrowIfLostAsync(statement, effects, Settings?.SessionOf(blocks, cancellation))

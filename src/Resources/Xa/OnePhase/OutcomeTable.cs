@@ -161,7 +161,8 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
             }
             finally
             {
-                await (ticket?.ReturnAsync(connection) ?? connection.DisposeAsync()).ConfigureAwait(false);
+                await (ticket?.ReturnAsync(connection).AsTask() ?? connection.DisposeAsync().AsTask())
+                    .ConfigureAwait(false);
             }
         }
     }

@@ -142,6 +142,26 @@ public sealed class OnePhaseCommitTests(Servers servers, ITestOutputHelper outpu
     }
 
     [Fact]
+    public async Task Sql_that_would_end_the_transaction_of_one_phase_postgresql_is_not_executed()
+    {
+        Db orders = await DatabaseAsync("orders"), cart = await DatabaseAsync("cart");
+        await using CcrRuntime ccr = await StartAsync([orders], more => more.AddOnePhasePostgreSql("cart", cart.Text));
+
+        foreach (string ending in (string[])["ROLLBACK", "commit", "SELECT ';'; /* */ End", "ROLLBACK AND CHAIN"])
+        {
+            await EndEarlyAsync(ccr, ending, continues: true);
+            await EndEarlyAsync(ccr, ending, continues: false);
+        }
+
+        await SellAsync(
+            ccr, isAssisted: false, 3, [orders, cart],
+            "SAVEPOINT s; ROLLBACK WORK TO s; DO $$ BEGIN NULL; END $$; SELECT '; COMMIT'; -- ; ABORT\n");
+
+        Assert.Equal("3", await cart.AskAsync("SELECT string_agg(id::text, ',') FROM t"));
+        await AssertEndedAsync(1, isThere: false, orders);
+    }
+
+    [Fact]
     public async Task Any_data_source_takes_part_and_its_own_commit_is_reported_as_damage()
     {
         Db orders = await DatabaseAsync("orders"), cart = await DatabaseAsync("cart");

@@ -1,3 +1,4 @@
+using Ccr.Ccrctl;
 using Ccr.Client;
 using Xunit.Abstractions;
 
@@ -106,6 +107,7 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Old_decisions_are_deleted_unless_a_branch_needs_them()
     {
         Db orders = await DatabaseAsync("orders");
@@ -144,6 +146,11 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
             async () => (await other.Health.RefreshAsync(default)).Problems.Any(one =>
                 one.Kind == ProblemKinds.PreparedBranches && one.Cause.Contains("one-phase", StringComparison.Ordinal)),
             "it is reported", 120_000);
+        using StringWriter printed = new();
+        await CommandLine.RunAsync(
+            ["orphans", "--store", orders.Text, "--json"],
+            new Terminal(printed, printed, TextReader.Null, interactive: false), CancellationToken.None);
+        Assert.Matches("one-phase database; the key is [0-9a-f]{32}", $"{printed}");
         await using Worker back = await StartProcessAsync(original);
         await RecoveredAsync(orders);
         await AssertEndedAsync(1, isThere: false, orders, stock);

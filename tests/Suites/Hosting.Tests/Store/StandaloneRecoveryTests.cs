@@ -27,6 +27,7 @@ public sealed class StandaloneRecoveryTests(Servers servers, ITestOutputHelper o
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_paused_replica_loses_the_session_that_holds_its_branch()
     {
         Db logs = await DownAsync();
