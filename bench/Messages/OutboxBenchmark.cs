@@ -40,7 +40,7 @@ internal sealed class OutboxBenchmark : IBenchmark
     private static async Task CompareAsync(MessageLoad load, IReport report, CancellationToken cancellation)
     {
         await load.RateAsync(usesOutbox: false, ClientsMax, 3 * Turn);
-        await load.RateAsync(usesOutbox: true, 8, 7 * Turn); // until the runtime has optimized the code
+        await load.RateAsync(usesOutbox: true, ClientsMax, 7 * Turn); // until the runtime has optimized the code
         foreach (int clients in (int[])[ClientsMax, 8])
         {
             PairedFigure rate = new($"transactions with a message, {clients} clients", "a second", Plain);

@@ -128,6 +128,36 @@ public sealed class ForeignPeerTests
         Assert.IsType<ReadyRi>(answer is BeginRc ? (await link.UntilAsync<Data>()).Apdu : answer);
     }
 
+    /// <summary>An earlier release would close the link if it were asked.</summary>
+    [Theory]
+    [InlineData(true, CompletionKind.Committed)]
+    [InlineData(false, CompletionKind.Unreported)]
+    public async Task OnlyARootThatReportsCompletionsIsAskedForThem(bool reports, CompletionKind expected)
+    {
+        await using ManagerFixture tokyo = await ManagerFixture.StartAsync("tokyo");
+        await using var client = await tokyo.SessionAsync(SessionRole.Client);
+        await using var link = await tokyo.LinkAsync();
+        link.Say(RawPeers.HelloOf("osaka", 4711, 1) with { ReportsCompletion = reports });
+        await link.UntilAsync<Announce>();
+        AtomicActionId action = new(AeTitle.Of(NodeName.Parse("osaka")), Suffix.OfCounter(1, 1));
+
+        if (reports)
+        {
+            client.Say(new AskCompletion(1, [action], 0));
+            Assert.Empty((await client.ExpectAsync<Completions>()).Items);
+            Assert.Equal([action], (await link.UntilAsync<CompletionNews>()).Awaited);
+            link.Say(new CompletionNews([], 0, [new Completion(action, expected)]));
+        }
+
+        client.Say(new AskCompletion(2, [action], 5_000));
+        Assert.Equal([new Completion(action, expected)], (await client.ExpectAsync<Completions>()).Items);
+        link.Say(new Ping(1));
+        while (!reports && await link.UntilAsync<LinkMessage>() is not Pong and var other)
+        {
+            Assert.IsNotType<CompletionNews>(other);
+        }
+    }
+
     private static InitializeRi Plain => new(VersionNumber.Version2, CcrRequirements.StaticCommitment, true);
 
     /// <summary>An action over a Server of that node alone, opened and closed.</summary>
