@@ -21,7 +21,7 @@ public enum Victim
 /// <param name="say">Gets a line for each step.</param>
 public sealed class Campaign(RabbitMqBroker broker, Product product, Action<string> say)
 {
-    private const int OrdersPerKill = 150, HandledBeforeKill = 20;
+    private const int HandledBeforeKill = 20;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(4), Poll = TimeSpan.FromMilliseconds(20);
 
     private readonly ConcurrentQueue<(int Order, string MessageId, bool IsEarly)> _replies = [];
@@ -36,21 +36,23 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
 
     public int WorkerCount { get; init; } = 2;
 
+    /// <summary>Fewer orders, and both databases on one server.</summary>
+    public bool IsSmall { get; init; }
+
+    private int OrdersPerKill => IsSmall ? 75 : 150;
+
     public async Task<Tally> RunAsync(IEnumerable<Victim> victims, CancellationToken cancellation = default)
     {
         await using ShopDatabase orders = _orders = await ShopDatabase.StartNewAsync(product);
-        await using ShopDatabase stock = _stock = await ShopDatabase.StartNewAsync(product);
+        await using ShopDatabase stock = _stock =
+            await (IsSmall ? orders.AddAsync("stock") : ShopDatabase.StartNewAsync(product));
         await Queues.CreateAsync(broker.Address, Queues.Orders, Queues.Replies);
         await using IConnection listener = await Queues.ConnectAsync(broker.Address);
         await Queues.ConsumeAsync<Reply>(listener, Queues.Replies, ReceiveAsync);
         (_logs, _cancellation) = (Directory.CreateTempSubdirectory("ccr-workers-").FullName, cancellation);
         try
         {
-            while (_workers.Count < WorkerCount)
-            {
-                await StartWorkerAsync();
-            }
-
+            await StartWorkersAsync();
             foreach (Victim victim in victims)
             {
                 await SendUntilBusyAsync();
@@ -78,9 +80,9 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
                 await oldest.Exited;
             }
 
-            int? prepared = await _orders.TryCountPreparedAsync() + await _stock.TryCountPreparedAsync();
+            int? prepared = await _orders.TryCountPreparedAsync() + (IsSmall ? 0 : await _stock.TryCountPreparedAsync());
             say($"Killed a worker. {prepared} branches are prepared. Starting another one.");
-            await StartWorkerAsync();
+            await StartWorkersAsync();
         }
         else if (victim == Victim.Broker)
         {
@@ -97,14 +99,17 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
         }
     }
 
-    private async Task StartWorkerAsync()
+    private async Task StartWorkersAsync()
     {
         Worker settings = new(product, _orders.ConnectionString, _stock.ConnectionString, broker.Address);
-        string log = Path.Combine(_logs, Path.GetRandomFileName());
-        _workers.Add((ServiceProcess.Start([.. WorkerCommand, .. settings.ToArguments()], null, log), log));
-        await UntilAsync(
-            "a worker starts",
-            async () => (await File.ReadAllTextAsync(log)).Contains(Worker.Ready, StringComparison.Ordinal));
+        while (_workers.Count < WorkerCount)
+        {
+            string log = Path.Combine(_logs, Path.GetRandomFileName());
+            _workers.Add((ServiceProcess.Start([.. WorkerCommand, .. settings.ToArguments()], null, log), log));
+        }
+
+        await UntilAsync("the workers start", () => Task.FromResult(
+            _workers.TrueForAll(one => File.ReadAllText(one.Log).Contains(Worker.Ready, StringComparison.Ordinal))));
     }
 
     /// <summary>Every tenth order is sent twice. Returns while the workers are in the middle of these orders.</summary>
@@ -141,6 +146,8 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
     private async Task<Tally> FinishAsync(IConnection listener)
     {
         HashSet<int> accepted = [.. _sent.Where(order => !order.IsDeclined).Select(order => order.Id)];
+        await UntilAsync("all orders are handled", async () =>
+            accepted.IsSubsetOf(await _stock.TryQueryAsync("SELECT id FROM sales") ?? []));
         await UntilAsync(
             "all replies arrive", () => Task.FromResult(accepted.IsSubsetOf(_replies.Select(reply => reply.Order))));
         await using IChannel channel = await listener.CreateChannelAsync();

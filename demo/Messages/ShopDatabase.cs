@@ -12,18 +12,21 @@ public enum Product
     MySql,
 }
 
-/// <summary>A database server of its own. Its table "sales" has no key, so that a repeated order would show.</summary>
+/// <summary>A database and its server. Its table "sales" has no key, so that a repeated order would show.</summary>
 public sealed class ShopDatabase : IAsyncDisposable
 {
+    private const string Table = "CREATE TABLE sales (id int NOT NULL); CREATE INDEX of_order ON sales (id)";
+
+    private readonly bool _ownsServer;
     private readonly PostgreSqlCluster? _postgreSql;
     private readonly MariaDbInstance? _mySql;
     private readonly DbDataSource _source;
 
-    private ShopDatabase(PostgreSqlCluster? postgreSql, MariaDbInstance? mySql)
+    private ShopDatabase(PostgreSqlCluster? postgreSql, MariaDbInstance? mySql, string? name = null)
     {
-        (_postgreSql, _mySql) = (postgreSql, mySql);
-        ConnectionString = postgreSql?.TcpConnectionString()
-            ?? $"Server=127.0.0.1;Port={mySql!.Port};User ID=root;Database=test";
+        (_postgreSql, _mySql, _ownsServer) = (postgreSql, mySql, name is null);
+        ConnectionString = postgreSql?.TcpConnectionString(name ?? "postgres")
+            ?? $"Server=127.0.0.1;Port={mySql!.Port};User ID=root;Database={name ?? "test"}";
         _source = postgreSql is null
             ? new MySqlDataSource(ConnectionString)
             : NpgsqlDataSource.Create(ConnectionString);
@@ -41,10 +44,19 @@ public sealed class ShopDatabase : IAsyncDisposable
             Product.MariaDb => new(null, await MariaDbInstance.StartNewAsync()),
             _ => new(null, await MariaDbInstance.StartMySqlAsync()),
         };
-        await database.ExecuteAsync("CREATE TABLE sales (id int NOT NULL); CREATE INDEX of_order ON sales (id)");
+        await database.ExecuteAsync(Table);
         return database;
     }
 
+    /// <summary>Another database on the same server.</summary>
+    public async Task<ShopDatabase> AddAsync(string name)
+    {
+        await ExecuteAsync($"CREATE DATABASE {name}");
+        await (_postgreSql?.ExecuteAsync(Table, name) ?? _mySql!.ExecuteAsync(Table, name));
+        return new ShopDatabase(_postgreSql, _mySql, name);
+    }
+
+    /// <summary>Executes statements in the server's first database.</summary>
     public Task ExecuteAsync(string sql) => _postgreSql?.ExecuteAsync(sql) ?? _mySql!.ExecuteAsync(sql);
 
     /// <summary>The first column of the result, or null if the server does not answer.</summary>
@@ -71,6 +83,6 @@ public sealed class ShopDatabase : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _source.DisposeAsync();
-        await (_postgreSql?.DisposeAsync() ?? _mySql!.DisposeAsync());
+        await (!_ownsServer ? default : _postgreSql?.DisposeAsync() ?? _mySql!.DisposeAsync());
     }
 }

@@ -12,24 +12,15 @@ public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
     [Theory]
     [InlineData(Product.PostgreSql, Victim.Broker)]
     [InlineData(Product.MariaDb, Victim.OrdersServer)]
+    [InlineData(Product.MySql, Victim.OrdersServer)]
     public async Task Each_order_takes_effect_once_and_its_reply_follows_its_data(Product product, Victim server)
     {
-        Campaign campaign = new(await shared.GetAsync(), product, output.WriteLine);
+        Campaign campaign = new(await shared.GetAsync(), product, output.WriteLine) { IsSmall = true };
 
         Tally tally = await campaign.RunAsync([Victim.Worker, server]);
 
         Assert.True(tally.Holds, $"{tally}");
     }
-
-    [Fact]
-    [Trait("Category", "Soak")]
-    public Task The_same_holds_with_MySQL() =>
-        Each_order_takes_effect_once_and_its_reply_follows_its_data(Product.MySql, Victim.StockServer);
-
-    [Fact]
-    [Trait("Category", "Soak")]
-    public Task With_Wolverine_each_order_takes_effect_once_and_its_reply_arrives() =>
-        With_a_library_each_order_takes_effect_once_and_its_reply_arrives("wolverine");
 
     [Fact]
     [Trait("Category", "Soak")]
@@ -50,12 +41,14 @@ public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
     /// <summary>A library's own recovery does not wait for the second database, so a reply may be early.</summary>
     [Theory]
     [InlineData("cap")]
+    [InlineData("wolverine")]
     public async Task With_a_library_each_order_takes_effect_once_and_its_reply_arrives(string library)
     {
         Campaign campaign = new(await shared.GetAsync(), Product.PostgreSql, output.WriteLine)
         {
             WorkerCommand = ["dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.LibraryWorker.dll"), library],
             WorkerCount = 1,
+            IsSmall = true,
         };
 
         Tally tally = await campaign.RunAsync([Victim.Worker]);

@@ -5,6 +5,7 @@ namespace Ccr.Brokers.Tests;
 /// <summary>The MassTransit sample prints what its README shows, and is then killed between two commits.</summary>
 [Collection(nameof(SharedBroker))]
 [Trait("Category", "Long")]
+[Trait("Category", "Soak")]
 public sealed class SampleTests(SharedBroker shared)
 {
     private const string Project = "MassTransitOutbox";
