@@ -19,6 +19,9 @@ internal sealed class MessageLoad(CcrRuntime ccr, IChannel[] channels)
     private readonly ConcurrentDictionary<int, TaskCompletionSource<long>> _awaited = [];
     private int _lastId;
 
+    /// <summary>The outbox then keeps an order, which a plain publish does not.</summary>
+    internal bool HasKeys { get; set; }
+
     internal static byte[] BodyOf(int id) => Encoding.ASCII.GetBytes($"{id}".PadRight(BodyBytes));
 
     internal Task ConsumeAsync(IConnection broker) => Queues.ConsumeAsync<int>(broker, Queues.Replies, (_, id) =>
@@ -71,7 +74,7 @@ internal sealed class MessageLoad(CcrRuntime ccr, IChannel[] channels)
 
             if (plain is null)
             {
-                await ccr.Outbox.SendAsync(Queues.Replies, BodyOf(id), null, cancel);
+                await ccr.Outbox.SendAsync(Queues.Replies, BodyOf(id), HasKeys ? $"{id}" : null, cancel);
             }
         });
         if (plain is not null)

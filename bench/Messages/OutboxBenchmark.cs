@@ -39,9 +39,10 @@ internal sealed class OutboxBenchmark : IBenchmark
 
     private static async Task CompareAsync(MessageLoad load, IReport report, CancellationToken cancellation)
     {
-        await load.RateAsync(usesOutbox: false, ClientsMax, 3 * Turn);
-        await load.RateAsync(usesOutbox: true, ClientsMax, 7 * Turn); // until the runtime has optimized the code
-        foreach (int clients in (int[])[ClientsMax, 8])
+        await load.RateAsync(usesOutbox: false, ClientsMax, 5 * Turn);
+        await load.RateAsync(usesOutbox: true, ClientsMax, 5 * Turn);
+        await load.RateAsync(usesOutbox: true, 1, 5 * Turn); // leaves a core to the JIT compiler
+        foreach (int clients in (int[])[8, ClientsMax])
         {
             PairedFigure rate = new($"transactions with a message, {clients} clients", "a second", Plain);
             for (int pair = 0; pair < Pairs; pair++)
@@ -54,14 +55,22 @@ internal sealed class OutboxBenchmark : IBenchmark
             report.Add(rate.AtLeast(0.9));
         }
 
-        PairedFigure delay = new("median time from the commit to the consumer", "µs", Plain);
+        report.Add(await DelayAsync("median time from the commit to the consumer", load, cancellation));
+        load.HasKeys = true;
+        Figure keyed = await DelayAsync("the same for a message with a key", load, cancellation);
+        report.Add(keyed with { Reach = null, Holds = true });
+    }
+
+    private static async Task<Figure> DelayAsync(string name, MessageLoad load, CancellationToken cancellation)
+    {
+        PairedFigure delay = new(name, "µs", Plain);
         for (int pair = 0; pair < 2 * Pairs; pair++)
         {
             cancellation.ThrowIfCancellationRequested();
             await delay.AddAsync(() => load.DelayAsync(true, 41), () => load.DelayAsync(false, 41));
         }
 
-        report.Add(delay.AtMost(1.5));
+        return delay.AtMost(1.5);
     }
 
     /// <summary>It dies with the sender's lock. The time counts from the kill, which is before the takeover.</summary>

@@ -24,7 +24,7 @@ internal static class OutboxReplica
             await ccr.RunAsync(async cancel =>
             {
                 await Worker.WriteAsync(ccr, 0);
-                await ccr.Outbox.SendAsync(Queues.Replies, MessageLoad.BodyOf(0), null, cancel);
+                await ccr.Outbox.SendAsync(Queues.Replies, MessageLoad.BodyOf(0), $"{sent}", cancel);
             });
         }
 

@@ -51,24 +51,30 @@ public sealed class Outbox
         WrittenMessages written = _transactions.GetOrAdd(
             connection,
             _ => new WrittenMessages(root?.Id.ToString() ?? $"{OutboxRow.JoinedPrefix}{CcrAmbient.Branch!.Action}"));
-        long? hash = message.Key is null ? null : relay.Table.HashOf(message.Key);
         await written.OneAtATime.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
+            bool isFirst = written.First is null;
+            written.CheckStatements(connection.Statements.Count);
+            byte[] body = message.Body.ToArray();
             Parameter[] values =
             [
-                new("application", relay.Table.Application), new("first", written.First), new("id", message.Id),
-                new("destination", message.Destination), new("key", message.Key), new("hash", hash),
-                new("lock", (int)((hash ?? 0) & int.MaxValue)), new("headers", headers),
-                new("body", message.Body.ToArray()), new("action", written.Action), new("origin", origin),
+                new("application", relay.Table.Application), new("id", message.Id),
+                new("destination", message.Destination), new("headers", headers), new("body", body),
+                new("action", written.Action), new("origin", origin), .. OrderOf(message.Key, relay.Table, written),
             ];
-            written.Last = (await MessageSql.NumbersAsync(
-                connection, database.Statements.AddMessage(database.NameOnServer, hash is not null), values,
-                cancellationToken).ConfigureAwait(false))[^1];
-            if (written.First is null)
+            (long number, bool isFinal) = (await MessageSql.RowsAsync(
+                connection, database.Statements.AddMessage(database.NameOnServer, message.Key is not null), values,
+                static row => (row.Number(0), row.FieldCount > 1 && row.Number(1) == 0), cancellationToken)
+                .ConfigureAwait(false))[^1];
+            written.Add(number, isFinal, message, headers, body);
+            if (isFirst)
             {
-                written.First = written.Last;
-                _runtime.AfterCommit(() => relay.Committed(written, root?.AtManager.IsExtended ?? false));
+                _runtime.AfterCommit(() =>
+                {
+                    written.CheckStatements(connection.Statements.Count);
+                    relay.Committed(written, root?.AtManager.IsExtended ?? false);
+                });
             }
         }
         catch (DbException e) when (MessageSql.IsMissingTable(e))
@@ -81,6 +87,11 @@ public sealed class Outbox
             written.OneAtATime.Release();
         }
     }
+
+    private static Parameter[] OrderOf(string? key, OutboxTable table, WrittenMessages written) =>
+        key is not null && table.HashOf(key) is var hash
+            ? [new("first", written.First), new("key", key), new("hash", hash), new("lock", (int)(hash & int.MaxValue))]
+            : [];
 
     /// <summary>Returns the headers as they are stored.</summary>
     private static string Check(OutboxMessage message)
@@ -97,14 +108,4 @@ public sealed class Outbox
 
         return MessageHeaders.Encode(message.Headers, Activity.Current, nameof(message));
     }
-}
-
-/// <summary>The range of numbers that one transaction's messages have. A savepoint may have undone some.</summary>
-internal sealed record WrittenMessages(string Action)
-{
-    public SemaphoreSlim OneAtATime { get; } = new(1);
-
-    public long? First { get; set; }
-
-    public long Last { get; set; }
 }

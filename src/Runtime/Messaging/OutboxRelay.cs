@@ -131,12 +131,12 @@ internal sealed class OutboxRelay
         }
 
         // The broker is down. A caller may be gone when it is back, and can then not be asked.
-        OutboxPass? pass = _own ?? TakeCommitted();
+        OutboxPass? pass = _own ?? TakeCommitted(kept: null);
         while (pass is { IsOver: false, HasJoined: true }
             && await Table.BeginPageAsync(connection, pass.After, pass.Last, stop).ConfigureAwait(false) is { } page)
         {
             await MarkAsync(connection, page.Where(pass.IsOfCommitted), stop).ConfigureAwait(false);
-            await Table.EndPageAsync(connection, [], [], stop).ConfigureAwait(false);
+            await Table.EndPageAsync(connection, [], [], wasRead: true, stop).ConfigureAwait(false);
             pass.Advance(page, [], new Delivered());
         }
 
@@ -149,11 +149,18 @@ internal sealed class OutboxRelay
             connection, [.. finished.Where(row => row.IsJoined || (_unfinished.AsksManager && row.Action.Length > 0))],
             stop);
 
-    private OutboxPass? TakeCommitted()
+    /// <summary>Fills a batch with messages that need no read, and returns a pass over the others.</summary>
+    private OutboxPass? TakeCommitted(List<OutboxRow>? kept)
     {
         (HashSet<string> actions, long first, long last) = ([], long.MaxValue, 0);
         while (actions.Count < CommittedMax && _committed.Reader.TryRead(out WrittenMessages? one))
         {
+            if (one.Kept is { } rows && kept?.Count + rows.Count <= OutboxTable.PageRows)
+            {
+                kept!.AddRange(rows);
+                continue;
+            }
+
             actions.Add(one.Action);
             (first, last) = (Math.Min(first, one.First!.Value), Math.Max(last, one.Last));
         }
@@ -163,7 +170,14 @@ internal sealed class OutboxRelay
 
     private async Task<bool> SendOwnAsync(DbConnection connection, CancellationToken stop)
     {
-        if ((_own ??= TakeCommitted()) is not { } pass)
+        List<OutboxRow> kept = [];
+        _own ??= TakeCommitted(kept);
+        if (kept.Count > 0 && !await SendKeptAsync(connection, kept, stop).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        if (_own is not { } pass)
         {
             return true;
         }
@@ -176,6 +190,16 @@ internal sealed class OutboxRelay
         }
 
         return result?.Failure is null;
+    }
+
+    private async Task<bool> SendKeptAsync(DbConnection connection, List<OutboxRow> rows, CancellationToken stop)
+    {
+        Delivered result = await _delivery.SendAsync(rows, stop).ConfigureAwait(false);
+        await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, wasRead: false, stop)
+            .ConfigureAwait(false);
+        await MarkAsync(connection, rows.Where(row => !result.Confirmed.Contains(row.Seq)), stop).ConfigureAwait(false);
+        Log(result);
+        return result.Failure is null;
     }
 
     private async Task<bool> SweepAsync(DbConnection connection, CancellationToken stop)
@@ -248,9 +272,9 @@ internal sealed class OutboxRelay
         {
             HashSet<string> held =
                 await Origin.HeldAsync(connection, page.Select(row => row.Origin), stop).ConfigureAwait(false);
-            HashSet<string> unfinished = await _unfinished
-                .FindAsync(page.FindAll(row => row.IsDue && !held.Contains(row.Origin)), stop).ConfigureAwait(false);
-            isReady = row => row.IsDue && !held.Contains(row.Origin) && !unfinished.Contains(row.Action);
+            bool IsFree(OutboxRow row) => row.IsDue && !held.Contains(row.Origin) && !WrittenMessages.IsReserved(row);
+            HashSet<string> unfinished = await _unfinished.FindAsync(page.FindAll(IsFree), stop).ConfigureAwait(false);
+            isReady = row => IsFree(row) && !unfinished.Contains(row.Action);
         }
 
         HashSet<long> blocked = await Table.KeysBetweenAsync(
@@ -261,7 +285,8 @@ internal sealed class OutboxRelay
         Delivered result = await _delivery.SendAsync(fitting, stop).ConfigureAwait(false);
         await MarkAsync(connection, page.Where(row => isReady(row) && !result.Confirmed.Contains(row.Seq)), stop)
             .ConfigureAwait(false);
-        await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, stop).ConfigureAwait(false);
+        await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, wasRead: true, stop)
+            .ConfigureAwait(false);
         pass.Advance(page, chosen, result);
         Log(result);
         return result;

@@ -16,12 +16,6 @@ internal abstract class MessageSql
     /// <summary>The server then ends the session of a sender that is paused or cut off.</summary>
     protected const int IdleTimeoutSeconds = 60;
 
-    protected const string InsertColumns =
-        "application, first_seq, id, destination, message_key, key_hash, headers, body, action, origin, created_at";
-
-    protected const string InsertValues =
-        "@application, @first, @id, @destination, @key, @hash, @headers, @body, @action, @origin";
-
     /// <summary>Goes before the name of a table.</summary>
     public abstract string Prefix { get; }
 
@@ -66,7 +60,10 @@ internal abstract class MessageSql
 
     public abstract string Create(string definitions, bool hasSchema);
 
-    /// <summary>Adds a message, after it has locked @lock if there is a key. The last row has its number.</summary>
+    /// <summary>
+    /// Adds a message, after it has locked @lock if there is a key. The last row has its number. A second column is 0
+    /// if no rollback to a savepoint can undo it.
+    /// </summary>
     /// <param name="database">That of the connection string: a program may have said USE since.</param>
     /// <param name="hasKey">The lock lasts until the commit, so a key's numbers are in commit order.</param>
     public abstract string AddMessage(string database, bool hasKey);
@@ -84,6 +81,13 @@ internal abstract class MessageSql
 
     public virtual Task SetUpSessionAsync(DbConnection connection, string? tag, CancellationToken cancel) =>
         Task.CompletedTask;
+
+    /// <summary>The columns and values of a new message.</summary>
+    protected string NewMessage(bool hasKey) =>
+        "(application, id, destination, headers, body, action, origin, created_at"
+        + (hasKey ? ", first_seq, message_key, key_hash" : "")
+        + $") VALUES (@application, @id, @destination, @headers, @body, @action, @origin, {Now}"
+        + (hasKey ? ", @first, @key, @hash)" : ")");
 
     public static bool IsMissingTable(Exception error) =>
         error is DbException { SqlState: "42P01" or "3F000" or "42S02" };

@@ -79,7 +79,7 @@ internal sealed class MySqlMessages : MessageSql
     public override string AddMessage(string database, bool hasKey) =>
         (!hasKey ? ""
             : $"INSERT INTO {In(database)}outbox_keys VALUES ({Bucket}, 1) ON DUPLICATE KEY UPDATE uses = uses + 1; ")
-        + $"INSERT INTO {In(database)}outbox ({InsertColumns}) VALUES ({InsertValues}, {Now}); SELECT LAST_INSERT_ID()";
+        + $"INSERT INTO {In(database)}outbox {NewMessage(hasKey)}; SELECT LAST_INSERT_ID()";
 
     public override string KeysBetween(IEnumerable<long> hashes, long first, long last) => string.Join(
         " UNION ALL ",

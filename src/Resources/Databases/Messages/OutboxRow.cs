@@ -14,29 +14,29 @@ internal sealed class OutboxRow
     private const int InlineBytes = 8 * 1024;
 
     /// <summary>Within one key, the numbers are in commit order.</summary>
-    public long Seq { get; private init; }
+    public long Seq { get; init; }
 
     /// <summary>The number of its transaction's first message.</summary>
-    public long FirstSeq { get; private init; }
+    public long FirstSeq { get; init; }
 
-    public string Id { get; private init; } = "";
+    public string Id { get; init; } = "";
 
-    public string Destination { get; private init; } = "";
+    public string Destination { get; init; } = "";
 
-    public string? Key { get; private init; }
+    public string? Key { get; init; }
 
     /// <summary>The hash of the application and the key; null without a key.</summary>
-    public long? KeyHash { get; private init; }
+    public long? KeyHash { get; init; }
 
     /// <summary>A JSON object.</summary>
-    public string Headers { get; private init; } = "";
+    public string Headers { get; init; } = "";
 
-    public long BodyBytes { get; private init; }
+    public long BodyBytes { get; init; }
 
     public byte[]? Body { get; set; }
 
     /// <summary>The ID of its transaction; empty once that is known to have committed everywhere.</summary>
-    public string Action { get; private init; } = "";
+    public string Action { get; init; } = "";
 
     public bool IsJoined => Action.StartsWith(JoinedPrefix, StringComparison.Ordinal);
 
@@ -44,15 +44,15 @@ internal sealed class OutboxRow
         AtomicActionId.TryParse(IsJoined ? Action[JoinedPrefix.Length..] : Action, out AtomicActionId? id) ? id : null;
 
     /// <summary>The <see cref="Fingerprint"/> of the database in which it was written.</summary>
-    public string Origin { get; private init; } = "";
+    public string Origin { get; init; } = "";
 
-    public long AgeMs { get; private init; }
+    public long AgeMs { get; init; }
 
     /// <summary>How often the broker has rejected it.</summary>
-    public int Attempts { get; private init; }
+    public int Attempts { get; init; }
 
     /// <summary>False for a dead letter, and during the pause after a rejection.</summary>
-    public bool IsDue { get; private init; }
+    public bool IsDue { get; init; }
 
     public static string Columns(MessageSql sql) =>
         "seq, COALESCE(first_seq, seq), id, destination, message_key, key_hash, headers, octet_length(body), "

@@ -95,11 +95,13 @@ internal sealed class OutboxTable(MessageSql sql, string application)
             cancel);
 
     /// <summary>Deletes the confirmed messages, counts an attempt for the rejected ones, and commits.</summary>
+    /// <remarks>For rows that were not read, it also begins the transaction.</remarks>
     public Task EndPageAsync(
         DbConnection connection, IReadOnlyCollection<long> confirmed, IEnumerable<(OutboxRow Row, string Why)> rejected,
-        CancellationToken cancel)
+        bool wasRead, CancellationToken cancel)
     {
-        List<string> statements = confirmed.Count == 0 ? [] : [sql.DeleteMessages(Numbered(confirmed))];
+        List<string> statements = wasRead ? [] : [sql.BeginSending];
+        statements.AddRange(confirmed.Count == 0 ? [] : [sql.DeleteMessages(Numbered(confirmed))]);
         List<Parameter> reasons = [];
         foreach (IGrouping<(int Attempts, string Why), long> alike in
             rejected.GroupBy(one => (one.Row.Attempts + 1, Storable(one.Why)), one => one.Row.Seq))

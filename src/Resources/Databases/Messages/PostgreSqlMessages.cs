@@ -79,9 +79,10 @@ internal sealed class PostgreSqlMessages : MessageSql
         + $"{definitions}; COMMIT";
 
     /// <summary>Unlike an update of a row, an advisory lock fails no serializable transaction that waited.</summary>
+    /// <remarks>Within a savepoint a row gets the ID of a subtransaction, so its age is negative.</remarks>
     public override string AddMessage(string database, bool hasKey) =>
         (hasKey ? "SELECT 0 FROM pg_catalog.pg_advisory_xact_lock(1128486450, @lock); " : "")
-        + $"INSERT INTO ccr.outbox ({InsertColumns}) VALUES ({InsertValues}, {Now}) RETURNING seq";
+        + $"INSERT INTO ccr.outbox {NewMessage(hasKey)} RETURNING seq, pg_catalog.age(xmin)";
 
     public override string KeysBetween(IEnumerable<long> hashes, long first, long last) =>
         $"SELECT k FROM unnest(ARRAY[{OutboxTable.ListOf(hashes)}]::bigint[]) k WHERE (SELECT seq FROM ccr.outbox "

@@ -90,7 +90,7 @@ public sealed class JoinedMessageTests(Servers servers, ITestOutputHelper output
 
         Task LeaveAsync(string body, string action) => CcrOf(billing).RunAsync(async cancel =>
         {
-            string id = await SendAsync(CcrOf(billing), body);
+            string id = await SendAsync(CcrOf(billing), body, key: body);
             await ExecuteAsync(
                 await CcrOf(billing).OpenAsync("bills", cancel),
                 $"UPDATE ccr.outbox SET action = 'joined {action}', created_at = '2020-01-01' WHERE id = '{id}'");

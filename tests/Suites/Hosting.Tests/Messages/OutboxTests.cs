@@ -5,6 +5,7 @@ using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Messaging;
 using Ccr.Protocol.Messages;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Options;
 using Npgsql;
 using Xunit.Abstractions;
@@ -143,6 +144,55 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         stock.Gate.Open();
     }
 
+    /// <summary>Small messages without a key are sent from memory, so no read would show that one is gone.</summary>
+    [Theory]
+    [InlineData("SAVEPOINT a", "ROLLBACK TO a", true)]
+    [InlineData("SELECT age('3'::xid); SAVEPOINT a", "ROLLBACK TO a", true)]
+    [InlineData("SELECT 1", "ROLLBACK AND CHAIN", false)]
+    public async Task A_message_that_the_program_has_undone_in_SQL_is_not_sent(string before, string after, bool isRaw)
+    {
+        Db orders = await DatabaseAsync("orders");
+        CcrRuntime ccr = await StartShopAsync(Broker, orders);
+        await CommitAsync(ccr, "first");
+
+        await ccr.RunAsync(async cancel =>
+        {
+            XaConnection connection = await ccr.OpenAsync("orders", cancel);
+            await ExecuteAsync(connection, before);
+            await SendAsync(ccr, "undone");
+            await ExecuteAsync(isRaw ? connection.Inner : connection, after);
+        });
+
+        await CommitAsync(ccr, "last");
+        await HasRowsAsync(orders, "outbox", 0);
+        Assert.Equal(["first", "last"], Broker.Bodies.Order());
+    }
+
+    [Fact]
+    public async Task A_message_without_a_key_does_not_wait_for_another_replica_that_is_sending()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        CcrRuntime ccr = await StartShopAsync(Broker, orders, stock);
+        await CommitAsync(ccr, "first");
+        await HasRowsAsync(orders, "outbox", 0);
+        await using NpgsqlConnection other = new(orders.Text);
+        await other.OpenAsync();
+        await ExecuteAsync(other, $"BEGIN; {ccr.Parts.Messages!.Outbox!.Table.Lock}");
+
+        // A commit that is slow leaves its message to the sender with the lock.
+        await Until.TrueAsync(
+            async () =>
+            {
+                await ccr.RunAsync(async cancel =>
+                {
+                    await InsertAsync(await ccr.OpenAsync("stock", cancel), 1);
+                    await SendAsync(ccr, "direct");
+                });
+                return Broker.Bodies.Contains("direct");
+            },
+            "a message is sent", 60_000);
+    }
+
     [Fact]
     public async Task An_assisted_scope_can_send()
     {
@@ -187,9 +237,14 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
     }
 
     /// <summary>A standby that has stopped before the last heartbeat stands for a restored backup.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
+    public Task A_restored_server_holds_the_pending_messages() =>
+        A_new_server_sends_the_pending_messages_only_if_it_has_the_last_heartbeat(isCurrent: false);
+
     [Theory]
     [InlineData(true)]
-    [InlineData(false)]
     [Trait("Category", "Long")]
     public async Task A_new_server_sends_the_pending_messages_only_if_it_has_the_last_heartbeat(bool isCurrent)
     {
