@@ -56,6 +56,7 @@ internal static class Registry
         new BacklogBenchmark(),
         new PauseBenchmark(),
         new RuntimeBenchmark(),
+        new GoBenchmark(),
         new BackupBenchmark(),
         new ReleaseBenchmark(),
         new TakeOverBenchmark(),

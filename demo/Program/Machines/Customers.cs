@@ -18,11 +18,13 @@ internal sealed class Customers : IDisposable
     /// <param name="port">The shop's.</param>
     /// <param name="count">So many order at a time.</param>
     /// <param name="probeSeconds">Between two keep-alive probes; 0: who waits sends nothing.</param>
-    internal Customers(string[] through, string host, int port, int count, int probeSeconds = 0)
+    /// <param name="script">Another client that prints the same ledger, with its first arguments.</param>
+    internal Customers(
+        string[] through, string host, int port, int count, int probeSeconds = 0, string[]? script = null)
     {
-        string script = InShop("customers.py");
+        script ??= [InShop("customers.py")];
         _process = Shell.Start(
-            [.. through, "/usr/bin/python3", script, host, $"{port}", $"{count}", $"{probeSeconds}"]);
+            [.. through, "/usr/bin/python3", .. script, host, $"{port}", $"{count}", $"{probeSeconds}"]);
         _reading = new Thread(Read) { IsBackground = true }; // it notes times, and must not wait for the pool
         _reading.Start();
     }

@@ -4,11 +4,12 @@
 #   base     system calls, the arena, /proc, the conversation with the server
 #   before   what files were before the program changed them
 #   hooks    functions of the C library that hide the jacket, and tell what nobody else does
+#   traps    the same for Go and static programs, whose system calls a seccomp filter traps
 #   save     a checkpoint
 #   restore  a restart
 #   group    what process 1 of the namespace does for several processes
 # The relocator and the restorer, which the launcher contains: every .c in relocator/ and base/.
-ORDER = base before hooks save restore group
+ORDER = base before hooks traps save restore group
 OUT ?= .
 CC = gcc
 WARNINGS = -std=gnu11 -Wall -Wextra -Werror
@@ -17,7 +18,7 @@ JACKET_FLAGS = $(WARNINGS) -O2 -fPIC -fvisibility=hidden -fno-stack-protector -f
   -fno-tree-loop-distribute-patterns -fno-asynchronous-unwind-tables -fomit-frame-pointer -fno-plt
 LAUNCHER_FLAGS = $(WARNINGS) -O2
 
-SOURCES = $(wildcard *.c $(ORDER:%=%/*.c))
+SOURCES = $(filter-out traps/stub.c,$(wildcard *.c $(ORDER:%=%/*.c)))
 LAUNCHER_SOURCES = $(wildcard launcher/*.c)
 HEADERS = $(wildcard *.h $(ORDER:%=%/*.h) launcher/*.h relocator/*.h)
 OBJECTS = $(SOURCES:%.c=$(OUT)/objects/%.o)
@@ -40,7 +41,10 @@ $(OUT)/objects/relocator.so: $(RELOCATOR_OBJECTS)
 $(OUT)/objects/restorer: $(RELOCATOR_OBJECTS) $(OUT)/objects/relocator/restorer.o
 	@$(CC) -static -no-pie -nostdlib -s -Wl,--gc-sections,--no-relax,-Ttext-segment=0x5f0000000000 -o $@ $^
 
-$(OUT)/objects/run/launcher/relocation.o: $(OUT)/objects/relocator.so $(OUT)/objects/restorer
+$(OUT)/objects/stub: $(OUT)/objects/traps/stub.o
+	@$(CC) -pie -nostdlib -s -Wl,-z,max-page-size=4096 -o $@ $^
+
+$(OUT)/objects/run/launcher/relocation.o: $(OUT)/objects/relocator.so $(OUT)/objects/restorer $(OUT)/objects/stub
 $(OUT)/objects/run/launcher/relocation.o: LAUNCHER_FLAGS += -Wa,-I$(OUT)/objects
 
 $(OUT)/objects/%.o: %.c $(HEADERS) Makefile

@@ -6,8 +6,6 @@
 #include <stdbool.h>
 #include "base/syscalls.h"
 
-#define GO_REASON "is written in Go, whose runtime bypasses the C library, so a restart could not undo its file changes"
-
 static inline bool read_exactly(long fd, void *to, uint64_t length, uint64_t offset)
 {
     return RAW(SYS_pread64, fd, to, length, offset) == (long)length;
@@ -47,15 +45,16 @@ static inline bool has_go_section(long fd, const Elf64_Ehdr *head)
 
 static inline bool is_go_program(long fd)
 {
-    Elf64_Ehdr head = {0};
-    Elf64_Phdr segment = {0};
-    if (!read_exactly(fd, &head, sizeof head, 0))
+    struct {
+        Elf64_Ehdr head;
+        Elf64_Phdr segments[16]; /* linkers put them here, and one read is cheaper than many */
+    } start;
+    if (!read_exactly(fd, &start, sizeof start, 0))
         return false;
-    for (unsigned i = 0; i < head.e_phnum; i++)
-        if (read_exactly(fd, &segment, sizeof segment, head.e_phoff + i * sizeof segment) &&
-            segment.p_type == PT_NOTE && has_go_note(fd, &segment))
+    for (unsigned i = 0; start.head.e_phoff == sizeof start.head && i < start.head.e_phnum && i < 16; i++)
+        if (start.segments[i].p_type == PT_NOTE && has_go_note(fd, &start.segments[i]))
             return true;
-    return has_go_section(fd, &head);
+    return has_go_section(fd, &start.head);
 }
 
 #endif

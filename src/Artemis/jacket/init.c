@@ -17,11 +17,13 @@
 #include "maps.h"
 #include "presence.h"
 #include "process.h"
+#include "reserved_signals.h"
 #include "restore.h"
 #include "start.h"
 #include "syscalls.h"
 #include "text.h"
 #include "tracking.h"
+#include "traps.h"
 #include "vdso.h"
 #include "stacks.h"
 
@@ -71,6 +73,8 @@ static void find_rseq(void)
     uint64_t area = thread_pointer + (uint64_t)__rseq_offset;
     for (uint32_t length = 32; length <= 256; length += 32)
         if (RAW(SYS_rseq, area, length, 1, RSEQ_SIGNATURE) == 0) {
+            if (bypasses_library) /* its threads may have no such area */
+                return;
             RAW(SYS_rseq, area, length, 0, RSEQ_SIGNATURE);
             ARENA->rseq_length = length;
             ARENA->rseq_offset = __rseq_offset;
@@ -177,6 +181,8 @@ __attribute__((constructor)) static void begin(int count, char **arguments, char
     const char *mode = variable(environment, "JACKET_MODE"), *tracking = variable(environment, "JACKET_TRACKING");
     if (!socket || !member || !mode || text_length(socket) >= 108 || text_length(member) >= 256)
         return;
+    if (!text_equal(mode, "rst"))
+        traps_recognize(environment);
     long error = arena_map();
     bool is_child = text_equal(mode, "sub"); /* its output is the program's affair: a cut will name it */
     if (error && is_child)
@@ -196,6 +202,8 @@ __attribute__((constructor)) static void begin(int count, char **arguments, char
     if (!COMMON->is_begun)
         return is_child ? (void)0 : say("no checkpoints: ", "the group's directory cannot be reached.");
     ARENA->tracks_whole = tracking && text_equal(tracking, "whole");
+    if (!traps_begin(arguments, environment, is_child))
+        return;
     start_note(arguments, environment);
     read_surroundings(environment);
     if (is_child)

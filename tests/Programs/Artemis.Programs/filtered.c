@@ -1,6 +1,7 @@
 /*
- * filtered fail|kill CALL MASK COMMAND...: runs a command under a seccomp filter, as systemd's settings install one.
+ * filtered fail|kill|only CALL MASK COMMAND...: runs a command under a seccomp filter, as systemd's settings install one.
  * It denies the system call with that number if its first argument has all bits of the mask.
+ * "only" is like "fail", for an argument that equals the mask.
  */
 #include "program.h"
 
@@ -18,7 +19,7 @@ int main(int count, char **arguments)
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 4),
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args)),
-        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, strcmp(arguments[1], "only") == 0 ? ~0u : mask),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, mask, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, verdict),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),

@@ -183,8 +183,11 @@ static const struct wait {
     {"clock_nanosleep", by_clock_nanosleep, 0, 0}, {"clock_nanosleep until", by_clock_nanosleep_until, 0, 0},
     {"usleep", by_usleep, 0, 0}, {"sem_clockwait", by_sem_clockwait, ETIMEDOUT, 0},
     {"sem_timedwait", by_sem_timedwait, ETIMEDOUT, WAIT_MS}, {"pthread_cond_clockwait", by_condition, ETIMEDOUT, 0},
-    {"sigtimedwait", by_sigtimedwait, EAGAIN, 0}, {"recv", by_recv, EAGAIN, 8}, {"recvmsg", by_recvmsg, EAGAIN, 8},
+    {"sigtimedwait", by_sigtimedwait, EAGAIN, 0},
+#ifndef LINKED_STATICALLY
+    {"recv", by_recv, EAGAIN, 8}, {"recvmsg", by_recvmsg, EAGAIN, 8},
     {"read", by_read, EAGAIN, 8}, {"accept", by_accept, EAGAIN, 8},
+#endif
 };
 
 /* The time of the last tick: ticks that were late, and then came at once, shorten what is counted by them. */

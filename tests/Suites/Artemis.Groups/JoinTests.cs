@@ -82,7 +82,8 @@ public sealed class JoinTests : IAsyncLifetime, IDisposable
     {
         Assert.Contains("There is no group 'p'", await RefusedAsync("true", 1), StringComparison.Ordinal);
         Task<int> serving = await RunAsync();
-        Assert.Contains("static", await RefusedAsync(Rounds.Named("unjacketed"), 65), StringComparison.Ordinal);
+        Assert.Contains("for glibc", await RefusedAsync(Rounds.Named("foreign"), 65), StringComparison.Ordinal);
+        Assert.Equal(0, await EndAsync(Start("true", $"join p -- {Rounds.Named("unjacketed")} .")));
         Assert.Contains("not found in PATH", await RefusedAsync("no-such-one", 66), StringComparison.Ordinal);
         await KillAsync(serving);
         Assert.Contains("No program of the group", await RefusedAsync("true", 1), StringComparison.Ordinal);

@@ -60,7 +60,8 @@ public sealed class LifeTests
     public async Task A_child_without_a_jacket_is_named_and_left_alone()
     {
         using Work work = new();
-        await using Jacketed program = await StartAsync(work, $"{Rounds.Named("unjacketed")} leave; {Waits}");
+        await using Jacketed program = await StartAsync(
+            work, $"CCR_ARTEMIS_ALLOW=untracked {Rounds.Named("unjacketed")} leave; {Waits}");
         await SaidAsync(work, "no jacket here\n");
 
         CcrOutcome outcome = await program.CheckpointAsync();
@@ -76,7 +77,8 @@ public sealed class LifeTests
     {
         using Work work = new();
         await using Jacketed program = await StartAsync(
-            work, $"{Waits}; env PATH=/nowhere:{Rounds.Named("")} unjacketed go; sleep 600");
+            work,
+            $"{Waits}; env CCR_ARTEMIS_ALLOW=untracked PATH=/nowhere:{Rounds.Named("")} unjacketed go; sleep 600");
         await program.TakeAsync();
         await program.KillAsync();
         await program.RestartAsync();

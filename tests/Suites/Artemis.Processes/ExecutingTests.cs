@@ -33,7 +33,7 @@ public sealed class ExecutingTests
     {
         using Work work = new();
         await using Jacketed program = await Jacketed.StartAsync(
-            work.Folder, $"-- /bin/bash -c 'exec \"{Named("unjacketed")}\" go' > output");
+            work.Folder, $"-- /bin/bash -c 'CCR_ARTEMIS_ALLOW=untracked exec \"{Named("unjacketed")}\" go' > output");
         await Until.TrueAsync(() => work.Said() == "no jacket here\n", "the other program runs");
 
         CcrOutcome outcome = await program.CheckpointAsync();

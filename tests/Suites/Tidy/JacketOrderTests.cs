@@ -12,7 +12,7 @@ public sealed partial class JacketOrderTests
 
     /// <summary>A folder may call itself and those before it; the last one is the jacket's own.</summary>
     private static readonly string[] Order =
-        ["base", "relocator", "before", "hooks", "save", "restore", "group", ""];
+        ["base", "relocator", "before", "hooks", "traps", "save", "restore", "group", ""];
 
     private static readonly IReadOnlyList<Unit> Units = [.. Repository.Files
         .Where(file => file.IsIn(Jacket) && !file.IsIn(Jacket + "/launcher") && Path.GetExtension(file.Path) == ".c")

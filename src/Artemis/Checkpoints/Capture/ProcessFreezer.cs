@@ -33,9 +33,9 @@ internal sealed class ProcessFreezer(
             null => null,
             _ when SandboxCheck.Objection(pid, init) is { } objection => objection,
             { HasJacket: false } =>
-                "It runs without the jacket: it is written in Go, static or setuid, or was started without the C "
-                + "library's exec. No checkpoint is possible until it exits, so run a server of that kind outside the "
-                + "group.",
+                "It runs without the jacket: it is setuid, not built for glibc, untracked (CCR_ARTEMIS_ALLOW), or was "
+                + "started without the C library's exec. No checkpoint is possible until it exits, so run a server of "
+                + "that kind outside the group.",
             { } status when IsStoppedBySignal(status) => null,
             { Threads: > 1 } or { IsStopped: true } => SandboxCheck.Unreachable(pid),
             _ => null,

@@ -14,5 +14,5 @@ internal static class JacketSignal
     private static bool IsTakenBy(int pid) =>
         ProcessStatus.Read($"/proc/{pid}") is { } status
         && (status.Catches(JacketProtocol.JacketSignal) || status.Blocks(JacketProtocol.JacketSignal))
-        && status.Filters <= SandboxCheck.InheritedFilters;
+        && status.Filters <= SandboxCheck.HarmlessFilters(pid, status, SandboxCheck.InheritedFilters);
 }

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Ccr.Artemis;
 
 /// <summary>
@@ -6,6 +8,8 @@ namespace Ccr.Artemis;
 /// </summary>
 internal static class SandboxCheck
 {
+    private const ulong TrapFilterTag = 716;
+
     private static readonly string[] Namespaces = ["user", "mnt", "pid", "net", "ipc", "uts", "cgroup", "time"];
 
     private static readonly (string Line, string What)[] Rights =
@@ -43,9 +47,24 @@ internal static class SandboxCheck
     /// <summary>True for a process whose threads all take the signal, now and without harm.</summary>
     internal static bool IsReady(int pid) =>
         ProcessStatus.OfLiving(pid) is { HasJacket: true } status
+        && HarmlessFilters(pid, status, InheritedFilters) is var filters
         && (status.Threads == 1 ? [status] : ProcFiles.Threads($"/proc/{pid}").Select(ProcessStatus.Read))
-            .All(thread => thread is { IsStopped: false, HasEnded: false } && thread.Filters <= InheritedFilters
+            .All(thread => thread is { IsStopped: false, HasEnded: false } && thread.Filters <= filters
                 && (status.Threads == 1 || !thread.Blocks(JacketProtocol.JacketSignal)));
+
+    /// <summary>
+    /// How many filters are no sandbox. The jacket adds one to a Go or static program, and tags the process in the low
+    /// bits of RLIMIT_RSS (jacket/traps/filter.c).
+    /// </summary>
+    internal static int HarmlessFilters(int pid, ProcessStatus status, int inherited)
+    {
+        const int rssLimitField = 23; // counted from the name, which may contain spaces
+        bool isTagged = status.Filters > inherited
+            && (ProcFiles.Text($"/proc/{pid}/stat") is not { Length: > 0 } stat // it has ended meanwhile
+                || ulong.Parse(stat[stat.LastIndexOf(')')..].Split(' ')[rssLimitField], CultureInfo.InvariantCulture)
+                    % 1024 == TrapFilterTag);
+        return isTagged ? inherited + 1 : inherited;
+    }
 
     /// <summary>
     /// A thread that no signal reaches; null: there is none. Many block signals for a moment only.
@@ -82,7 +101,7 @@ internal static class SandboxCheck
     private static string? Objection(int pid, ProcessStatus program, Launcher? launcher)
     {
         string path = $"/proc/{pid}";
-        int filters = launcher?.Status.Filters ?? InheritedFilters;
+        int filters = HarmlessFilters(pid, program, launcher?.Status.Filters ?? InheritedFilters);
         string? ofThreads = program.Threads == 1
             ? OfThread(path, program, filters)
             : ProcFiles.Threads(path).Select(one => OfThread(one, ProcessStatus.Read(one), filters)).FirstOrDefault(Is);

@@ -95,7 +95,7 @@ internal sealed class JacketListener : IAsyncDisposable
             {
                 throw new CheckpointFailedException(
                     $"The program {pid} of the group '{_options.Folder.Name}' is running, but does not connect. It may "
-                    + "have executed a program that cannot load the jacket (Go, static or setuid).");
+                    + "have executed a program that cannot load the jacket (setuid, untracked, or not for glibc).");
             }
 
             JacketSignal.Send(pid);

@@ -9,6 +9,7 @@ static __thread volatile struct {
     uint32_t depth;
     bool is_put_off;
 } counting __attribute__((tls_model("initial-exec")));
+static bool has_counted; /* the threads of a Go or static program may have no thread-local storage */
 
 struct undo *undo_find(uint32_t pid, int id, int number)
 {
@@ -65,6 +66,7 @@ void undo_forget(uint32_t pid)
 
 void undo_begin(void)
 {
+    has_counted = true;
     counting.depth++;
 }
 
@@ -78,7 +80,7 @@ void undo_end(void)
 
 bool undo_puts_off(int64_t result)
 {
-    if (!COMMON->sysv_count || !counting.depth || result == -EINTR)
+    if (!has_counted || !COMMON->sysv_count || !counting.depth || result == -EINTR)
         return false;
     counting.is_put_off = true;
     return true;

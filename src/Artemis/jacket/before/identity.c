@@ -28,13 +28,21 @@ struct identities {
 };
 
 #define TABLE ((const struct identities *)PLACE)
+#define TABLE_FILE "before/identities"
+
+bool identity_has_table(void)
+{
+    char path[GROUP_PATH_BYTES];
+    in_group_folder(path, TABLE_FILE);
+    return RAW(SYS_access, path, 0) == 0;
+}
 
 void identity_map(void)
 {
     char path[GROUP_PATH_BYTES];
     struct identities head = {0};
     struct stat file = {0};
-    in_group_folder(path, "before/identities");
+    in_group_folder(path, TABLE_FILE);
     long fd = RAW_SPARE(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC, 0);
     if (fd < 0)
         return;

@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 
 void identity_map(void);
+/* Whether there is a table to map. */
+bool identity_has_table(void);
 
 /* Differs for each table, and is 0 without one. If it changes during a call, the result may be of another machine. */
 uint64_t identity_epoch(void);

@@ -6,6 +6,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "shared_with_traps.h"
 #include "accepting.h"
 #include "ccr_guard.h"
 #include "notes.h"
@@ -39,15 +40,20 @@ static void note_bind_option(int descriptor, int level, int name)
         socket_note(descriptor, NOTE_FREEBIND);
 }
 
+void note_socket_option(int descriptor, int level, int name, const void *value, socklen_t octets)
+{
+    if (jacket_is_on() && value && octets && *(const char *)value)
+        note_bind_option(descriptor, level, name);
+    note_membership(level, name);
+}
+
 HOOK int setsockopt(int descriptor, int level, int name, const void *value, socklen_t octets)
 {
     if (level == SOL_SOCKET && (name == SO_RCVTIMEO || name == SO_SNDTIMEO))
         limits_in_use = true;
     int result = real()->setsockopt(descriptor, level, name, value, octets);
-    if (result == 0 && jacket_is_on() && value && octets && *(const char *)value)
-        note_bind_option(descriptor, level, name);
-    if (result == 0 && level != SOL_SOCKET)
-        note_membership(level, name);
+    if (result == 0)
+        note_socket_option(descriptor, level, name, value, octets);
     return result;
 }
 

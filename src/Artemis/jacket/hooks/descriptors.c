@@ -4,6 +4,8 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "shared_with_traps.h"
+#include "syscalls.h"
 #include "locked_files.h"
 #include "notes.h"
 
@@ -76,7 +78,7 @@ HOOK int dup3(int from, int to, int flags)
 }
 
 /* Asking each descriptor who gets its signals would cost two calls at each checkpoint. */
-static void note_command(int descriptor, int command)
+void note_command(int descriptor, int command)
 {
     if ((command == F_OFD_SETLK || command == F_OFD_SETLKW) && jacket_is_on())
         locked_file_note(descriptor, true);
@@ -113,18 +115,19 @@ HOOK int flock(int descriptor, int operation)
     return result;
 }
 
-static int close_between_ours(unsigned first, unsigned last, int flags)
+long close_between_ours(unsigned first, unsigned last, int flags)
 {
     unsigned highest = (unsigned)jacket_highest_fd();
     unsigned from = first;
     for (unsigned at = first < JACKET_FD_FIRST ? JACKET_FD_FIRST : first; at <= highest && at <= last; at++) {
         if (!jacket_owns_fd((int)at))
             continue;
-        if (from < at && real()->close_range(from, at - 1, flags) != 0)
-            return -1;
+        long error = from < at ? RAW(SYS_close_range, from, at - 1, flags) : 0;
+        if (error)
+            return error;
         from = at + 1;
     }
-    return from > last || from < first ? 0 : real()->close_range(from, last, flags);
+    return from > last || from < first ? 0 : RAW(SYS_close_range, from, last, flags);
 }
 
 HOOK int close_range(unsigned first, unsigned last, int flags)
@@ -133,7 +136,10 @@ HOOK int close_range(unsigned first, unsigned last, int flags)
     if (last < JACKET_FD_FIRST || first > last || !jacket_is_on())
         return real()->close_range(first, last, flags);
     bool held = hold_checkpoints(last, &before);
-    return let_go(held, &before, close_between_ours(first, last, flags));
+    long error = close_between_ours(first, last, flags);
+    if (error)
+        errno = (int)-error;
+    return let_go(held, &before, error ? -1 : 0);
 }
 
 HOOK void closefrom(int lowest)

@@ -17,12 +17,14 @@ extern char **environ;
 #define EXECUTE(directory, name, programs, call) \
     do { \
         jacket_before_exec(); \
-        enum next_program next = next_program(directory, name, programs, jacket_is_first()); \
-        size_t room = next == NEXT_WITH_JACKET ? jacket_environment_octets(programs) : 0; \
-        char *const *environment = \
-            room ? jacket_environment_in(alloca(room), programs, jacket_is_first()) : (char *const *)(programs); \
+        struct next_program next; \
+        bool is_permitted = next_program(&next, directory, name, programs, jacket_is_first()); \
+        char *const *environment = next_environment(&next, alloca(next.room), programs, jacket_is_first()); \
         errno = EPERM; \
-        int result = next == NEXT_DENIED ? -1 : real()->call; \
+        int result = !is_permitted ? -1 \
+                     : *next.stub  ? real()->execve(next.stub, arguments, environment) \
+                                   : real()->call; \
+        next_program_end(&next); \
         jacket_exec_failed(); \
         return result; \
     } while (0)

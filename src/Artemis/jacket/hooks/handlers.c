@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "reserved_signals.h"
 
 typedef void (*full_handler)(int, siginfo_t *, void *);
 
@@ -12,7 +13,6 @@ __thread uint64_t handlers_run __attribute__((tls_model("initial-exec")));
 
 /* What the program set, by signal number; the kernel holds count_and_run for all that are functions. */
 static full_handler programs[_NSIG];
-static struct sigaction programs_for_jacket;
 
 /* Called with what the kernel gives any handler; one that takes only the number leaves the rest unread. */
 static void count_and_run(int number, siginfo_t *info, void *context)
@@ -28,7 +28,7 @@ static bool is_function(signal_function handler)
 
 static bool is_countable(int number)
 {
-    return number > 0 && number < _NSIG && number != JACKET_SIGNAL;
+    return number > 0 && number < _NSIG && !is_reserved(number);
 }
 
 /* The kernel answered with our counter: the program gets its own function back. */
@@ -37,24 +37,28 @@ static full_handler as_program_knows(int number, full_handler seen, full_handler
     return is_countable(number) && seen == count_and_run ? before : seen;
 }
 
-static int jacket_signal_action(const struct sigaction *action, struct sigaction *old)
+static int jacket_signal_action(int number, const struct sigaction *action, struct sigaction *old)
 {
-    struct sigaction wanted = action ? *action : programs_for_jacket;
+    struct signal_action wanted = {0}, before;
+    if (action)
+        wanted = (struct signal_action){.handler = (uint64_t)action->sa_handler, .flags = (uint32_t)action->sa_flags,
+                                        .mask = action->sa_mask.__val[0]};
+    reserved_action(number, action ? &wanted : NULL, &before);
     if (old)
-        *old = programs_for_jacket;
-    programs_for_jacket = wanted;
+        *old = (struct sigaction){.sa_handler = (signal_function)before.handler, .sa_flags = (int)before.flags,
+                                  .sa_mask = {{before.mask}}};
     return 0;
 }
 
 HOOK int sigaction(int number, const struct sigaction *action, struct sigaction *old)
 {
-    if (number == JACKET_SIGNAL)
-        return jacket_signal_action(action, old);
+    if (is_reserved(number))
+        return jacket_signal_action(number, action, old);
     struct sigaction ours;
     full_handler before = is_countable(number) ? programs[number] : NULL;
     if (action) {
         ours = *action;
-        sigdelset(&ours.sa_mask, JACKET_SIGNAL);
+        without_jacket(&action->sa_mask, &ours.sa_mask);
         if (is_countable(number) && is_function(ours.sa_handler)) {
             programs[number] = ours.sa_sigaction;
             ours.sa_sigaction = count_and_run;
@@ -73,9 +77,9 @@ static signal_function by_older(signal_function (*older)(int, signal_function), 
 {
     full_handler before = is_countable(number) ? programs[number] : NULL;
     bool counted = is_countable(number) && is_function(handler);
-    if (number == JACKET_SIGNAL) {
+    if (is_reserved(number)) {
         struct sigaction action = {.sa_handler = handler}, old;
-        jacket_signal_action(&action, &old);
+        jacket_signal_action(number, &action, &old);
         return old.sa_handler;
     }
     if (counted)

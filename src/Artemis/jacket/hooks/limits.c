@@ -7,6 +7,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "shared_with_traps.h"
 #include "syscalls.h"
 
 #include <sys/resource.h>
@@ -18,7 +19,7 @@ static bool is_stored(rlim_t value)
     return value >> 32 == STORED >> 32;
 }
 
-static long limit_open_files(const struct rlimit *wanted, struct rlimit *old)
+long limit_open_files(const struct rlimit *wanted, struct rlimit *old)
 {
     struct rlimit actual = {0}, store = {0};
     RAW(SYS_prlimit64, 0, RLIMIT_NOFILE, 0, &actual);

@@ -4,13 +4,14 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "reserved_signals.h"
 
 const sigset_t *without_jacket(const sigset_t *set, sigset_t *copy)
 {
     if (!set)
         return NULL;
     *copy = *set;
-    sigdelset(copy, JACKET_SIGNAL);
+    copy->__val[0] &= ~reserved_signals();
     return copy;
 }
 

@@ -6,6 +6,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "shared_with_traps.h"
 #include "hints.h"
 #include "notes.h"
 #include "pagemap.h"
@@ -24,7 +25,7 @@ static long answer(long result)
     return -1;
 }
 
-HOOK int madvise(void *address, size_t octets, int advice)
+long advise_memory(void *address, size_t octets, int advice)
 {
     if (advice == MADV_DONTFORK || advice == MADV_DONTDUMP || advice == WIPE_ON_FORK)
         hooks_note_advice();
@@ -37,7 +38,12 @@ HOOK int madvise(void *address, size_t octets, int advice)
         hints_note((uint64_t)address, octets, advice);
     if (advice == GUARD_INSTALL && result == 0)
         hooks_note_guards();
-    return (int)answer(result);
+    return result;
+}
+
+HOOK int madvise(void *address, size_t octets, int advice)
+{
+    return (int)answer(advise_memory(address, octets, advice));
 }
 
 HOOK void *mmap(void *address, size_t octets, int protection, int flags, int descriptor, off_t offset)
@@ -76,16 +82,21 @@ HOOK int mlock2(const void *address, size_t octets, unsigned flags)
     return (int)answer(RAW(SYS_mlock2, address, octets, flags));
 }
 
-HOOK int mlockall(int flags)
+long lock_all_memory(int flags)
 {
     if (jacket_is_on() && (flags & MCL_CURRENT))
         flags |= MCL_ONFAULT; /* or the kernel would populate the whole arena */
-    int result = (int)answer(RAW(SYS_mlockall, flags));
+    long result = RAW(SYS_mlockall, flags);
     if (result == 0) {
         hooks_note_advice();
         hooks_note_locked(flags);
     }
     return result;
+}
+
+HOOK int mlockall(int flags)
+{
+    return (int)answer(lock_all_memory(flags));
 }
 
 HOOK int munlockall(void)

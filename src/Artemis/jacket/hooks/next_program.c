@@ -1,6 +1,7 @@
 /*
- * A static or setuid program ignores the jacket, and may hand it on. A loader that is not ours (musl, 32 bits) would
- * fail over it, or complain. Go bypasses the hooks. None of them tells which files it changes.
+ * Go and static programs get the jacket, and their system calls are trapped (traps/traps.h).
+ * A setuid program ignores the jacket, and may hand it on. A loader that is not ours (musl, 32 bits) would fail over
+ * it, or complain. Neither tells which files it changes.
  * Behind a door they are denied: no response would leave while one runs, and a restart would repeat its writes.
  */
 #define _GNU_SOURCE
@@ -13,14 +14,16 @@
 #include <unistd.h>
 #include "allowances.h"
 #include "common.h"
-#include "go_program.h"
 #include "keep.h"
+#include "preload.h"
 #include "presence.h"
+#include "reserved_signals.h"
 #include "spare.h"
+#include "static_program.h"
 #include "syscalls.h"
 #include "text.h"
 
-enum fit { WEARS_IT, IGNORES_IT, IS_FOREIGN, IS_GO };
+enum fit { WEARS_IT, IGNORES_IT, IS_FOREIGN, IS_GO, IS_STATIC };
 enum { NAME_OCTETS = 512, SCRIPTS_MOST = 5 };
 
 static long open_program(int directory, const char *path)
@@ -51,13 +54,12 @@ static long follow_scripts(long fd)
     return fd;
 }
 
-static long search(const char *name)
+static long search(const char *name, char *path)
 {
-    char path[NAME_OCTETS];
     long fd = -1;
     for (const char *at = getenv("PATH") ?: "/bin:/usr/bin"; fd < 0 && at; at = *at ? at + 1 : NULL) {
         size_t length = strcspn(at, ":");
-        if (length + strlen(name) + 2 <= sizeof path) {
+        if (length + strlen(name) + 2 <= NAME_OCTETS) {
             strcpy(stpcpy(mempcpy(path, at, length), length ? "/" : ""), name);
             fd = open_program(AT_FDCWD, path);
         }
@@ -82,14 +84,18 @@ static enum fit fit_of(long fd)
         return WEARS_IT;
     if (head.e_ident[EI_CLASS] != ELFCLASS64 || head.e_machine != EM_X86_64)
         return IS_FOREIGN;
-    if (is_go_program(fd))
-        return IS_GO;
     for (unsigned i = 0; i < head.e_phnum && !*loader; i++)
         if (RAW(SYS_pread64, fd, &part, sizeof part, head.e_phoff + i * sizeof part) > 0 && part.p_type == PT_INTERP)
             RAW(SYS_pread64, fd, loader, sizeof loader - 1, part.p_offset);
     if (*loader && !text_ends(loader, "/ld-linux-x86-64.so.2"))
         return IS_FOREIGN;
-    return !*loader || changes_user(fd) ? IGNORES_IT : WEARS_IT;
+    if (changes_user(fd))
+        return IGNORES_IT;
+    if (*loader && !is_go_program(fd))
+        return WEARS_IT;
+    if (RAW(SYS_fgetxattr, fd, "security.capability", 0, 0) > 0 && getuid() != 0)
+        return IGNORES_IT;
+    return *loader ? IS_GO : is_static_program(fd) ? IS_STATIC : IGNORES_IT;
 }
 
 /* glibc's own static programs. Python and ldd run them to find libraries. */
@@ -106,28 +112,88 @@ static void tell_denial(const char *name, enum fit fit)
     write_text(&writer, "jacket: ");
     write_text(&writer, *name ? name : "the program");
     write_text(&writer, " is not started. It ");
-    write_text(&writer, fit == IS_GO ? GO_REASON : "is static, setuid or not built for glibc on x86-64, so a restart "
-                                                   "could not undo its file changes");
+    write_text(&writer, fit >= IS_GO ? "is static or written in Go, and cannot load the jacket (the user or the root "
+                                       "directory has changed, or an older Ccr has restarted the group)"
+                                     : "is setuid, has file capabilities, or is not built for glibc on x86-64");
+    write_text(&writer, ", so a restart could not undo its file changes");
     write_text(&writer, ". Run it outside the group. If it exits soon and is safe to repeat, set "
                         "CCR_ARTEMIS_ALLOW=untracked for it.\n");
     RAW(SYS_write, 2, line, writer.at - line);
 }
 
-enum next_program next_program(int directory, const char *name, char *const *environment, bool replaces_command)
+/* The stub opens the program after the exec. Descriptors and /proc/self/exe mean something else by then. */
+static void name_for_stub(struct next_program *next, int directory, const char *name, char *path)
 {
+    char link[48];
+    if ((directory == AT_FDCWD || *name == '/') && !text_starts(name, "/proc/") && !text_starts(name, "/dev/fd/") &&
+        strlen(name) < NAME_OCTETS) {
+        memmove(path, name, strlen(name) + 1);
+        return;
+    }
+    long fd = open_program(directory, name);
+    numbered_path(link, sizeof link, BY_DESCRIPTOR, (uint64_t)fd, "");
+    long length = RAW(SYS_readlink, link, path, NAME_OCTETS - 1);
+    path[length > 0 ? length : 0] = 0;
+    if (length == NAME_OCTETS - 1 || RAW(SYS_access, path, X_OK) != 0) {
+        next->descriptor = RAW_SPARE(SYS_fcntl, fd, F_DUPFD, JACKET_FD_FIRST);
+        numbered_path(path, NAME_OCTETS, BY_DESCRIPTOR, (uint64_t)next->descriptor, "");
+    }
+    RAW(SYS_close, fd);
+}
+
+bool next_program(struct next_program *next, int directory, const char *name, char *const *environment,
+                  bool replaces_command)
+{
+    next->room = jacket_environment_octets(environment);
+    next->descriptor = -1;
+    *next->stub = 0;
     if (!jacket_is_on())
-        return NEXT_WITHOUT_JACKET;
+        return true;
+    char stub[GROUP_PATH_BYTES], *path = stpcpy(next->variable, PROGRAM_VARIABLE);
     bool searches = directory == IN_PATH && !strchr(name, '/');
-    long fd = follow_scripts(searches ? search(name) : open_program(directory == IN_PATH ? AT_FDCWD : directory, name));
+    directory = directory == IN_PATH ? AT_FDCWD : directory;
+    long fd = follow_scripts(searches ? search(name, path) : open_program(directory, name));
     enum fit fit = fit_of(fd);
     RAW(SYS_close, fd);
     if (fit == WEARS_IT)
-        return NEXT_WITH_JACKET;
-    if ((COMMON->has_own_network || (replaces_command && fit == IS_GO)) && !is_library_tool(name) &&
-        !is_allowed(environment, "untracked")) {
+        return true;
+    bool may_be_untracked = is_library_tool(name) || is_allowed(environment, "untracked");
+    in_group_folder(stub, COMMON_FOLDER STUB_FILE);
+    /* An inherited filter would kill a Go or static program that has no jacket. */
+    bool needs_traps = fit >= IS_GO && (calls_are_trapped || !may_be_untracked);
+    if (needs_traps && next->room && RAW(SYS_access, stub, X_OK) == 0) {
+        if (fit == IS_GO)
+            return true;
+        name_for_stub(next, directory, searches ? path : name, path);
+        if (RAW(SYS_access, path, X_OK) == 0) { /* else the exec reports the error */
+            strcpy(next->stub, stub);
+            next->room += sizeof(char *);
+        }
+        return true;
+    }
+    if ((needs_traps && calls_are_trapped) ||
+        ((COMMON->has_own_network || (replaces_command && fit == IS_GO)) && !may_be_untracked)) {
         tell_denial(name, fit);
-        return NEXT_DENIED;
+        return false;
     }
     keep_unseen();
-    return fit == IGNORES_IT ? NEXT_WITH_JACKET : NEXT_WITHOUT_JACKET;
+    if (fit == IS_GO || fit == IS_FOREIGN)
+        next->room = 0;
+    return true;
+}
+
+char *const *next_environment(struct next_program *next, void *room, char *const *programs, bool is_first)
+{
+    char **environment = room;
+    if (!next->room)
+        return programs;
+    environment[0] = next->variable;
+    jacket_environment_in(*next->stub ? environment + 1 : environment, programs, is_first);
+    return environment;
+}
+
+void next_program_end(const struct next_program *next)
+{
+    if (next->descriptor >= 0)
+        RAW(SYS_close, next->descriptor);
 }

@@ -7,6 +7,7 @@
 #include "preload.h"
 #include "real.h"
 #include "arena.h"
+#include "static_program.h"
 #include "syscalls.h"
 
 #include <stdlib.h>
@@ -132,7 +133,7 @@ char **jacket_environment_in(void *room, char *const *programs, bool is_first)
     size_t used = 0;
     const char *users = preload_in(programs);
     for (; programs && *programs; programs++)
-        if (which(*programs) < 0)
+        if (which(*programs) < 0 && strncmp(*programs, PROGRAM_VARIABLE, strlen(PROGRAM_VARIABLE)))
             environment[used++] = *programs;
     for (int i = 0; i < OURS_COUNT - 1; i++)
         if (ours[i])

@@ -1,18 +1,24 @@
 /* State of sockets that the kernel does not report, or that a restart cannot give back to it (base/socket_notes.h). */
 #define _GNU_SOURCE
 #include "real.h"
+#include "shared_with_traps.h"
 #include "ccr_guard.h"
 #include "socket_notes.h"
 #include "syscalls.h"
 #include "text.h"
 
-HOOK int shutdown(int fd, int how)
+void note_shutdown(int fd, int how)
 {
     int type = 0;
     if (jacket_is_on() && (unsigned)how <= SHUT_RDWR)
         RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type});
     if (type == SOCK_DGRAM) /* it takes effect even where it fails with ENOTCONN */
         socket_note(fd, (uint32_t)how + 1);
+}
+
+HOOK int shutdown(int fd, int how)
+{
+    note_shutdown(fd, how);
     return real()->shutdown(fd, how);
 }
 

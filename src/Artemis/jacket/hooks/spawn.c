@@ -52,12 +52,13 @@ static int keep_what_is_opened(const posix_spawn_file_actions_t *actions)
         mask_own_signal(SIG_BLOCK); \
         int entered = actions ? keep_what_is_opened(actions) : AT_FDCWD; \
         bool searches = directory == IN_PATH && !strchr(path, '/'); \
-        enum next_program next = next_program(searches ? IN_PATH : entered, path, programs, false); \
+        struct next_program next; \
+        bool is_permitted = next_program(&next, searches ? IN_PATH : entered, path, programs, false); \
         RAW(SYS_close, entered); \
-        size_t room = next == NEXT_WITH_JACKET ? jacket_environment_octets(programs) : 0; \
-        char *const *environment = room ? jacket_environment_in(alloca(room), programs, false) : programs; \
-        int error = next == NEXT_DENIED ? EPERM \
-                                        : real()->name(child, path, actions, attributes, arguments, environment); \
+        char *const *environment = next_environment(&next, alloca(next.room), programs, false); \
+        path = *next.stub ? next.stub : path; \
+        int error = is_permitted ? real()->name(child, path, actions, attributes, arguments, environment) : EPERM; \
+        next_program_end(&next); \
         mask_own_signal(SIG_UNBLOCK); \
         return error; \
     }

@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "reserved_signals.h"
 #include "notes.h"
 #include "stacks.h"
 #include "syscalls.h"
@@ -44,6 +45,8 @@ static void give_back(void *stack)
 /* The first thread's is part of the library: nothing may be allocated so early. */
 void give_first_stack(void)
 {
+    if (bypasses_library) /* Go would adopt it, and needs a larger one */
+        return;
     own = of_first;
     set_own();
 }
@@ -84,7 +87,7 @@ static void note_guard_of_stack(void)
 HOOK int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*function)(void *), void *argument)
 {
     note_guard_of_stack();
-    struct thread_start *start = has_key && jacket_is_on() ? malloc(sizeof *start) : NULL;
+    struct thread_start *start = has_key && jacket_is_on() && !bypasses_library ? malloc(sizeof *start) : NULL;
     if (!start)
         return real()->pthread_create(thread, attributes, function, argument);
     *start = (struct thread_start){function, argument};

@@ -1,11 +1,10 @@
 /*
- * What a program's own headers tell about whether the jacket can hold it: it must be an x86-64 ELF program whose
- * loader is glibc's, because the jacket comes in by LD_PRELOAD; and no Go, which calls the kernel past the C library
- * and keeps stacks of its own.
+ * What a program's own headers tell about whether the jacket can hold it: it must be an x86-64 ELF program that is
+ * static, or whose loader is glibc's, because the jacket comes in by LD_PRELOAD.
  */
 #define _GNU_SOURCE
 #include "launcher.h"
-#include "../go_program.h"
+#include "../static_program.h"
 
 #include <elf.h>
 #include <limits.h>
@@ -50,8 +49,8 @@ static void refuse_by_interpreter(int file, const Elf64_Phdr *segments, size_t c
         free(interpreter);
         return;
     }
-    fail(EXIT_REFUSED, "%s is linked statically (or is the loader itself): the jacket needs a dynamically linked "
-         "program.", exe);
+    if (!is_static_program(file))
+        fail(EXIT_REFUSED, "%s is a library or the loader itself: execute the program directly.", exe);
 }
 
 void refuse_by_headers(int file, const char *exe)
@@ -65,8 +64,6 @@ void refuse_by_headers(int file, const char *exe)
         ? read_part(file, header.e_phoff, count * sizeof *segments) : NULL;
     if (!segments)
         fail(EXIT_REFUSED, "the program headers of %s cannot be read.", exe);
-    if (is_go_program(file))
-        fail(EXIT_REFUSED, "%s " GO_REASON ". Run it outside the group, and reach it through an outbound door.", exe);
     refuse_by_interpreter(file, segments, count, exe);
     free(segments);
 }

@@ -53,6 +53,8 @@ static pid_t start_program(const struct launch *launch, const struct options *op
         *preload = preload_with_relocator(options, *preload);
     sigaction(SIGCHLD, &users, NULL);
     sigprocmask(SIG_SETMASK, users_mask, NULL);
+    if (!options->restart)
+        execute_command(launch, options);
     execve(exe, launch->argv, launch->environment);
     fail(EXIT_SYSTEM, "%s cannot be executed: %s.", exe, strerror(errno));
 }
@@ -193,6 +195,7 @@ void run_init(const struct launch *launch, const struct options *options, int ch
         fail(EXIT_KERNEL, "the program has got no pid namespace of its own.");
     prctl(PR_SET_NAME, "jacket-init");
     mount_proc();
+    unpack_stub(options);
     int listener = joiners_listen(options);
     if (options->is_group)
         restart_group(options, &group, &channel, &listener);

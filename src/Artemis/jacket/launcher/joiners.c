@@ -120,8 +120,6 @@ static void become(struct launch *launch, const struct join_request *request, co
     sigset_t blocked = request->blocked;
     sigaddset(&blocked, JACKET_SIGNAL); /* until the jacket has its handler */
     sigprocmask(SIG_SETMASK, &blocked, NULL);
-    execve(launch->exe, launch->argv, launch->environment);
-    fail(EXIT_SYSTEM, "%s cannot be executed: %s.", launch->exe, strerror(errno));
 }
 
 /* With the id that its caller has outside, where that is free: a signal to the id in a pid file then arrives. */
@@ -176,6 +174,7 @@ static void start(const int *descriptors, const struct join_request *request, co
     read_record(path, &launch);
     launch.environment = environment_of(launch.environment, options, preload);
     become(&launch, request, descriptors + 1);
+    execute_command(&launch, options);
 }
 
 static void admit(struct joiner *one, const struct options *options, struct group_call *group)

@@ -74,6 +74,9 @@ void close_strays(void);
 /* command.c: the file that the kernel would execute, and with which arguments. */
 void resolve_command(char **command, struct launch *launch);
 
+/* execute.c */
+void execute_command(const struct launch *launch, const struct options *options) __attribute__((noreturn));
+
 /* refusals.c: ends in words when the program cannot be supported. */
 void refuse_unsupported(const char *exe);
 /* elf.c: the part of it that lies in the file's own headers. */
@@ -108,6 +111,8 @@ void check_library(const struct options *options);
 char *preload_with_relocator(const struct options *options, const char *preload);
 /* Writes the restorer there, and returns its path. */
 char *unpack_restorer(const struct options *options);
+/* Writes the stub for static programs there. */
+void unpack_stub(const struct options *options);
 /* Lowers the stack limits in the plans of several processes to the hard limit: their jacket refuses a higher one. */
 void cap_stack_limits(const struct options *options);
 

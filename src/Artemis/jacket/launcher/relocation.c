@@ -1,6 +1,7 @@
 /* What the launcher does so that a restart does not depend on the loader's addresses: see relocator/relocator.h. */
 #define _GNU_SOURCE
 #include "launcher.h"
+#include "../static_program.h"
 #include "../wire.h"
 
 #include <dirent.h>
@@ -15,13 +16,17 @@
 /* One that process 1 keeps open while it restarts several processes, and that the usual limit of 1024 allows. */
 enum { COMMON_FOLDER_FD = JACKET_FD_FIRST + 23 };
 
-/* The launcher contains the relocator and the restorer. The Makefile tells the assembler where they are. */
+/* The launcher contains the relocator, the restorer and the stub. The Makefile tells the assembler where they are. */
 __asm__(".pushsection .rodata\n"
         "relocator_start: .incbin \"relocator.so\"\n"
         "relocator_end:\n"
         "restorer_start: .incbin \"restorer\"\n"
         "restorer_end:\n"
+        "stub_start: .incbin \"stub\"\n"
+        "stub_end:\n"
         ".popsection");
+extern const char stub_start[] __attribute__((visibility("hidden")));
+extern const char stub_end[] __attribute__((visibility("hidden")));
 extern const char relocator_start[] __attribute__((visibility("hidden")));
 extern const char relocator_end[] __attribute__((visibility("hidden")));
 extern const char restorer_start[] __attribute__((visibility("hidden")));
@@ -42,6 +47,11 @@ static char *unpack(const struct options *options, const char *name, const char 
 char *unpack_restorer(const struct options *options)
 {
     return unpack(options, options->is_group ? RESTORER_OF_SEVERAL : RESTORER_OF_ONE, restorer_start, restorer_end);
+}
+
+void unpack_stub(const struct options *options)
+{
+    free(unpack(options, STUB_FILE, stub_start, stub_end));
 }
 
 /* The loader would split a path with a space or colon. Then it gets the path of an inherited descriptor. */

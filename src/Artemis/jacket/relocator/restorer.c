@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 #include "base/plan.h"
+#include "base/segment.h"
 #include "base/start.h"
 #include "base/syscalls.h"
 #include "base/text.h"
@@ -17,26 +18,11 @@ enum { PATH_BYTES = 4096, START_BRK_WORD = 1 /* of struct process_state */ };
 
 static char jacket_path[PATH_BYTES];
 
-static uint64_t map(uint64_t address, uint64_t length, int protection, long file, uint64_t offset)
+static uint64_t check_mapped(long result)
 {
-    int flags = MAP_PRIVATE | (address ? MAP_FIXED : 0) | (file < 0 ? MAP_ANONYMOUS : 0);
-    long mapped = RAW(SYS_mmap, address, length, protection, flags, file, offset);
-    if (mapped < 0)
+    if (result < 0)
         refuse(jacket_path, " cannot be mapped: the group's directory may be mounted with noexec");
-    return (uint64_t)mapped;
-}
-
-static void map_segment(uint64_t base, const Elf64_Phdr *segment, long file)
-{
-    int protection =
-        PROT_READ | (segment->p_flags & PF_W ? PROT_WRITE : 0) | (segment->p_flags & PF_X ? PROT_EXEC : 0);
-    uint64_t start = PAGE_START(base + segment->p_vaddr), filled = base + segment->p_vaddr + segment->p_filesz;
-    uint64_t end = PAGE_END(base + segment->p_vaddr + segment->p_memsz);
-    map(start, filled - start, protection, file, PAGE_START(segment->p_offset));
-    if (segment->p_memsz > segment->p_filesz)
-        zero_octets((void *)filled, PAGE_END(filled) - filled);
-    if (end > PAGE_END(filled))
-        map(PAGE_END(filled), end - PAGE_END(filled), protection, -1, 0);
+    return (uint64_t)result;
 }
 
 static uint64_t dynamic_value(const Elf64_Dyn *entry, int64_t tag)
@@ -76,11 +62,11 @@ static void load_jacket(const char *preload)
     for (const Elf64_Phdr *segment = first; segment < end; segment++)
         if (segment->p_type == PT_LOAD)
             length = segment->p_vaddr + segment->p_memsz;
-    uint64_t base = map(0, length, PROT_NONE, file, 0);
+    uint64_t base = check_mapped(RAW(SYS_mmap, 0, length, PROT_NONE, MAP_PRIVATE, file, 0));
     for (const Elf64_Phdr *segment = first; segment < end; segment++) { /* the linker writes them in this order */
         uint64_t start = base + segment->p_vaddr;
         if (segment->p_type == PT_LOAD)
-            map_segment(base, segment, file);
+            check_mapped(segment_map(base, segment, file));
         if (segment->p_type == PT_DYNAMIC)
             apply_relocations(base, (const Elf64_Dyn *)start);
         if (segment->p_type == PT_GNU_RELRO)

@@ -22,6 +22,7 @@
 #include "text.h"
 #include "threads.h"
 #include "tracking.h"
+#include "traps.h"
 
 #define RSEQ_SIGNATURE 0x53053053
 
@@ -108,6 +109,7 @@ static void rebuild(void)
     process_restore(state);
     watch_again();
     keep_if_begun();
+    traps_restore();
     restore_make_threads(state);
     ARENA->on = 1;
     if (!conversation_progress(FRAME_RESTORED, 0, 0))

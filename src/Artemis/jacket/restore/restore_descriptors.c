@@ -70,6 +70,9 @@ static long make_file(const struct descriptor *descriptor)
     if (fd < 0)
         fd = descriptor->capture ? open_capture(descriptor->capture, (int)flags | O_NOCTTY)
                                  : RAW(SYS_openat, AT_FDCWD, path, flags | O_NOCTTY, 0);
+    /* Go keeps the CPU limit of its control group open. That group may be gone, and an empty file means no limit. */
+    if (fd == -ENOENT && text_starts(path, "/sys/fs/cgroup/") && text_find(path, "/cpu.") && !(flags & O_ACCMODE))
+        fd = RAW(SYS_openat, AT_FDCWD, "/dev/null", O_RDONLY, 0);
     if (fd >= 0 && !(flags & O_PATH) && !S_ISCHR(descriptor->mode))
         RAW(SYS_lseek, fd, descriptor->position, SEEK_SET);
     return fd;

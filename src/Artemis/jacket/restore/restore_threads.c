@@ -102,8 +102,8 @@ void restore_make_threads(const struct process_state *state)
             end_restart("there are too many threads", count);
         struct clone_args arguments = {
             .flags = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD | CLONE_SYSVSEM | CLONE_SETTLS |
-                     CLONE_PARENT_SETTID | CLONE_CHILD_CLEARTID,
-            .child_tid = threads[i].clear_tid, .parent_tid = threads[i].clear_tid, .stack = (uint64_t)stack,
+                     CLONE_CHILD_CLEARTID,
+            .child_tid = threads[i].clear_tid, .stack = (uint64_t)stack,
             .stack_size = START_STACK_BYTES, .tls = threads[i].fs_base, .set_tid = (uint64_t)&wanted,
             .set_tid_size = 1};
         long made = clone_thread(&arguments, sizeof arguments, &threads[i]);

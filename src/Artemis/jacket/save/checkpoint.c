@@ -32,6 +32,7 @@
 #include "text.h"
 #include "threads.h"
 #include "tracking.h"
+#include "traps.h"
 
 static struct prepare *asked(void)
 {
@@ -211,6 +212,7 @@ void jacket_handler(int signal, siginfo_t *info, void *context)
     if (!arena_stands)
         return;
     ARENA->generation++;
+    traps_hide_interruption(context);
     if (!ARENA_OWNER) /* a child that no hook has seen yet */
         jacket_in_child();
     if (!ARENA->on || ARENA_OWNER != RAW(SYS_getpid)) /* a child of vfork runs in its parent's arena */

@@ -8,7 +8,6 @@
 #include "arena.h"
 #include "ccr_guard.h"
 #include "common.h"
-#include "go_program.h"
 #include "hints.h"
 #include "notes.h"
 #include "outside.h"
@@ -56,23 +55,9 @@ static bool has_no_keys(void)
                                                       "may only be executed, which cannot be saved.");
 }
 
-/* The exec hooks keep the jacket from Go. But a static program, or the loader, passes it on unseen. */
-static bool is_not_go(void)
-{
-    static bool is_checked, is_go;
-    if (!is_checked) {
-        long fd = RAW_SPARE(SYS_openat, AT_FDCWD, "/proc/self/exe", O_RDONLY | O_CLOEXEC, 0);
-        is_go = is_go_program(fd);
-        is_checked = true;
-        RAW(SYS_close, fd);
-    }
-    return !is_go || fail(FAILURE_UNSUPPORTED, "The program " GO_REASON ". Run it outside the group.");
-}
-
 bool process_may_be_saved(void)
 {
-    return (ARENA->in_group || is_alone()) && hooks_allow() && has_no_keys() && is_not_go() &&
-           ccr_guard_may_be_saved();
+    return (ARENA->in_group || is_alone()) && hooks_allow() && has_no_keys() && ccr_guard_may_be_saved();
 }
 
 /*

@@ -11,7 +11,7 @@ public sealed class OrdinaryProgramTests
     {
         await using Doored doored = new();
         doored.Work.Write("start", $$"""
-            cp '{{Rounds.Named("like_go")}}' service
+            cp '{{Rounds.Named("foreign")}}' service; ln -s /lib64/ld-linux-x86-64.so.2 other-loader
             printf '#!./service\n' > script; chmod +x script
             ./service
             ./script
@@ -29,7 +29,7 @@ public sealed class OrdinaryProgramTests
         Assert.Equal(126, await doored.Serving.WaitAsync(Doored.Patience));
         Assert.Equal(
             (6, 1, 1, 1),
-            (Count("started. It is written in Go"), Count("started. It is static"), Count("it ran"), Count("listed")));
+            (Count("not built for glibc"), Count("to the end"), Count("it ran"), Count("listed")));
 
         int Count(string words) => doored.Said.Split(words).Length - 1;
     }

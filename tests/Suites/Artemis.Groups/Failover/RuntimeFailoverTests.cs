@@ -4,7 +4,7 @@ namespace Ccr.Artemis.Groups.Failover;
 
 /// <summary>Ordinary servers fail over to a machine with other libraries and executables, and an empty /tmp.</summary>
 [Needs(Site.Needs)]
-public sealed class RuntimeFailoverTests(Site site) : IClassFixture<Site>
+public sealed partial class RuntimeFailoverTests(Site site) : IClassFixture<Site>
 {
     [Fact]
     public Task ASP_NET_Core() =>
@@ -22,6 +22,7 @@ public sealed class RuntimeFailoverTests(Site site) : IClassFixture<Site>
 
     [Fact]
     [Needs("mariadbd")]
+    [Trait("Category", "Soak")]
     public Task MariaDB() => FailOverAsync("python3 /opt/shop/mariadb_orders.py");
 
     [Fact]

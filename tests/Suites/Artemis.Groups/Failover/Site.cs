@@ -35,6 +35,9 @@ public sealed class Site : IAsyncLifetime
     /// <summary>The commands of DOORS.md for kyoto, osaka and tokyo.</summary>
     internal static IReadOnlyList<string> Manual => Fence("docs/DOORS.md", "artemis witness");
 
+    /// <summary>The client script of this test; null for the shop's.</summary>
+    internal string[]? Client { get; set; }
+
     private DebianMachine[] All => [Tokyo, Osaka, Kyoto];
 
     public Task InitializeAsync() => Task.CompletedTask; // a skipped test must not boot anything
@@ -70,7 +73,7 @@ public sealed class Site : IAsyncLifetime
         finally
         {
             _customers?.Dispose();
-            _customers = null;
+            (_customers, Client) = (null, null);
             await OnPairAsync(one => one.IsOn ? KillAsync(one, "$unit manual") : Task.CompletedTask);
         }
     }
@@ -117,7 +120,7 @@ public sealed class Site : IAsyncLifetime
     /// <summary>Starts the clients if necessary, and waits for more responses than can have been under way.</summary>
     internal Task ServesAsync()
     {
-        _customers ??= new Customers(["nsenter", "--net", $"--target={Kyoto.Init}"], "10.0.0.100", 443, 2, 1);
+        _customers ??= new Customers(["nsenter", "--net", $"--target={Kyoto.Init}"], "10.0.0.100", 443, 2, 1, Client);
         int goal = _customers.Answered + 10;
         return Until.TrueAsync(() => _customers.Answered >= goal, "the service responds", limitMs: 120_000);
     }

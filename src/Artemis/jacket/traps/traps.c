@@ -1,0 +1,125 @@
+/* The start and the restart of a process whose calls are trapped. */
+#define _GNU_SOURCE
+#include "traps.h"
+#include <fcntl.h>
+#include "common.h"
+#include "end_restart.h"
+#include "filter.h"
+#include "keep.h"
+#include "loader.h"
+#include "reserved_signals.h"
+#include "static_program.h"
+
+enum { EXIT_FORBIDDEN = 69 /* as the launcher's */, EXIT_NOT_EXECUTED = 126 /* as a shell's */ };
+
+#define NO_FILTER "Go and static programs need a seccomp filter, and this system denies prctl(PR_SET_SECCOMP). Allow " \
+                  "that call in the container's profile, or use a kernel with CONFIG_SECCOMP_FILTER."
+
+static Elf64_auxv_t *vector;
+static const char *static_path;
+static bool is_loaded;
+
+static bool executable_is_go(void)
+{
+    long file = RAW(SYS_openat, AT_FDCWD, "/proc/self/exe", O_RDONLY | O_CLOEXEC, 0);
+    bool is_go = is_go_program(file);
+    RAW(SYS_close, file);
+    return is_go;
+}
+
+void traps_recognize(char **environment)
+{
+    if (text_starts(*environment, PROGRAM_VARIABLE))
+        static_path = *environment + text_length(PROGRAM_VARIABLE);
+    while (*environment)
+        environment++;
+    vector = (Elf64_auxv_t *)(environment + 1);
+    bypasses_library = static_path || executable_is_go();
+    filter_adopt();
+}
+
+static const char *set_up(void)
+{
+    const char *why = static_path ? loader_load(static_path, vector) : 0;
+    if (why)
+        return why;
+    if (!filter_covers(auxiliary_entry(vector, AT_ENTRY)->a_un.a_val))
+        return "It is written in Go, and was executed with random addresses. Start it without setarch.";
+    if (!calls_are_trapped && filter_install() != 0)
+        return NO_FILTER;
+    is_loaded = static_path != 0;
+    return 0;
+}
+
+static void refuse_start(const char *why, int status)
+{
+    char line[2 * FAILURE_TEXT_BYTES];
+    struct writer writer = write_to(line, sizeof line);
+    write_text(&writer, "jacket: ");
+    write_text(&writer, static_path ? static_path : (const char *)auxiliary_entry(vector, AT_EXECFN)->a_un.a_val);
+    write_text(&writer, " is not started. ");
+    write_text(&writer, why);
+    write_text(&writer, "\n");
+    RAW(SYS_write, 2, line, writer.at - line);
+    RAW(SYS_exit_group, status);
+}
+
+bool traps_begin(char **arguments, char **environment, bool is_child)
+{
+    const char *why = bypasses_library ? set_up() : 0;
+    if (!why)
+        return true;
+    if (!is_child || COMMON->has_own_network || calls_are_trapped)
+        refuse_start(why, is_child ? EXIT_NOT_EXECUTED : EXIT_FORBIDDEN);
+    /* Without a door, a child that cannot be tracked may run, as in hooks/next_program.c. */
+    ARENA->on = 1;
+    keep_unseen();
+    ARENA->on = 0;
+    if (static_path) {
+        RAW(SYS_execve, static_path, arguments, environment + 1);
+        refuse_start(why, EXIT_NOT_EXECUTED);
+    }
+    return false;
+}
+
+void traps_restore(void)
+{
+    char stub[GROUP_PATH_BYTES];
+    if (!calls_are_trapped)
+        return;
+    in_group_folder(stub, COMMON_FOLDER STUB_FILE);
+    if (RAW(SYS_access, stub, 0) != 0) /* its server would take the filter for a sandbox */
+        end_restart("this release of Ccr cannot resume Go or static programs. Upgrade it on this node.", 0);
+    if (filter_install() != 0)
+        end_restart(NO_FILTER, 0);
+}
+
+/* Go expects the auxiliary vector right after the environment, from which the jacket's variables were removed. */
+static void fill_gap(char **environment)
+{
+    char **end = environment;
+    while (*end)
+        end++;
+    if (((char **)vector - end) % 2 == 0) { /* an entry takes two words */
+        *end = end > environment ? end[-1] : "";
+        *++end = 0;
+    }
+    for (Elf64_auxv_t *entry = (Elf64_auxv_t *)(end + 1); entry < vector; entry++)
+        entry->a_type = AT_IGNORE;
+}
+
+/* The jacket's last constructor: the Makefile links this directory after the hooks. */
+__attribute__((constructor)) static void start_program(int count, char **arguments, char **environment)
+{
+    (void)count;
+    if (is_loaded)
+        loader_enter(arguments, environment + 1, vector);
+    if (bypasses_library)
+        fill_gap(environment);
+}
+
+/* The launcher looks for this symbol: a restarted group may have the jacket of an older release. */
+__attribute__((visibility("default"))) void jacket_has_traps(struct group_call *group)
+{
+    (void)group;
+}
