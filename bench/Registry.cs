@@ -59,6 +59,8 @@ internal static class Registry
         new GoBenchmark(),
         new BackupBenchmark(),
         new ReleaseBenchmark(),
+        new DoorBenchmark(),
+        new NoDoorBenchmark(),
         new TakeOverBenchmark(),
         new SwitchoverBenchmark(),
         new LargeFileBenchmark(),

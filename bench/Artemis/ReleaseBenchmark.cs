@@ -39,7 +39,7 @@ internal sealed class ReleaseBenchmark : IBenchmark
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
         report.Progress($"{Name}: building {Release}, once");
-        string?[] programs = [null, await BuildReleaseAsync(cancellation)];
+        string?[] programs = [null, await BuildReleaseAsync(Release, cancellation)];
         (PairedFigure Figure, double Target)[] rows =
         [
             (new("pause", "µs", Baseline), 1.05),
@@ -65,16 +65,17 @@ internal sealed class ReleaseBenchmark : IBenchmark
         Array.ForEach(rows, row => report.Add(row.Figure.AtMost(row.Target)));
     }
 
-    private static async Task<string> BuildReleaseAsync(CancellationToken cancellation)
+    /// <summary>The directory with the programs of a released commit.</summary>
+    internal static async Task<string> BuildReleaseAsync(string commit, CancellationToken cancellation)
     {
-        string directory = Path.Combine(ThisBuild.Artifacts, "releases", Release);
+        string directory = Path.Combine(ThisBuild.Artifacts, "releases", commit);
         using Process build = Process.Start(
-            new ProcessStartInfo("sh", ["-ec", Build, "sh", directory, Release])
+            new ProcessStartInfo("sh", ["-ec", Build, "sh", directory, commit])
             {
                 WorkingDirectory = Results.Checkout(),
             })!;
         await build.WaitForExitAsync(cancellation);
-        return build.ExitCode == 0 ? directory : throw new InvalidOperationException($"{Release} cannot be built.");
+        return build.ExitCode == 0 ? directory : throw new InvalidOperationException($"{commit} cannot be built.");
     }
 
     private static async Task<double[]> MeasureAsync(string? programs, CancellationToken cancellation)

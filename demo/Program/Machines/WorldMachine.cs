@@ -38,6 +38,9 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     /// <summary>Variables for its manager, as "NAME=VALUE".</summary>
     internal string[] ManagerVariables { get; set; } = [];
 
+    /// <summary>What starts ccrctl on it. Variables may come first.</summary>
+    internal string[] Ccrctl { get; set; } = ServiceProcess.CommandOf("ccrctl");
+
     /// <summary>More arguments of its manager and its Location Server.</summary>
     internal string[] Arguments { get; set; } = [];
 
@@ -88,7 +91,7 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
 
     /// <summary>Starts ccrctl for its node, in the folder "work" of its disk; the task ends with that.</summary>
     internal Task<int> CcrctlAsync(params IEnumerable<string> words) =>
-        StartAsync("ccrctl", [.. ServiceProcess.CommandOf("ccrctl"), "--data", Mounted + "/node", .. words]);
+        StartAsync("ccrctl", [.. Ccrctl, "--data", Mounted + "/node", .. words]);
 
     /// <summary>As <see cref="CcrctlAsync"/>, for a command about the group.</summary>
     internal Task<int> ArtemisAsync(string verb, params IEnumerable<string> words)

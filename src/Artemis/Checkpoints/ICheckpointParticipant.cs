@@ -18,6 +18,15 @@ internal interface ICheckpointParticipant
     /// </summary>
     bool JoinsPause => false;
 
+    /// <summary>Whether it needs <see cref="PausedAsync"/>, which a single process can offer too.</summary>
+    bool ObservesPause => false;
+
+    /// <summary>
+    /// Whether the next scheduled checkpoint may commit without the managers (ADR 38). It then has
+    /// <see cref="ReplicateAsync"/> in place of all steps that concern a transaction.
+    /// </summary>
+    bool AllowsDirectCommit => false;
+
     /// <summary>The program is about to be started or restarted on this node.</summary>
     /// <param name="restart">Null if it starts from the beginning.</param>
     /// <param name="tell">Receives what the start is waiting for.</param>
@@ -90,8 +99,11 @@ internal interface ICheckpointParticipant
         BranchContext branch, StoredCheckpoint taken, bool isScheduled, CancellationToken cancellation) =>
         Task.CompletedTask;
 
+    /// <summary>Completes when a direct commit is durable on other nodes. This node flushes it meanwhile.</summary>
+    Task ReplicateAsync(StoredCheckpoint taken, CancellationToken cancellation) => Task.CompletedTask;
+
     /// <summary>
-    /// The scheduler's transaction has committed at every branch. Called in reverse order, so that responses leave
+    /// The scheduler's checkpoint has committed on every node. Called in reverse order, so that responses leave
     /// first.
     /// </summary>
     void Committed(long number)

@@ -20,8 +20,14 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
 
     internal ClientEndpoints Clients { get; } = new();
 
+    /// <summary>A single process resumes before the door knows, which would reset its first outbound calls.</summary>
+    public bool JoinsPause => options.Settings.Doors.Any(door => !door.LeadsIn);
+
     /// <inheritdoc/>
-    public bool JoinsPause => true;
+    public bool ObservesPause => true;
+
+    /// <inheritdoc/>
+    public bool AllowsDirectCommit => true;
 
     /// <summary>Whether a program that has ended so was not killed, and has not crashed.</summary>
     internal static bool IsNormalExit(int exitCode) => exitCode is >= 0 and <= BySignal or > BySignal + 64;

@@ -63,7 +63,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         PrimaryChecks checks = new(this, scheduler, _pipeline, _backup, wanted);
         _status.Start(empty => checks.Run(empty, _trials?.Report), own => _backup?.WithBackup(own) ?? own);
         _jackets.ReconnectSurvivor();
-        _scheduling = Task.Run(() => scheduler.RunAsync(_stopping.Token));
+        _scheduling = Task.Run(() => scheduler.RunAsync(_pipeline, _stopping.Token));
         _backup?.StartHeartbeats(
             () => _jackets.Runs, () => _status.Own, options.Settings.Address is null ? null : _doors?.Clients);
     }

@@ -43,7 +43,9 @@ public sealed record VerifyReport(
     private static VerifyReport Run(
         GroupFolder folder, GroupState state, Action<long>? progress, CancellationToken cancellation)
     {
+        List<SegmentBuffer> logged = folder.ReadLoggedSegments(state);
         using SegmentStore segments = SegmentStore.Open(new DiskDirectory(folder.Segments), readOnly: true);
+        segments.AddLogged(logged);
         Dictionary<long, PageEntry[]> entries = [];
         List<long> lost = [];
         foreach (CheckpointRecord one in state.Checkpoints.Where(c => c.Status == CheckpointStatus.Committed))

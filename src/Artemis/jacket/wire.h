@@ -139,6 +139,7 @@ enum prepare_flags {
     PREPARE_GROUP = 2, /* wait for RESUME even if nothing has to be copied meanwhile */
     PREPARE_STAND = 4, /* one of several: stand, and wait for LOOK */
     PREPARE_WAKE = 8,  /* to process 1: the u32 ids of members that are stopped follow the path */
+    PREPARE_DOOR = 16, /* a single process behind a door: send STANDING, and wait for LOOK */
 };
 
 struct prepare {

@@ -15,6 +15,9 @@ internal sealed record Mutant(int Number, string[] Rules, string Defines, string
     /// <summary>Those of deciding.pml.</summary>
     public static IReadOnlyList<Mutant> Deciding { get; } = ReadList("deciding-mutants.txt");
 
+    /// <summary>Those of release.pml.</summary>
+    public static IReadOnlyList<Mutant> Release { get; } = ReadList("release-mutants.txt");
+
     /// <summary>Those of fence.pml.</summary>
     public static IReadOnlyList<Mutant> Fence { get; } = ReadList("fence-mutants.txt");
 

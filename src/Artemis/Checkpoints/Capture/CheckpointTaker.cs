@@ -11,6 +11,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
 {
     private const int TriesMax = 40;
     private const int ProgramsMax = 5;
+    private const int CutsAfterFailure = 32;
     private const int StopTimeoutsMax = 6; // tries in which the program is paused and a thread does not stop
     private static readonly TimeSpan FirstStopTimeout = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LastStopTimeout = TimeSpan.FromSeconds(1);
@@ -24,6 +25,9 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private readonly ExtendedAttributes _attributes = new();
     private HashSet<int> _lastFrozen = []; // nothing was against these: that can wait until they are paused
     private bool _hasSeveral; // a jacket has said so, and no checkpoint has found the first process alone since
+    private long _cutsLeft; // behind a door, before the path for a single process is tried again
+
+    private bool IsObserved => options.Participants.Any(one => one.ObservesPause);
 
     /// <summary>How long the program was paused for nothing at the last checkpoint that failed.</summary>
     internal TimeSpan WastedPause { get; private set; }
@@ -38,12 +42,17 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         {
             JacketConnection? first = await jackets.MemberAsync(cancellation).ConfigureAwait(false);
             _hasSeveral = _hasSeveral || (first is not null && ProcessFreezer.IsStoppedAmongOthers(first.Pid));
+            JacketConnection? alone =
+                _cutsLeft-- > 0 || _hasSeveral || options.Participants.Any(one => one.JoinsPause) ? null : first;
             try
             {
-                JacketConnection? alone =
-                    _hasSeveral || options.Participants.Any(one => one.JoinsPause) ? null : first;
                 return await WithParticipantsAsync(TakeOnceAsync(jackets, alone, timeout, cancellation), cancellation)
                     .ConfigureAwait(false);
+            }
+            catch (Exception e) when (alone is { IsLost: false } && IsObserved
+                && e is CheckpointFailedException or RetryCheckpointException { Why: Failure.NotAlone })
+            {
+                _cutsLeft = Math.Max(_cutsLeft, CutsAfterFailure); // a cut can save more kinds of state
             }
             catch (RetryCheckpointException again) when (again.Why == Failure.NotAlone)
             {
@@ -127,7 +136,8 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             await (alone is null
                 ? FreezeGroupAsync(jackets, frozen, timeout, cancellation)
                 : FreezeOneAsync(alone, frozen, timeout, cancellation)).ConfigureAwait(false);
-            return await Task.Run(() => StoreIfItFits(frozen), cancellation).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            return StoreIfItFits(frozen);
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
@@ -149,15 +159,30 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private async Task FreezeOneAsync(
         JacketConnection alone, FrozenGroup frozen, TimeSpan timeout, CancellationToken cancellation)
     {
-        if (SandboxCheck.Objection(alone.Pid) is { } objection)
+        (HashSet<int> known, _lastFrozen) = (_lastFrozen, []);
+        if (!IsObserved || !known.Contains(alone.Pid) || !SandboxCheck.IsReady(alone.Pid))
         {
-            throw new CheckpointFailedException(objection);
+            if (SandboxCheck.Objection(alone.Pid) is { } objection)
+            {
+                throw new CheckpointFailedException(objection);
+            }
+
+            await AwaitReachableAsync(() => SandboxCheck.Unreachable(alone.Pid), cancellation).ConfigureAwait(false);
         }
 
-        await AwaitReachableAsync(() => SandboxCheck.Unreachable(alone.Pid), cancellation).ConfigureAwait(false);
         (frozen.Number, frozen.Before, frozen.Pid) = (store.NextNumber(), store.Live, alone.Pid);
-        await new SingleProcessFreeze(alone, frozen, _slabs[MemberHead.FirstSlot], options)
-            .RunAsync(timeout, cancellation).ConfigureAwait(false);
+        SingleProcessFreeze freeze = new(alone, frozen, _slabs[MemberHead.FirstSlot], options)
+        {
+            IsObserved = IsObserved,
+        };
+        await freeze.RunAsync(timeout, cancellation).ConfigureAwait(false);
+        _lastFrozen = [alone.Pid];
+        if (freeze is { IsObserved: true, HasWaited: false })
+        {
+            _cutsLeft = long.MaxValue;
+            store.Append(StoreIfItFits(frozen)); // the next one builds on it
+            throw new RetryCheckpointException(Failure.NotAlone, "The program's jacket needs a cut behind a door.");
+        }
     }
 
     private async Task FreezeGroupAsync(

@@ -11,6 +11,12 @@ internal sealed class SingleProcessFreeze(
     private bool ReadsFolders { get; } =
         options.Settings.Files.Count > 0 || frozen.Manifest.NeedsPause || frozen.Outside.IsActive;
 
+    /// <summary>Whether participants need the moment at which the program is paused, and nothing is saved.</summary>
+    internal bool IsObserved { get; init; }
+
+    /// <summary>Whether they got it. A jacket of an earlier release does not wait there.</summary>
+    internal bool HasWaited { get; private set; }
+
     /// <summary>Runs from the signal until the program resumes.</summary>
     internal async Task RunAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -21,14 +27,15 @@ internal sealed class SingleProcessFreeze(
                 | (ReadsFolders ? PrepareFlags.Group : PrepareFlags.None), // it is paused until they are read
             StopTimeoutMs = (uint)timeout.TotalMilliseconds,
         };
+        asked.Flags |= IsObserved ? PrepareFlags.Door : PrepareFlags.None;
         member.Drain();
         await member.SendAsync(Frame.Of(FrameType.Prepare, asked, slab.Path)).ConfigureAwait(false);
         member.Signal();
-        await FreezeAsync(cancellation).ConfigureAwait(false);
+        await FreezeAsync(asked, cancellation).ConfigureAwait(false);
         frozen.Slabs[MemberHead.FirstSlot] = ((long)frozen.Progress.SlabLength, frozen.Before is null);
     }
 
-    private async Task FreezeAsync(CancellationToken cancellation)
+    private async Task FreezeAsync(PrepareHead asked, CancellationToken cancellation)
     {
         using CancellationTokenSource timeout = new(options.AnswerTimeout, options.Time);
         using CancellationTokenSource limit =
@@ -42,6 +49,10 @@ internal sealed class SingleProcessFreeze(
                 Frame frame = await NextAsync(stoodAt != 0, limit.Token, cancellation).ConfigureAwait(false);
                 switch (frame.Type)
                 {
+                    case FrameType.Standing when IsObserved:
+                        stoodAt = Stopwatch.GetTimestamp();
+                        await ObserveAsync(asked, cancellation).ConfigureAwait(false);
+                        break;
                     case FrameType.Stopped:
                         frozen.AtMs = options.Time.GetUtcNow().ToUnixTimeMilliseconds();
                         stoodAt = Stopwatch.GetTimestamp() - ToTicks(frame.Progress.ElapsedNs);
@@ -67,6 +78,23 @@ internal sealed class SingleProcessFreeze(
                 frozen.PauseNs = (long)Stopwatch.GetElapsedTime(stoodAt).TotalNanoseconds;
             }
         }
+    }
+
+    private async Task ObserveAsync(PrepareHead asked, CancellationToken cancellation)
+    {
+        foreach (ICheckpointParticipant participant in options.Participants)
+        {
+            await participant.PausedAsync(frozen.Number, cancellation).ConfigureAwait(false);
+        }
+
+        HasWaited = true;
+        await member.SendAsync(Frame.Of(FrameType.Look, asked, slab.Path)).ConfigureAwait(false);
+        if (SandboxCheck.Objection(member.Pid) is { } objection) // while the jacket works
+        {
+            throw new IOException(objection);
+        }
+
+        frozen.ScanDirectories(options);
     }
 
     private async Task<Frame> NextAsync(bool hasStopped, CancellationToken limit, CancellationToken cancellation)

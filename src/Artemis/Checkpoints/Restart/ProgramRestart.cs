@@ -69,6 +69,7 @@ internal sealed class ProgramRestart(
         try
         {
             options.Folder.NoteRestarting(true);
+            store.Segments.MoveToFiles();
             CheckpointImage image = store.Segments.ImageOf(number);
             ReadOnlyMemory<PageEntry> pages = image.Pages.InOrder();
             byte[] head = store.Segments.Of(number)!.ReadMetadata().Head;

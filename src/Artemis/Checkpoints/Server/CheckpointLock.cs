@@ -20,6 +20,8 @@ internal sealed class CheckpointLock(TimeSpan timeout, TimeProvider time)
     private readonly HashSet<(AtomicActionId Action, BranchId Branch)> _branches = [];
     private BranchContext? _holder;
     private bool _yields;
+    private AtomicActionId? _lastHolder;
+    private TaskCompletionSource? _direct;
     private TaskCompletionSource _free = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>The transaction that works at the group now; null: none does.</summary>
@@ -40,6 +42,37 @@ internal sealed class CheckpointLock(TimeSpan timeout, TimeProvider time)
     /// <summary>Acquires the lock. Returns a refusal after the timeout.</summary>
     internal async Task<Refusal?> EnterAsync(BranchContext branch, bool periodic, CancellationToken cancellation)
     {
+        Refusal? refusal = await AwaitTurnAsync(branch, periodic, cancellation).ConfigureAwait(false);
+        if (refusal is not null || Volatile.Read(ref _direct)?.Task is not { } direct)
+        {
+            return refusal;
+        }
+
+        await direct.WaitAsync(timeout, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (direct.IsCompleted)
+        {
+            return null;
+        }
+
+        Leave(branch);
+        return new Refusal(RefusalCode.Resource, $"Another checkpoint has locked this group. Try again {BusyTag}.");
+    }
+
+    /// <summary>Acquires the lock for a direct commit, unless another transaction has had it since this one.</summary>
+    internal bool TryEnterDirect(AtomicActionId agreedIn)
+    {
+        lock (_lock)
+        {
+            bool isFree = _holder is null && agreedIn.Equals(_lastHolder);
+            _direct = isFree ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) : null;
+            return isFree;
+        }
+    }
+
+    internal void LeaveDirect() => Interlocked.Exchange(ref _direct, null)?.SetResult();
+
+    private async Task<Refusal?> AwaitTurnAsync(BranchContext branch, bool periodic, CancellationToken cancellation)
+    {
         DateTimeOffset until = time.GetUtcNow() + timeout;
         while (true)
         {
@@ -50,6 +83,7 @@ internal sealed class CheckpointLock(TimeSpan timeout, TimeProvider time)
                 if (_holder is null || _holder.Action.Equals(branch.Action))
                 {
                     _holder ??= branch;
+                    _lastHolder = branch.Action;
                     _yields = periodic;
                     _branches.Add((branch.Action, branch.Branch));
                     return null;

@@ -59,6 +59,39 @@ internal sealed class CheckpointPipeline(
         }
     }
 
+    /// <summary>True if every node has durably agreed that the next checkpoint commits directly.</summary>
+    internal bool TryAgreeToDirectCommit() => options.WantsDirectCommits
+        && options.Participants.All(one => one.AllowsDirectCommit) && store.TryAgreeToDirectCommits();
+
+    /// <summary>Takes a checkpoint, and completes when this node and the backup have both flushed it.</summary>
+    /// <param name="stored">Called when the program has resumed.</param>
+    /// <param name="cancellation">Cancels the wait. The checkpoint may then be committed on either node.</param>
+    internal async Task<StoredCheckpoint> CommitDirectlyAsync(
+        Action<StoredCheckpoint> stored, CancellationToken cancellation)
+    {
+        await _taking.WaitAsync(cancellation).ConfigureAwait(false);
+        Task replicated = Task.CompletedTask;
+        try
+        {
+            Interlocked.Increment(ref _begun);
+            store.BuffersSegments = true;
+            StoredCheckpoint taken = await taker.TakeAsync(jackets, cancellation).ConfigureAwait(false);
+            stored(taken);
+            replicated = Task.WhenAll(options.Participants.Select(one => one.ReplicateAsync(taken, cancellation)));
+            CommitFailpoints.Pass(CommitFailpoints.BeforeFlush);
+            store.CommitDirectly(taken);
+            CommitFailpoints.Pass(CommitFailpoints.AfterFlush);
+            await replicated.ConfigureAwait(false);
+            return taken;
+        }
+        finally
+        {
+            await replicated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            store.BuffersSegments = false;
+            _taking.Release();
+        }
+    }
+
     /// <summary>Whatever the outcome: checkpoints that did not commit take disk space too.</summary>
     public void CheckpointEnded()
     {
@@ -86,6 +119,11 @@ internal sealed class CheckpointPipeline(
             if (store.IsCompactionDue)
             {
                 store.Compact();
+            }
+
+            if (options.WantsDirectCommits)
+            {
+                store.MaintainLog();
             }
         }
         catch (Exception e) when (e is IOException or InvalidDataException)

@@ -8,6 +8,7 @@ namespace Ccr.Artemis;
 /// <summary>
 /// Opens the transactions that a checkpoint server starts by itself: periodically, and at once when something waits for
 /// a checkpoint. Only these release responses, because only here the server learns that every branch has committed.
+/// Behind a door, each of them is followed by a series of direct commits (ADR 38).
 /// </summary>
 /// <param name="options">The group.</param>
 /// <param name="jackets">Its program.</param>
@@ -18,6 +19,9 @@ internal sealed class CheckpointScheduler(
     CheckpointServerOptions options, JacketListener jackets, CheckpointTaker taker, CheckpointLock checkpointLock,
     AsyncSignal wanted)
 {
+    /// <summary>The next transaction shows that the managers still work, which a restart and a failover need.</summary>
+    private const int DirectCommitsMax = 127;
+
     private const int WastedPauseRatio = 50; // a program is paused for nothing at most for one part in so many
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
@@ -28,6 +32,7 @@ internal sealed class CheckpointScheduler(
     private CcrClient? _client;
     private (AtomicActionId Action, StoredCheckpoint Taken, long AtStamp)? _last;
     private string? _told;
+    private (AtomicActionId AgreedIn, int Left)? _series;
     private long _tryingSince; // 0 after a commit
 
     /// <summary>Why the last scheduled checkpoint did not commit, or null.</summary>
@@ -49,7 +54,7 @@ internal sealed class CheckpointScheduler(
         }
     }
 
-    internal async Task RunAsync(CancellationToken cancellation)
+    internal async Task RunAsync(CheckpointPipeline pipeline, CancellationToken cancellation)
     {
         int everyMs = options.Settings.EveryMs > 0 ? options.Settings.EveryMs : Timeout.Infinite;
         using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(everyMs), options.Time);
@@ -64,11 +69,11 @@ internal sealed class CheckpointScheduler(
                 tick = tick.IsCompleted ? timer.WaitForNextTickAsync(cancellation).AsTask() : tick;
                 if (wanted.Signaled.IsCompleted)
                 {
-                    await TakeUntilCommittedAsync(cancellation).ConfigureAwait(false);
+                    await TakeUntilCommittedAsync(pipeline, cancellation).ConfigureAwait(false);
                 }
                 else if (jackets.Runs && options.Time.GetUtcNow() >= next)
                 {
-                    await TakeOneAsync(cancellation).ConfigureAwait(false);
+                    await TakeOneAsync(pipeline, cancellation).ConfigureAwait(false);
                     next = options.Time.GetUtcNow() + (taker.WastedPause * WastedPauseRatio);
                 }
             }
@@ -84,7 +89,7 @@ internal sealed class CheckpointScheduler(
     }
 
     /// <summary>The program runs for at least as long as it was paused, however many wait.</summary>
-    private async Task TakeUntilCommittedAsync(CancellationToken cancellation)
+    private async Task TakeUntilCommittedAsync(CheckpointPipeline pipeline, CancellationToken cancellation)
     {
         Backoff backoff = new(FirstPause, LastPause, options.Time);
         while (true)
@@ -99,7 +104,7 @@ internal sealed class CheckpointScheduler(
                 : TimeSpan.Zero;
             await Task.Delay(rest > Soon ? rest : TimeSpan.Zero, options.Time, cancellation).ConfigureAwait(false);
             wanted.Reset();
-            if (await TakeOneAsync(cancellation).ConfigureAwait(false))
+            if (await TakeOneAsync(pipeline, cancellation).ConfigureAwait(false))
             {
                 return;
             }
@@ -109,7 +114,7 @@ internal sealed class CheckpointScheduler(
     }
 
     /// <summary>True: it is committed, here and on the backup.</summary>
-    private async Task<bool> TakeOneAsync(CancellationToken cancellation)
+    private async Task<bool> TakeOneAsync(CheckpointPipeline pipeline, CancellationToken cancellation)
     {
         Interlocked.CompareExchange(ref _tryingSince, options.Time.GetTimestamp(), 0);
         try
@@ -117,6 +122,11 @@ internal sealed class CheckpointScheduler(
             foreach (ICheckpointParticipant participant in options.Participants)
             {
                 participant.Scheduling();
+            }
+
+            if (await TryCommitDirectlyAsync(pipeline, cancellation).ConfigureAwait(false))
+            {
+                return true;
             }
 
             _client ??= await CcrClient.ConnectAsync(options.ManagerSocket, null, cancellation).ConfigureAwait(false);
@@ -127,12 +137,53 @@ internal sealed class CheckpointScheduler(
             }
         }
         catch (Exception e) when (e is CcrManagerLostException or CcrRefusedException or CcrOutcomeUnknownException
-            or IOException)
+            or IOException or InvalidDataException or CheckpointFailedException)
         {
             cancellation.ThrowIfCancellationRequested();
-            LogFailure(e.Message);
+            if (e is not CheckpointFailedException || jackets.Runs)
+            {
+                LogFailure(e.Message);
+            }
+
             return false;
         }
+    }
+
+    /// <summary>False if a transaction is needed. That is also the case after any failure.</summary>
+    private async Task<bool> TryCommitDirectlyAsync(CheckpointPipeline pipeline, CancellationToken cancellation)
+    {
+        (AtomicActionId AgreedIn, int Left)? series = _series;
+        _series = null;
+        if (series is not (var agreedIn, > 0 and var left) || !pipeline.TryAgreeToDirectCommit()
+            || !checkpointLock.TryEnterDirect(agreedIn))
+        {
+            return false;
+        }
+
+        try
+        {
+            StoredCheckpoint committed = await pipeline.CommitDirectlyAsync(
+                taken => _last = (agreedIn, taken, options.Time.GetTimestamp()), cancellation).ConfigureAwait(false);
+            Release(committed);
+            CommitFailpoints.Pass(CommitFailpoints.AfterSend);
+            _series = (agreedIn, left - 1);
+            return true;
+        }
+        finally
+        {
+            pipeline.CheckpointEnded();
+            checkpointLock.LeaveDirect();
+        }
+    }
+
+    private void Release(StoredCheckpoint committed)
+    {
+        for (int i = options.Participants.Count - 1; i >= 0; i--)
+        {
+            options.Participants[i].Committed(committed.Number);
+        }
+
+        (_told, _tryingSince) = (null, 0);
     }
 
     private async Task<bool> CloseAsync(AtomicAction action, CancellationToken cancellation)
@@ -166,12 +217,8 @@ internal sealed class CheckpointScheduler(
     {
         if (outcome is { IsCommitted: true, Damages.Count: 0 } && taken is not null)
         {
-            for (int i = options.Participants.Count - 1; i >= 0; i--)
-            {
-                options.Participants[i].Committed(taken.Number);
-            }
-
-            (_told, _tryingSince) = (null, 0);
+            Release(taken);
+            _series = (_last!.Value.Action, DirectCommitsMax);
             return true;
         }
 

@@ -47,6 +47,9 @@ public sealed record CheckpointServerOptions
     internal string? BackupName =>
         Settings.Backup is { } node ? GroupSettings.ServerNameOf(node, Folder, Settings.Part) : null;
 
+    /// <summary>Whether the group uses direct commits: responses wait for it, and it runs on one node.</summary>
+    internal bool WantsDirectCommits => Settings is { Doors.Count: > 0, Listen: null, Home: null, Part: null };
+
     /// <summary>What takes part in each checkpoint beside the local processes.</summary>
     internal IReadOnlyList<ICheckpointParticipant> Participants { get; init; } = [];
 

@@ -24,6 +24,9 @@ internal sealed class FinalCheckpoint(AsyncSignal wanted, TimeProvider time, Act
     /// <inheritdoc/>
     public bool JoinsPause => _isArmed;
 
+    /// <inheritdoc/>
+    public bool AllowsDirectCommit => Volatile.Read(ref _request) is null;
+
     /// <summary>Returns the number of the checkpoint, or null if none has committed and the program runs.</summary>
     /// <param name="accept">Asked at the commit. If it returns false, the program resumes.</param>
     /// <param name="ended">Completes if the program ends by itself.</param>

@@ -39,9 +39,12 @@ internal sealed class TrialRoot : IDisposable
         for (int tries = 1; ; tries++)
         {
             LinkSegments();
-            number = _folder.ReadState().Candidates.LastOrDefault()?.Number ?? 0;
+            GroupState state = _folder.ReadState();
+            number = state.Candidates.LastOrDefault()?.Number ?? 0;
+            List<SegmentBuffer> logged = _folder.ReadLoggedSegments(state);
             LinkSegments();
             SegmentStore segments = SegmentStore.Open(new DiskDirectory(Outside(_folder.Segments)), readOnly: true);
+            segments.AddLogged(logged);
             if (tries == LinkTries || segments.Damaged.Count > 0
                 || Retention.Needed([number], segments)?.Ids.All(id => segments.ById(id) is not null) == true)
             {
@@ -78,6 +81,11 @@ internal sealed class TrialRoot : IDisposable
                 ? Library
                 : captures[file.Version.Capture] = FileRestore.PathOf(file.Version, _folder.Unlinked);
             Write(file, segments, path, isCode: file.IsLibrary, cancellation);
+        }
+
+        foreach (long id in Retention.Needed([image.Number], segments)?.Ids ?? [])
+        {
+            segments.ById(id)?.Buffer?.MoveTo(segments.Folder, flush: false);
         }
 
         AddStandIns(named);

@@ -44,6 +44,9 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
         };
     }
 
+    /// <inheritdoc/>
+    public bool AllowsDirectCommit => Now is not { } enlisted || _sender.HasAgreed(enlisted.Pairing);
+
     /// <summary>How the backup takes part in a transaction that begins now; null: not at all.</summary>
     private Enlistment? Now => _primary is null ? new Enlistment(null, CancellationToken.None)
         : _primary.Now is var (pairing, over) ? new Enlistment(pairing, over)
@@ -63,6 +66,7 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
     /// <inheritdoc cref="PrimaryPairing.SettleAsync"/>
     public async Task StartingAsync(RestartRequest? restart, Action<string> tell, CancellationToken cancellation)
     {
+        _sender.EndAgreement();
         if (_primary is not null && _pairing is null)
         {
             await _primary.SettleAsync(tell, cancellation).ConfigureAwait(false);
@@ -141,6 +145,11 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
             Heard();
         }
     }
+
+    /// <inheritdoc/>
+    public Task ReplicateAsync(StoredCheckpoint taken, CancellationToken cancellation) => Now is { } enlisted
+        ? WithinAsync(enlisted, limit => _sender.CommitAsync(taken, limit), cancellation)
+        : Task.CompletedTask;
 
     /// <inheritdoc/>
     public void Committed(long number) => _primary?.Committed();

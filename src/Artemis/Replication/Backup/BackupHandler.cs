@@ -11,7 +11,7 @@ namespace Ccr.Artemis;
 /// requests only the segments that are missing. What has arrived is kept whatever the outcome, because the next
 /// checkpoint builds on it.
 /// </summary>
-internal sealed class BackupHandler(
+internal sealed partial class BackupHandler(
     CheckpointServerOptions options, GroupStore store, CheckpointLock checkpointLock, RestartFilesWriter restartFiles)
     : IDisposable
 {
@@ -98,6 +98,7 @@ internal sealed class BackupHandler(
     {
         lock (_lock)
         {
+            _agreedOn = null;
             Drop();
         }
     }
@@ -144,6 +145,12 @@ internal sealed class BackupHandler(
             case BackupAhead ahead:
                 Consider(connection, ahead, null);
                 break;
+            case BackupCommit commit when connection == _agreedOn:
+                BeginCommit(connection, commit);
+                break;
+            case BackupPart part when connection == _from && _incoming?.TryAppend(part) == true:
+                RequestNext();
+                break;
             case BackupPart part when connection == _from && _copy is { } copy && part.Segment == copy.Name.Number
                 && part.Offset == copy.Length && part.Offset + part.Content.Length <= copy.Name.Length:
                 copy.Append(part.Content.Span);
@@ -168,6 +175,7 @@ internal sealed class BackupHandler(
         }
 
         (_offer, _wanted, _from) = (offer, wanted, connection);
+        LeaveDirectCommit(connection);
         if (offer is not null && !offer.Action.Equals(checkpointLock.Holder))
         {
             Refuse(connection, RefusalCode.NotPermitted,
@@ -190,6 +198,11 @@ internal sealed class BackupHandler(
     /// <summary>Requests the next missing bytes, or reports that the checkpoint is stored.</summary>
     private void RequestNext()
     {
+        if (_incoming is { IsComplete: false })
+        {
+            return;
+        }
+
         if (_copy is { } copy && copy.Length == copy.Name.Length)
         {
             copy.Finish();
@@ -208,13 +221,21 @@ internal sealed class BackupHandler(
             return;
         }
 
+        if (_incoming is { } incoming)
+        {
+            Commit(incoming);
+            return;
+        }
+
+        int? direct = null;
         if (_offer is { } offer)
         {
             restartFiles.Keep(offer, Learnt);
+            direct = Agree(offer);
             CompletionOf(offer)?.TrySetResult((StoredCheckpoint)JournalCodec.Read(offer.Record.ToArray()));
         }
 
-        Say(_from!, new BackupStored(_wanted!.Checkpoint) { Jacket = BackupLimits.Jacket });
+        Say(_from!, new BackupStored(_wanted!.Checkpoint) { Jacket = BackupLimits.Jacket, Direct = direct });
     }
 
     /// <summary>Some parts are on their way at any time, so that neither end waits for the other.</summary>
@@ -244,7 +265,7 @@ internal sealed class BackupHandler(
     {
         if (store.Segments.ById(name.Number) is not { } file)
         {
-            return false;
+            return _incoming?.Message.Pushed.Contains(name) == true;
         }
 
         if (file.ToName() == name)
@@ -339,5 +360,6 @@ internal sealed class BackupHandler(
         _copy?.Dispose();
         _copy = null;
         _from = null;
+        _incoming = null;
     }
 }

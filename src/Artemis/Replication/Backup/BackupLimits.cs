@@ -11,6 +11,9 @@ internal static class BackupLimits
     /// <summary>Bytes that are asked for before the first of them are there.</summary>
     internal const int WindowBytes = 1 << 20;
 
+    /// <summary>Bytes that follow a direct commit without a request: half of what a connection may queue.</summary>
+    internal const int PushBytes = 4 << 20;
+
     /// <summary>The newest jacket version whose programs this release can resume.</summary>
     internal const int Jacket = (int)JacketProtocol.GroupVersion;
 

@@ -9,7 +9,11 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
 {
+    /// <summary>After this silence, segments get the files that a failover would otherwise have to write.</summary>
+    private static readonly TimeSpan IdleAfter = TimeSpan.FromMilliseconds(250);
+
     private readonly CheckpointServerOptions _options;
+    private readonly ITimer _idle;
     private readonly OpenedGroup _group;
     private readonly CheckpointLock _checkpointLock;
     private readonly RestartFilesWriter _restartFiles;
@@ -29,7 +33,9 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
         // Nothing is compacted here: that would give segments numbers that the other node gives too.
         _group = OpenedGroup.Open(options.Folder, options.Settings with { ChainMax = int.MaxValue });
         _restartFiles = new RestartFilesWriter(options, Store, PartHistory);
-        Handler = new BackupHandler(options, Store, _checkpointLock, _restartFiles);
+        Handler = new BackupHandler(options, Store, _checkpointLock, _restartFiles) { Committed = CheckpointEnded };
+        _idle = options.Time.CreateTimer(
+            _ => Try(() => Store.Segments.MoveToFiles()), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     internal BackupHandler Handler { get; }
@@ -78,6 +84,8 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     {
         await StopAsync().ConfigureAwait(false);
         await (_trials?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
+        Handler.Dispose();
+        await _idle.DisposeAsync().ConfigureAwait(false);
         await _compacting.ConfigureAwait(false);
         Close();
     }
@@ -86,6 +94,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     internal void Close()
     {
         Handler.Dispose();
+        _idle.Dispose();
         _group.Dispose();
     }
 
@@ -96,20 +105,30 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
 
     public void CheckpointEnded()
     {
+        _idle.Change(IdleAfter, Timeout.InfiniteTimeSpan);
         if (_compacting.IsCompleted)
         {
-            _compacting = Task.Run(Compact);
+            _compacting = Task.Run(() => Try(Compact));
         }
     }
 
     private void Compact()
     {
+        Store.Compact();
+        Compacted?.Invoke();
+        if (Handler.NeedsLog)
+        {
+            Store.MaintainLog();
+        }
+    }
+
+    private void Try(Action cleanup)
+    {
         try
         {
-            Store.Compact();
-            Compacted?.Invoke();
+            cleanup();
         }
-        catch (Exception e) when (e is IOException or InvalidDataException)
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
         {
             _options.Events.CleanupFailed(e.Message);
         }

@@ -11,7 +11,8 @@ namespace Ccr.Artemis;
 /// Sends checkpoints and heartbeats to the backup. The primary and each part call it before they prepare a checkpoint.
 /// It opens one connection on demand, and keeps it.
 /// </summary>
-internal sealed class BackupSender(CheckpointServerOptions options, GroupStore store) : IFrameSink, IAsyncDisposable
+internal sealed partial class BackupSender(CheckpointServerOptions options, GroupStore store)
+    : IFrameSink, IAsyncDisposable
 {
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _connecting = new(1);
@@ -49,13 +50,14 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
         IReadOnlyList<PartName> parts, CancellationToken cancellation) =>
         SendAsync(taken.Number, segments =>
         {
-            string launch = options.Folder.LaunchRecord;
+            (_agreedOn, _sent) = (null, new Sent(pairing, ReadLaunchRecord(), segments));
             return new BackupOffer(
-                taken.Number, action, isAlone, JournalCodec.ToBytes(taken),
-                File.Exists(launch) ? File.ReadAllBytes(launch) : [], options.Settings.ToBytes(), segments)
+                taken.Number, action, isAlone, JournalCodec.ToBytes(taken), _sent.Launch, options.Settings.ToBytes(),
+                segments)
             {
                 Pairing = pairing,
                 Parts = parts.Count > 0 ? parts : null,
+                Direct = options.WantsDirectCommits ? DirectCommitsAgreed.Version : null,
             };
         }, cancellation);
 
@@ -106,7 +108,9 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         try
         {
-            FramedConnection connection = await ConnectAsync(limit.Token).ConfigureAwait(false);
+            FramedConnection connection = message is BackupCommit
+                ? _agreedOn ?? throw new IOException("It has not agreed to direct commits.")
+                : await ConnectAsync(limit.Token).ConfigureAwait(false);
             TaskCompletionSource<Refusal?> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
             lock (_lock)
             {
@@ -114,6 +118,7 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
             }
 
             connection.Send(message);
+            Push(connection, (message as BackupCommit)?.Pushed ?? []);
             connection.Flush();
             if (connection.IsClosed)
             {
@@ -239,6 +244,7 @@ internal sealed class BackupSender(CheckpointServerOptions options, GroupStore s
                 break;
             case BackupStored stored:
                 TellIfOlder(connection, stored.Jacket);
+                NoteAgreement(connection, stored);
                 Answer(stored.Checkpoint, null);
                 break;
             case BackupRefused refused:

@@ -19,13 +19,7 @@ internal sealed class RestartFilesWriter(CheckpointServerOptions options, GroupS
     /// <summary>Before the checkpoint is prepared.</summary>
     internal void Keep(BackupOffer offer, Action<GroupSettings>? learnt)
     {
-        // A new run has another launch record, or at least begins with a full checkpoint.
-        if (KeepLaunchRecord(offer.Launch.Span)
-            || JournalCodec.Read(offer.Record.ToArray()) is StoredCheckpoint { Previous: 0 })
-        {
-            FirstToTry = offer.Checkpoint;
-        }
-
+        KeepRun(offer.Checkpoint, offer.Launch.Span, JournalCodec.Read(offer.Record.ToArray()));
         bool isNew = KeepSettings(offer);
         history.Note(
             offer.Checkpoint,
@@ -46,6 +40,15 @@ internal sealed class RestartFilesWriter(CheckpointServerOptions options, GroupS
         if (isNew)
         {
             learnt?.Invoke(Settings!);
+        }
+    }
+
+    /// <summary>A new run has another launch record, or at least begins with a full checkpoint.</summary>
+    internal void KeepRun(long checkpoint, ReadOnlySpan<byte> launch, JournalRecord taken)
+    {
+        if (KeepLaunchRecord(launch) || taken is StoredCheckpoint { Previous: 0 })
+        {
+            FirstToTry = checkpoint;
         }
     }
 

@@ -39,11 +39,11 @@ public sealed partial class GroupFolder
         }
     }
 
-    /// <summary>The highest segment number of earlier runs. The backup may still have their segments.</summary>
+    /// <summary>The highest segment number that earlier runs may have used. The backup may still have it.</summary>
     internal long LastEarlierSegment
     {
         get => long.TryParse(ValueFile.Read(In("last-segment")), CultureInfo.InvariantCulture, out long id) ? id : 0;
-        private set => ValueFile.Write(In("last-segment"), $"{value}");
+        set => ValueFile.Write(In("last-segment"), $"{value}");
     }
 
     /// <summary>Durably discards all checkpoints, including those in doubt.</summary>

@@ -178,7 +178,16 @@ public sealed partial class GroupFolder
             state.Apply(record);
         }
 
+        using CommitLogReader? log = CommitLogReader.Open(new DiskDirectory(Root), state, searches: false);
+        log?.RecordsAfter(state.LastNumber).ForEach(state.Apply);
         return state;
+    }
+
+    /// <summary>The segments in the commit log, whether or not the group is served.</summary>
+    internal List<SegmentBuffer> ReadLoggedSegments(GroupState state)
+    {
+        using CommitLogReader? log = CommitLogReader.Open(new DiskDirectory(Root), state, searches: false);
+        return log?.ReadSegments() ?? [];
     }
 
     internal void NoteManager(string socket, string serverName)

@@ -12,14 +12,16 @@ internal sealed partial class GroupStore : IDisposable
     private readonly Lock _stateLock = new();
     private readonly Lock _writing = new();
     private readonly Lock _compacting = new();
+    private readonly IStoreDirectory _directory;
     private readonly GroupJournal _journal;
     private readonly GroupState _state = new();
     private long _number;
     private int _holders;
     private int _keep;
 
-    private GroupStore(GroupJournal journal, SegmentStore segments, GroupSettings settings)
+    private GroupStore(IStoreDirectory directory, GroupJournal journal, SegmentStore segments, GroupSettings settings)
     {
+        _directory = directory;
         _journal = journal;
         Segments = segments;
         Settings = settings;
@@ -43,14 +45,16 @@ internal sealed partial class GroupStore : IDisposable
         GroupStore? store = null;
         try
         {
-            store = new GroupStore(journal, SegmentStore.Open(segments), settings);
+            store = new GroupStore(folder, journal, SegmentStore.Open(segments), settings);
             foreach (JournalRecord record in records)
             {
                 store._state.Apply(record);
             }
 
-            store._number = store._state.LastNumber;
+            store.ReplayLog();
+            store._number = Math.Max(store._state.LastNumber, store._state.Agreement?.Reserved ?? 0);
             store.Collect();
+            store.EndDirectCommits();
             store.ShortenJournal();
             return store;
         }
@@ -76,7 +80,14 @@ internal sealed partial class GroupStore : IDisposable
     {
         lock (_stateLock)
         {
-            _journal.Append(records);
+            if (records is [StoredCheckpoint, ..])
+            {
+                Segments.MoveToFiles(_unlogged);
+                _unlogged.Clear();
+            }
+
+            _journal.Append([.. _onlyInLog, .. records]);
+            _onlyInLog.Clear();
             foreach (JournalRecord record in records)
             {
                 _state.Apply(record);
@@ -116,13 +127,14 @@ internal sealed partial class GroupStore : IDisposable
         long room = RoomFor(checkpoint.BytesMax);
         lock (_writing)
         {
-            using SegmentDraft draft = Segments.Begin(room);
+            using SegmentDraft draft = Segments.Begin(room, BuffersSegments && checkpoint.BytesMax <= HalfBytes / 2);
             CheckpointImage? before = checkpoint.IsFull ? null : checkpoint.Before ?? Live;
             checkpoint.Fill(draft, before);
             long previous = before?.Number ?? 0;
             (SegmentFile file, SegmentMetadata parts) =
                 draft.Finish(SegmentKind.Increment, checkpoint.Number, previous, checkpoint.Head);
             Segments.Add(file, draft.Fresh);
+            NoteUnlogged(file);
             CheckpointImage live = before ?? new CheckpointImage();
             live.Apply(parts);
             Live = live;
@@ -191,6 +203,7 @@ internal sealed partial class GroupStore : IDisposable
         // A fold that is under way ends first.
         lock (_compacting)
         {
+            CloseLog();
             Segments.Dispose();
             _journal.Dispose();
         }
@@ -238,7 +251,7 @@ internal sealed partial class GroupStore : IDisposable
         long free = Segments.Folder.Free - ReservedBytes;
         return Settings.SpaceLimitOctets == 0
             ? free
-            : Math.Min(free + ReservedBytes, Settings.SpaceLimitOctets - Segments.BytesOnDisk);
+            : Math.Min(free + ReservedBytes, Settings.SpaceLimitOctets - Segments.BytesOnDisk - LogBytes);
     }
 
     /// <summary>Removes segments that no kept checkpoint needs. The journal says so first.</summary>
@@ -261,6 +274,7 @@ internal sealed partial class GroupStore : IDisposable
             }
 
             needed.Ids.UnionWith(_pinned);
+            needed.Ids.UnionWith(_sending);
             long[] ids = [.. Segments.All.Select(file => file.Footer.Id).Where(id => !needed.Ids.Contains(id))];
             if (ids.Length > 0)
             {
@@ -276,6 +290,7 @@ internal sealed partial class GroupStore : IDisposable
             lock (_stateLock)
             {
                 _journal.Rewrite(_state.ToRecords());
+                _onlyInLog.Clear();
             }
         }
     }

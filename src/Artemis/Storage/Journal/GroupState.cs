@@ -55,6 +55,9 @@ internal sealed class GroupState
     /// <summary>The highest number at the last restart: those up to it belong to a past that never was.</summary>
     internal long RestartedAfter { get; private set; }
 
+    /// <summary>Null unless the commit log is in use.</summary>
+    internal DirectCommitsAgreed? Agreement { get; set; }
+
     internal IEnumerable<CheckpointRecord> Checkpoints => _checkpoints.Values.Where(c => !c.IsGone);
 
     /// <summary>What the manager may still ask for.</summary>
@@ -119,11 +122,17 @@ internal sealed class GroupState
                 RestartedAfter = restarted.LastNumber;
                 LastNumber = Math.Max(LastNumber, restarted.LastNumber);
                 break;
+            case DirectCommitsAgreed agreed:
+                Agreement = agreed;
+                break;
             case CheckpointsDropped dropped:
                 dropped.Numbers.ToList().ForEach(Drop);
                 break;
         }
     }
+
+    /// <summary>Marks all numbers up to this one as used.</summary>
+    internal void SkipTo(long number) => LastNumber = Math.Max(LastNumber, number);
 
     /// <summary>The fewest records that fold into the same.</summary>
     internal JournalRecord[] ToRecords()
@@ -161,7 +170,7 @@ internal sealed class GroupState
             records.Add(new CheckpointsDropped([LastNumber]));
         }
 
-        return [.. records];
+        return Agreement is null ? [.. records] : [.. records, Agreement];
     }
 
     private static IEnumerable<JournalRecord> EndOf(CheckpointRecord c) => c.Status switch

@@ -18,6 +18,7 @@ internal static class JournalCodec
         Forgotten = 8,
         RestartedFrom = 9,
         Dropped = 10,
+        DirectCommitsAgreed = 11,
     }
 
     internal static byte[] ToBytes(JournalRecord record)
@@ -49,6 +50,8 @@ internal static class JournalCodec
             Kind.RestartedFrom => new RestartedFrom(reader.ReadInt64(), reader.ReadInt64()),
             Kind.Dropped =>
                 new CheckpointsDropped([.. Enumerable.Range(0, reader.ReadInt32()).Select(_ => reader.ReadInt64())]),
+            Kind.DirectCommitsAgreed when reader.ReadInt64() == DirectCommitsAgreed.Version =>
+                new DirectCommitsAgreed(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64()),
             _ => throw new InvalidDataException(
                 $"The journal has a record of kind {(byte)kind}, which this version of Ccr does not know. Use a "
                 + "newer one."),
@@ -97,9 +100,21 @@ internal static class JournalCodec
                 writer.Write(dropped.Numbers.Count);
                 dropped.Numbers.ToList().ForEach(writer.Write);
                 break;
+            case DirectCommitsAgreed agreed:
+                Write(writer, agreed);
+                break;
             default:
                 throw new InvalidOperationException($"A journal cannot hold {record}.");
         }
+    }
+
+    private static void Write(BinaryWriter writer, DirectCommitsAgreed agreed)
+    {
+        Begin(writer, Kind.DirectCommitsAgreed, DirectCommitsAgreed.Version);
+        writer.Write(agreed.HalfBytes);
+        writer.Write(agreed.First);
+        writer.Write(agreed.Second);
+        writer.Write(agreed.Reserved);
     }
 
     private static void Begin(BinaryWriter writer, Kind kind, long number)

@@ -41,6 +41,22 @@ internal sealed record RestartedFrom(long Number, long LastNumber) : JournalReco
 /// <summary>Written before the segments of checkpoints that are no longer kept are removed.</summary>
 internal sealed record CheckpointsDropped(IReadOnlyList<long> Numbers) : JournalRecord;
 
+/// <summary>
+/// This node has agreed to direct commits, so checkpoints in its <see cref="CommitLog"/> are committed. A release that
+/// would ignore that file rejects a journal with this record.
+/// </summary>
+/// <param name="HalfBytes">The size of each half of the log.</param>
+/// <param name="First">The generation of the first half.</param>
+/// <param name="Second">The generation of the second half.</param>
+/// <param name="Reserved">The backup may have checkpoints up to this number that this node lacks.</param>
+internal sealed record DirectCommitsAgreed(int HalfBytes, long First, long Second, long Reserved) : JournalRecord
+{
+    /// <summary>Of the rule, its messages and the log's format.</summary>
+    internal const int Version = 1;
+
+    internal long GenerationOf(int half) => half == 0 ? First : Second;
+}
+
 /// <summary>The measurements of one checkpoint.</summary>
 /// <param name="TakenAtMs">When it was taken, in milliseconds since 1970.</param>
 /// <param name="PauseNs">How long the program was paused.</param>

@@ -23,7 +23,7 @@ internal sealed class SegmentCopy : IDisposable
         _store = store;
         _folder = folder;
         Name = name;
-        _draft = $"{name.Number:D10}{SegmentFile.DraftEnding}";
+        _draft = SegmentFile.DraftNameOf(name.Number);
         _file = folder.Create(_draft);
     }
 
@@ -51,7 +51,7 @@ internal sealed class SegmentCopy : IDisposable
         try
         {
             file = SegmentFile.Open(_folder, _draft);
-            Check(file);
+            Check(file, Name);
             string name = SegmentFile.NameOf(Name.Number);
             _folder.Rename(_draft, name);
             _folder.Flush();
@@ -65,11 +65,12 @@ internal sealed class SegmentCopy : IDisposable
         }
     }
 
-    private void Check(SegmentFile file)
+    /// <exception cref="InvalidDataException">It is damaged, or another one than was named.</exception>
+    internal static void Check(SegmentFile file, SegmentName name)
     {
-        if (file.Footer.Id != Name.Number || file.Footer.RootHash != Name.Hash)
+        if (file.Footer.Id != name.Number || file.Footer.RootHash != name.Hash)
         {
-            throw new InvalidDataException($"Segment {Name.Number} arrived with the data of another segment.");
+            throw new InvalidDataException($"Segment {name.Number} arrived with the data of another segment.");
         }
 
         SegmentMetadata parts = file.ReadMetadata();
@@ -77,7 +78,7 @@ internal sealed class SegmentCopy : IDisposable
         Span<byte> read = [];
         long readAt = 0;
         IEnumerable<PageEntry> own = parts.Table.ToArray().Concat(parts.Files.SelectMany(one => one.Changed))
-            .Where(entry => entry.Place.File == Name.Number).OrderBy(entry => entry.Place.Offset);
+            .Where(entry => entry.Place.File == name.Number).OrderBy(entry => entry.Place.Offset);
         foreach (PageEntry entry in own)
         {
             if (entry.Place.Offset + Page > readAt + read.Length)
@@ -90,7 +91,7 @@ internal sealed class SegmentCopy : IDisposable
             if (PageHash.Of(read.Slice((int)(entry.Place.Offset - readAt), Page)) != entry.Hash)
             {
                 throw new InvalidDataException(
-                    $"Segment {Name.Number} arrived damaged: byte {entry.Place.Offset} has changed.");
+                    $"Segment {name.Number} arrived damaged: byte {entry.Place.Offset} has changed.");
             }
         }
     }

@@ -28,13 +28,13 @@ internal sealed class SegmentDraft : IDisposable
     private long _end = Page;
     private bool _finished;
 
-    internal SegmentDraft(SegmentStore store, IStoreDirectory folder, long id)
+    internal SegmentDraft(SegmentStore store, IStoreDirectory folder, long id, bool inMemory)
     {
         _store = store;
         Folder = folder;
         Id = id;
-        _draft = $"{id:D10}{SegmentFile.DraftEnding}";
-        _file = folder.Create(_draft);
+        _draft = SegmentFile.DraftNameOf(id);
+        _file = inMemory ? new SegmentBuffer(id) : folder.Create(_draft);
         byte[] first = new byte[Page];
         MemoryMarshal.Write(first, SegmentFooter.Magic);
         MemoryMarshal.Write(first.AsSpan(8), id);
@@ -106,7 +106,7 @@ internal sealed class SegmentDraft : IDisposable
         return place;
     }
 
-    /// <summary>Completes the segment: durable, and under its final name, when this returns.</summary>
+    /// <summary>Completes the segment. Unless it is in memory, it is then durable under its final name.</summary>
     internal (SegmentFile File, SegmentMetadata Parts) Finish(
         SegmentKind kind, long number, long previous, ReadOnlySpan<byte> head)
     {
@@ -130,9 +130,13 @@ internal sealed class SegmentDraft : IDisposable
         };
         _file.WriteAt(_end, all);
         _file.WriteAt(_end + all.Length, footer.ToBytes());
-        _file.Flush();
-        Folder.Rename(_draft, SegmentFile.NameOf(Id));
-        Folder.Flush();
+        if (_file is not SegmentBuffer)
+        {
+            _file.Flush();
+            Folder.Rename(_draft, SegmentFile.NameOf(Id));
+            Folder.Flush();
+        }
+
         SegmentMetadata parts = new(footer, all[..head.Length], Table.ToArray(), [.. Files]);
         _finished = true;
         return (SegmentFile.Written(SegmentFile.NameOf(Id), _file, parts), parts);

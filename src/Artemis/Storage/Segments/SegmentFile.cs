@@ -8,7 +8,7 @@ namespace Ccr.Artemis;
 internal sealed record SegmentMetadata(
     SegmentFooter Footer, byte[] Head, ReadOnlyMemory<PageEntry> Table, FileVersion[] Files);
 
-/// <summary>An open, immutable segment on disk. <see cref="SegmentStore"/> owns it.</summary>
+/// <summary>An open, immutable segment. <see cref="SegmentStore"/> owns it.</summary>
 internal sealed class SegmentFile : IDisposable
 {
     internal const string Ending = ".segment";
@@ -40,6 +40,9 @@ internal sealed class SegmentFile : IDisposable
     /// <summary>The segments whose bodies the tables of this one name, itself included.</summary>
     internal IReadOnlySet<long> References { get; }
 
+    /// <summary>Null if it has had a file from the beginning.</summary>
+    internal SegmentBuffer? Buffer => _file as SegmentBuffer;
+
     internal bool IsPack => Footer.Kind == SegmentKind.Pack;
 
     /// <summary>True for a pack that has a file with this hash.</summary>
@@ -50,11 +53,17 @@ internal sealed class SegmentFile : IDisposable
 
     internal static string NameOf(long id) => $"{id:D10}{Ending}";
 
+    internal static string DraftNameOf(long id) => $"{id:D10}{DraftEnding}";
+
     /// <summary>Opens a segment and reads its parts.</summary>
     /// <exception cref="InvalidDataException">It is damaged.</exception>
-    internal static SegmentFile Open(IStoreDirectory folder, string name)
+    internal static SegmentFile Open(IStoreDirectory folder, string name) => Open(folder.Open(name), name);
+
+    /// <inheritdoc cref="Open(IStoreDirectory, string)"/>
+    internal static SegmentFile Open(SegmentBuffer buffer) => Open(buffer, NameOf(buffer.Id));
+
+    private static SegmentFile Open(IStoreFile file, string name)
     {
-        IStoreFile file = folder.Open(name);
         try
         {
             SegmentMetadata parts = ReadMetadata(file, name);

@@ -95,7 +95,7 @@ internal sealed class SegmentStore : IDisposable
     }
 
     /// <summary>Begins to write a segment.</summary>
-    internal SegmentDraft Begin(long lengthMax = long.MaxValue)
+    internal SegmentDraft Begin(long lengthMax = long.MaxValue, bool inMemory = false)
     {
         long id;
         lock (_lock)
@@ -103,7 +103,7 @@ internal sealed class SegmentStore : IDisposable
             id = ++_lastId;
         }
 
-        return new SegmentDraft(this, _folder, id) { LengthMax = lengthMax };
+        return new SegmentDraft(this, _folder, id, inMemory) { LengthMax = lengthMax };
     }
 
     /// <summary>Begins to take a segment over from another machine.</summary>
@@ -118,6 +118,31 @@ internal sealed class SegmentStore : IDisposable
             _lastId = Math.Max(_lastId, file.Footer.Id);
             Keep(file.Footer.Id, file);
             _index = null;
+        }
+    }
+
+    /// <summary>Adds the segments from the commit log that have no intact file.</summary>
+    internal void AddLogged(IEnumerable<SegmentBuffer> logged)
+    {
+        foreach (SegmentBuffer buffer in logged.Where(one => ById(one.Id) is null))
+        {
+            Adopt(SegmentFile.Open(buffer));
+        }
+    }
+
+    /// <summary>Gives each segment that is still in memory a durable file.</summary>
+    /// <param name="buffers">Null for all.</param>
+    internal void MoveToFiles(IReadOnlyList<SegmentBuffer>? buffers = null)
+    {
+        buffers ??= [.. All.Select(file => file.Buffer).OfType<SegmentBuffer>()];
+        foreach (SegmentBuffer buffer in buffers)
+        {
+            buffer.MoveTo(_folder);
+        }
+
+        if (buffers.Any(buffer => buffer.HasFile))
+        {
+            _folder.Flush();
         }
     }
 
@@ -222,13 +247,13 @@ internal sealed class SegmentStore : IDisposable
             }
         }
 
-        foreach (SegmentFile file in gone)
+        gone.ForEach(file => file.Dispose());
+        gone.RemoveAll(file => file.Buffer is { HasFile: false });
+        gone.ForEach(file => _folder.Remove(file.Name));
+        if (gone.Count > 0)
         {
-            file.Dispose();
-            _folder.Remove(file.Name);
+            _folder.Flush();
         }
-
-        _folder.Flush();
     }
 
     public void Dispose()

@@ -59,6 +59,7 @@ internal enum PrepareFlags : uint
     Group = 2,
     Stand = 4,
     Wake = 8,
+    Door = 16,
 }
 
 /// <summary>Why a jacket answers FAILED.</summary>

@@ -122,6 +122,8 @@ static void lead_in_cut(void)
 
 static void lead_alone(void)
 {
+    if ((asked()->flags & PREPARE_DOOR) && !conversation_stand())
+        return;
     if (!take()) {
         conversation_failed(ARENA->failure_code, ARENA->failure_text);
         return;

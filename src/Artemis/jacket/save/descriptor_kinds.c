@@ -232,6 +232,8 @@ bool descriptor_classify(struct descriptor *descriptor, const char *link, const 
     if (S_ISREG(descriptor->mode))
         is_inherited(descriptor); /* for a restart that may not open it */
     descriptor->type = DESCRIPTOR_FILE;
+    if ((ARENA->asked.flags & PREPARE_DOOR) && is_of_process(link))
+        return is_in_cut();
     if (ARENA->in_group && is_of_process(link)) {
         descriptor->type = DESCRIPTOR_OF_PROCESS;
         return leads_to(link, descriptor->device, descriptor->inode) ||
@@ -274,5 +276,5 @@ bool descriptor_group(struct descriptor *first, uint64_t count)
     }
     for (uint64_t i = 0; i < count && (named || ARENA->in_group || (reads && writes)); i++)
         first[i].type = DESCRIPTOR_PIPE;
-    return true;
+    return first->type == DESCRIPTOR_PIPE || !(ARENA->asked.flags & PREPARE_DOOR) || is_in_cut();
 }

@@ -198,7 +198,7 @@ static bool connection_save(struct descriptor *socket)
 /* A member may have connected, sent and closed. A listener tells as "unacked" how many wait. */
 static bool listener_may_be_saved(const struct descriptor *socket, long lookups)
 {
-    return !ARENA->in_group || !info_of(socket).tcpi_unacked ||
+    return !(ARENA->in_group || (ARENA->asked.flags & PREPARE_DOOR)) || !info_of(socket).tcpi_unacked ||
            !has_unheld_end(lookups, (uint8_t)socket->domain, endpoint_of(socket->address).port, CLOSE_WAIT) ||
            not_now(socket, " of the program has not accepted a connection yet that may be its own: try again.");
 }

@@ -38,6 +38,7 @@ public abstract record BackupMessage : IBerMessage
         9 => BackupVerdict.Read(ref inner),
         10 => BackupRoom.Read(ref inner),
         11 => BackupAbout.Read(ref inner),
+        12 => BackupCommit.Read(ref inner),
         _ => ChoiceDecoder.Unknown<BackupMessage>(ref inner),
     };
 }

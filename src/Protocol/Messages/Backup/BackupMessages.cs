@@ -26,6 +26,9 @@ public sealed record BackupOffer(
     /// <summary>The other parts of the group that have checkpoints in the same action; null: none.</summary>
     public IReadOnlyList<PartName>? Parts { get; init => field = value is null ? null : ValueList.Of(value); }
 
+    /// <summary>The version of direct commits to which the backup is asked to agree, or null.</summary>
+    public int? Direct { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -42,6 +45,8 @@ public sealed record BackupOffer(
         {
             writer.WriteList(C8, Parts);
         }
+
+        BackupCommit.WriteVersion(writer, C9, Direct);
     }
 
     internal static BackupOffer Read(ref BerReader reader) => new(
@@ -50,6 +55,7 @@ public sealed record BackupOffer(
     {
         Pairing = reader.NextIs(C7) ? BackupPairing.Read(ref reader, C7) : null,
         Parts = reader.NextIs(C8) ? reader.ReadList(C8, PartName.Read) : null,
+        Direct = BackupCommit.ReadVersion(ref reader, C9),
     };
 }
 
@@ -123,16 +129,23 @@ public sealed record BackupStored(long Checkpoint) : BackupMessage
     /// <summary>The newest jacket whose programs the backup can go on with; null: that of the first release.</summary>
     public int? Jacket { get; init; }
 
+    /// <summary>The version of direct commits to which the backup has durably agreed, or null.</summary>
+    public int? Direct { get; init; }
+
     private protected override int Alternative => 3;
 
     private protected override void WriteFields(BerWriter writer)
     {
         writer.WriteInteger(C0, Checkpoint);
         JacketVersion.Write(writer, C1, Jacket);
+        BackupCommit.WriteVersion(writer, C2, Direct);
     }
 
-    internal static BackupStored Read(ref BerReader reader) =>
-        new(reader.ReadNatural(C0)) { Jacket = JacketVersion.Read(ref reader, C1) };
+    internal static BackupStored Read(ref BerReader reader) => new(reader.ReadNatural(C0))
+    {
+        Jacket = JacketVersion.Read(ref reader, C1),
+        Direct = BackupCommit.ReadVersion(ref reader, C2),
+    };
 }
 
 /// <summary>The backup does not take a checkpoint.</summary>

@@ -8,6 +8,7 @@ internal sealed class Release
 {
     internal const string First = "3e8b2c7";
     internal const string Second = "2f236be";
+    internal const string Third = "53056bd";
 
     private const string Build = """
         rm -rf "$2" && mkdir -p "$2"

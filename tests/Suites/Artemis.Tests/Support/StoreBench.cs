@@ -21,6 +21,8 @@ internal sealed class StoreBench : IDisposable
 
     internal MemoryFolder.Steps Steps { get; }
 
+    internal MemoryFolder Folder => _folder;
+
     internal MemoryFolder Segments => _segments;
 
     internal FakeProgram Program { get; }
@@ -36,18 +38,8 @@ internal sealed class StoreBench : IDisposable
     /// <summary>Takes a checkpoint and ends it.</summary>
     internal long Take(bool commit)
     {
-        long number = Store.NextNumber();
-        bool full = Store.Live is null;
-        SortedDictionary<ulong, byte[]> memory = Program.Snapshot();
-        byte[] slab = Program.TakeSlab(number, full);
-        Memories[number] = memory;
-        StoredCheckpoint taken = Store.Store(new CapturedCheckpoint
-        {
-            Number = number,
-            Head = new SlabView(slab).Bytes.ToArray(),
-            Pages = new ArrayMemory(slab),
-            Figures = new CheckpointFigures(1, 2, 3, 0, 1, full),
-        });
+        StoredCheckpoint taken = Capture();
+        long number = taken.Number;
         Store.Append(taken, commit ? new CheckpointCommitted(number) : new CheckpointRolledBack(number));
         if (commit)
         {
@@ -55,6 +47,23 @@ internal sealed class StoreBench : IDisposable
         }
 
         return number;
+    }
+
+    /// <summary>Takes a checkpoint, and only stores it.</summary>
+    internal StoredCheckpoint Capture()
+    {
+        long number = Store.NextNumber();
+        bool full = Store.Live is null;
+        SortedDictionary<ulong, byte[]> memory = Program.Snapshot();
+        byte[] slab = Program.TakeSlab(number, full);
+        Memories[number] = memory;
+        return Store.Store(new CapturedCheckpoint
+        {
+            Number = number,
+            Head = new SlabView(slab).Bytes.ToArray(),
+            Pages = new ArrayMemory(slab),
+            Figures = new CheckpointFigures(1, 2, 3, 0, 1, full),
+        });
     }
 
     /// <summary>The process of the server ends and begins again; the program's memory is taken to be lost.</summary>
