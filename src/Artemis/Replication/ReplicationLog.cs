@@ -59,7 +59,4 @@ internal static partial class ReplicationLog
 
     [LoggerMessage(313, LogLevel.Warning, "A claim could not be decided: {Reason}")]
     internal static partial void ClaimFailed(this ILogger logger, string reason);
-
-    [LoggerMessage(1860, LogLevel.Debug, "The backup {Backup} has agreed to direct commits.")]
-    internal static partial void DirectCommitsBegin(this ILogger logger, string backup);
 }

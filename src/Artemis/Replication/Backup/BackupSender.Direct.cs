@@ -9,7 +9,6 @@ internal sealed partial class BackupSender
     private const int ReservedNumbers = 4096;
 
     private volatile FramedConnection? _agreedOn;
-    private FramedConnection? _announcedOn;
     private Sent _sent = new(null, [], []);
     private (long Checkpoint, long Segment) _reserved;
 
@@ -77,18 +76,6 @@ internal sealed partial class BackupSender
             for (long at = 0; at < name.Length; at += BackupLimits.ChunkBytes)
             {
                 Serve(connection, new BackupWant(name.Number, at, Math.Min(BackupLimits.ChunkBytes, name.Length - at)));
-            }
-        }
-    }
-
-    private void NoteAgreement(FramedConnection connection, BackupStored stored)
-    {
-        if (stored.Direct == DirectCommitsAgreed.Version)
-        {
-            _agreedOn = connection;
-            if (Interlocked.Exchange(ref _announcedOn, connection) != connection)
-            {
-                options.Events.DirectCommitsBegin(options.Settings.Backup!);
             }
         }
     }

@@ -244,7 +244,11 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
                 break;
             case BackupStored stored:
                 TellIfOlder(connection, stored.Jacket);
-                NoteAgreement(connection, stored);
+                if (stored.Direct == DirectCommitsAgreed.Version)
+                {
+                    _agreedOn = connection;
+                }
+
                 Answer(stored.Checkpoint, null);
                 break;
             case BackupRefused refused:
