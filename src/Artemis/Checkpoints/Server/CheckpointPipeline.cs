@@ -96,7 +96,7 @@ internal sealed class CheckpointPipeline(
     public void CheckpointEnded()
     {
         int begun = Volatile.Read(ref _begun);
-        if (Compacting.IsCompleted)
+        if (Compacting.IsCompleted && store.IsCleanupDue)
         {
             Compacting = Task.Run(() => Compact(begun));
         }

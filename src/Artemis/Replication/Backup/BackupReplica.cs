@@ -106,7 +106,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     public void CheckpointEnded()
     {
         _idle.Change(IdleAfter, Timeout.InfiniteTimeSpan);
-        if (_compacting.IsCompleted)
+        if (_compacting.IsCompleted && Store.IsCleanupDue)
         {
             _compacting = Task.Run(() => Try(Compact));
         }

@@ -9,11 +9,14 @@ internal sealed partial class GroupStore
     /// <summary>The log may take one part in so many of the space that the group has left.</summary>
     private const int LogShare = 4;
 
+    private const int CommitsPerCleanup = 4;
+
     private readonly Lock _emptying = new();
     private readonly List<JournalRecord> _onlyInLog = [];
     private readonly List<SegmentBuffer> _unlogged = [];
     private HashSet<long> _sending = [];
     private CommitLog? _log;
+    private int _lastBufferBytes = JacketProtocol.PageBytes;
     private volatile bool _isLogAllocated;
 
     /// <summary>The size of each half of the log. Tests use small ones.</summary>
@@ -21,6 +24,10 @@ internal sealed partial class GroupStore
 
     /// <summary>While set, a small checkpoint is stored in memory until it is committed or journaled.</summary>
     internal bool BuffersSegments { get; set; }
+
+    /// <summary>Looking for unused data takes CPU time from the next response, so most commits skip it.</summary>
+    internal bool IsCleanupDue =>
+        Read(state => state.LastNumber % CommitsPerCleanup == 0 || _onlyInLog.Count == 0 || _log?.HalfToEmpty >= 0);
 
     private long LogBytes => _isLogAllocated ? 2L * HalfBytes : 0;
 
@@ -159,6 +166,7 @@ internal sealed partial class GroupStore
             lock (_stateLock)
             {
                 _unlogged.Add(buffer);
+                _lastBufferBytes = (int)buffer.Length;
             }
         }
     }

@@ -127,7 +127,8 @@ internal sealed partial class GroupStore : IDisposable
         long room = RoomFor(checkpoint.BytesMax);
         lock (_writing)
         {
-            using SegmentDraft draft = Segments.Begin(room, BuffersSegments && checkpoint.BytesMax <= HalfBytes / 2);
+            bool isBuffered = BuffersSegments && checkpoint.BytesMax <= HalfBytes / 2;
+            using SegmentDraft draft = Segments.Begin(room, isBuffered ? _lastBufferBytes : 0);
             CheckpointImage? before = checkpoint.IsFull ? null : checkpoint.Before ?? Live;
             checkpoint.Fill(draft, before);
             long previous = before?.Number ?? 0;

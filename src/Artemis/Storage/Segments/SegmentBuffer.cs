@@ -6,7 +6,7 @@ namespace Ccr.Artemis;
 /// A small segment in memory, whose durable copy is in the <see cref="CommitLog"/>. Most are compacted away before
 /// they need a file of their own. It can be read while it moves to one.
 /// </summary>
-internal sealed class SegmentBuffer(long id, int capacity = 64 << 10) : IStoreFile
+internal sealed class SegmentBuffer(long id, int capacity) : IStoreFile
 {
     private readonly Lock _lock = new();
     private readonly Lock _moving = new();

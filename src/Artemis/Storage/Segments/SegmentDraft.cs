@@ -28,13 +28,13 @@ internal sealed class SegmentDraft : IDisposable
     private long _end = Page;
     private bool _finished;
 
-    internal SegmentDraft(SegmentStore store, IStoreDirectory folder, long id, bool inMemory)
+    internal SegmentDraft(SegmentStore store, IStoreDirectory folder, long id, int bufferBytes)
     {
         _store = store;
         Folder = folder;
         Id = id;
         _draft = SegmentFile.DraftNameOf(id);
-        _file = inMemory ? new SegmentBuffer(id) : folder.Create(_draft);
+        _file = bufferBytes > 0 ? new SegmentBuffer(id, bufferBytes) : folder.Create(_draft);
         byte[] first = new byte[Page];
         MemoryMarshal.Write(first, SegmentFooter.Magic);
         MemoryMarshal.Write(first.AsSpan(8), id);
@@ -161,9 +161,16 @@ internal sealed class SegmentDraft : IDisposable
             return before is { Place.IsZero: true } ? null : new PageEntry(address, 0, PagePlace.Zero);
         }
 
+        UnchangedPages? unchanged = _file is SegmentBuffer ? _store.Unchanged : null;
+        if (before is { } known && unchanged?.Holds(known.Place, page) == true)
+        {
+            return null;
+        }
+
         UInt128 hash = PageHash.Of(page);
         if (before is { } old && old.Hash == hash && !old.Place.IsZero && Holds(old.Place, page, ref run))
         {
+            unchanged?.Add(old.Place, page);
             return null;
         }
 

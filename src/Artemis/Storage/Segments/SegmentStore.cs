@@ -21,6 +21,9 @@ internal sealed class SegmentStore : IDisposable
     /// <summary>Where they lie.</summary>
     internal IStoreDirectory Folder => _folder;
 
+    /// <summary>Only for the checkpoint that is being written.</summary>
+    internal UnchangedPages Unchanged { get; } = new();
+
     /// <summary>Opens what is there; drafts that a crash left are removed, unless nothing may be changed.</summary>
     internal static SegmentStore Open(IStoreDirectory folder, bool readOnly = false)
     {
@@ -94,8 +97,8 @@ internal sealed class SegmentStore : IDisposable
         }
     }
 
-    /// <summary>Begins to write a segment.</summary>
-    internal SegmentDraft Begin(long lengthMax = long.MaxValue, bool inMemory = false)
+    /// <summary>Begins to write a segment: in memory if an initial size is given for its buffer.</summary>
+    internal SegmentDraft Begin(long lengthMax = long.MaxValue, int bufferBytes = 0)
     {
         long id;
         lock (_lock)
@@ -103,7 +106,7 @@ internal sealed class SegmentStore : IDisposable
             id = ++_lastId;
         }
 
-        return new SegmentDraft(this, _folder, id, inMemory) { LengthMax = lengthMax };
+        return new SegmentDraft(this, _folder, id, bufferBytes) { LengthMax = lengthMax };
     }
 
     /// <summary>Begins to take a segment over from another machine.</summary>

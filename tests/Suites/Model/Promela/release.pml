@@ -9,8 +9,8 @@
  * A transaction is one step for each node here, because ccr.pml has its details. The witness's register is durable.
  * mutant(n) is a seeded mistake, of release-mutants.txt.
  */
-#define CHECKPOINTS 4
-#define FAULTS 3
+#define CHECKPOINTS 5
+#define FAULTS 5
 
 mtype = { Nobody, ThePrimary, TheBackup, Idle, Direct, Transaction };
 
