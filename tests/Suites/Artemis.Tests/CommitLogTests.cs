@@ -22,6 +22,7 @@ public sealed class CommitLogTests
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(true)]
     [InlineData(false)]
     public void A_power_failure_at_any_step_loses_no_commit(bool compacts)

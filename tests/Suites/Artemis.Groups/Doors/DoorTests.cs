@@ -47,6 +47,39 @@ public sealed class DoorTests
         Assert.False(outside.Pending(), "the outside was called a second time");
     }
 
+    /// <summary>Transactions from outside come between the direct commits.</summary>
+    [Fact]
+    public async Task A_single_process_keeps_its_connections_without_a_cut()
+    {
+        await using Doored doored = new();
+        await doored.StartAsync();
+        using CancellationTokenSource enough = new();
+        int turns = 0;
+        Task talks = Task.WhenAll(
+            ThrowDiceAsync(doored, () => turns++, enough.Token), UploadAsync(doored, enough.Token));
+        for (int kill = 0; kill < 2; kill++)
+        {
+            await AwaitDirectCommitsAsync();
+            Assert.True(await doored.CcrctlAsync("checkpoint", "p") == 0, doored.Said);
+            await AwaitDirectCommitsAsync();
+            await doored.KillAsync();
+            await doored.RestartAsync();
+        }
+
+        await enough.CancelAsync();
+        await talks.WaitAsync(Doored.Patience);
+        Assert.True(File.Exists(doored.Group.Plan), "every restart was from a cut");
+
+        Task AwaitDirectCommitsAsync()
+        {
+            int goal = turns + 50;
+            return doored.UntilAsync(
+                () => turns > goal && GroupReport.Read(doored.Group).Checkpoints is [.., var before, var last]
+                    && before.Action == last.Action,
+                "checkpoints commit directly");
+        }
+    }
+
     [Fact]
     [Trait("Category", "Smoke")]
     public async Task A_door_tells_who_calls_lets_nothing_past_is_replaced_and_lets_the_last_answer_go()

@@ -45,6 +45,7 @@ public sealed class StepKillTests
         select new Case(node, thing, standing, point);
 
     [Fact]
+    [Trait("Category", "Soak")]
     public Task No_answer_is_undone_whatever_is_killed_at_whichever_step() => Evidence.Evidence.OfAsync(
         "doors", "kills at the steps of a checkpoint behind a door",
         evidence => KillAsync(evidence, All.Where(one => !one.NeedsPart), casesDefault: 3));

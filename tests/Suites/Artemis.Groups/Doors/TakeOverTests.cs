@@ -28,6 +28,7 @@ public sealed class TakeOverTests
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task An_address_of_IPv6_moves_to_the_backup_and_the_neighbours_are_told()
     {
         using Shopping shop = await Shopping.OpenAsync(isSix: true);
