@@ -10,8 +10,8 @@ internal sealed class PoolTimeoutException(string message) : TimeoutException(me
 internal static class TransientErrors
 {
     /// <summary>True for a serialization failure or a deadlock.</summary>
-    public static bool IsConflict(Exception error) =>
-        CausesOf(error).Any(static cause => cause is DbException { SqlState: "40001" or "40P01" });
+    public static bool IsConflict(Exception error) => CausesOf(error).Any(
+        static cause => cause is DbException { SqlState: "40001" or "40P01" } || IsSqlServerConflict(cause));
 
     public static bool IsTransient(Exception error) => IsConflict(error) || CausesOf(error).Any(
         static cause => cause is CcrException { IsTransient: true } or DbException { IsTransient: true });
@@ -32,4 +32,8 @@ internal static class TransientErrors
         AggregateException all => all.InnerExceptions.SelectMany(CausesOf),
         _ => CausesOf(error.InnerException).Prepend(error),
     };
+
+    /// <summary>SqlException sets neither SqlState nor IsTransient. Its Data has the error number.</summary>
+    private static bool IsSqlServerConflict(Exception error) =>
+        error is DbException && error.Data["HelpLink.EvtID"] is "1205" or "3960";
 }

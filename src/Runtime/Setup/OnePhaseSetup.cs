@@ -20,7 +20,9 @@ internal sealed partial class OnePhaseSetup
         foreach ((string name, DatabaseOptions options) in setup.Recovery.Databases.ToArray())
         {
             NamedDatabase? named = setup.Code.Databases.Find(one => one.Name == name)
-                ?? (setup.Recovery.Kinds.FindAny(options.Kind)?.Usual is { } driver ? new(name, driver, null) : null);
+                ?? (setup.Recovery.Kinds.FindAny(options.Kind)?.Usual is { IsPreview: false } driver
+                    ? new(name, driver, null)
+                    : null);
             if (named?.Driver.Dialect.Local is not null)
             {
                 _local.Add(named with { Connection = options.Connection });
@@ -73,6 +75,14 @@ internal sealed partial class OnePhaseSetup
             ? new XaDatabase(named.Name, source, named.Driver.Dialect) { SharesDecisions = decides }
             : named.Driver.Make(named.Name, named.Connection!, decides, named.MakeSource);
         made.IsReadOnly = named.IsReadOnly;
+        if (!made.IsReadOnly && made.Dialect.Local!.ReadOnlySettingOf(made) is { } setting)
+        {
+            throw CcrSetup.Wrong([$"'{made.Name}' has {setting}: remove that, or add it with readOnly: true."]);
+        }
+
+        made.ReplicaWarning = made.IsReadOnly
+            ? null
+            : new(made.Dialect.Local!, finding => OnePhaseReplicated(_setup.Logger, named.Name, finding));
         made.Outcomes!.IsNeeded = decides && _setup.Recovery.Databases.Count > _setup.Recovery.NeverPrepared.Count;
         made.Outcomes.OnObjection = why => OnePhaseCannotDecide(_setup.Logger, named.Name, why);
         _setup.Recovery.OnePhase.Add(made.Outcomes);
@@ -81,6 +91,11 @@ internal sealed partial class OnePhaseSetup
 
     /// <summary>True for a data source that the application has passed, and disposes of.</summary>
     public bool IsBorrowed(XaDatabase database) => _local.Exists(one => one.Source == database.Source);
+
+    [LoggerMessage(1750, LogLevel.Warning,
+        "The database {Name} {Finding}. A failover to an asynchronous replica can lose a commit that other databases "
+        + "have kept.")]
+    private static partial void OnePhaseReplicated(ILogger logger, string name, string finding);
 
     [LoggerMessage(1700, LogLevel.Warning,
         "The one-phase database {Name} cannot store decisions, so no transaction may write to it and to another "

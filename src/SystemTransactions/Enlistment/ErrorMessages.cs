@@ -18,7 +18,7 @@ internal static class ErrorMessages
     public const string SomebodyDurable =
         "A durable resource was enlisted in this transaction before Ccr, so Ccr cannot coordinate it. Call Assist or "
         + "open Ccr's connection first, directly after creating the TransactionScope, and enlist no other durable "
-        + "resource (EnlistDurable, EnlistPromotableSinglePhase, SqlClient).";
+        + "resource (EnlistDurable, EnlistPromotableSinglePhase, SqlClient). For SQL Server, use AddSqlServer.";
 
     public const string NoSecondDurable =
         "Ccr coordinates this transaction, and a second durable resource cannot join it (EnlistDurable, a promotion to "

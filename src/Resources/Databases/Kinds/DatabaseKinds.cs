@@ -29,6 +29,7 @@ internal sealed class DatabaseKinds
                 "ccr_decisions", "table_schema = DATABASE() AND table_name = 'ccr_decisions'", null),
         },
         Of(UsualDriver.Sqlite) with { OtherNames = ["sqlite3"] },
+        Of(UsualDriver.SqlClient) with { OtherNames = ["mssql"] },
     ];
 
     /// <summary>The kinds that a manager serves.</summary>

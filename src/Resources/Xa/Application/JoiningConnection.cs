@@ -197,7 +197,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         if (BranchForWork() is { } branch)
         {
             _session.WasProbed = false;
-            return new StatementRoute(branch.Statements, branch.Inner, branch.InnerTransaction);
+            return new StatementRoute(branch.Statements, branch.Inner, branch.LocalTransaction);
         }
 
         // EF Core suppresses the scope for a migration, which would then stay, or wait for the scope's locks.

@@ -35,6 +35,13 @@ public static class XaActions
             return begun.Connection;
         }
 
+        if (database.SessionKey is not null && await SharedSession
+            .OpenAsync(action, database, OptionsFor(database, options), cancellation)
+            .ConfigureAwait(false) is { } shared)
+        {
+            return shared;
+        }
+
         return ((XaBranch)await action.FindOrAddAsync(database.Name, BeginAsync, cancellation).ConfigureAwait(false))
             .Connection;
 

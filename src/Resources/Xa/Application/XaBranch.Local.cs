@@ -95,9 +95,11 @@ public sealed partial class XaBranch
 
     private async ValueTask BeginLocalAsync(OutcomeTable table, CancellationToken cancellation)
     {
+        await (_database.ReplicaWarning?.CheckAsync(_inner, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         LocalDecider = IsReadOnly ? null : await table.ProvideAsync(_inner, cancellation).ConfigureAwait(false);
         DbTransaction own = await table.Dialect.BeginAsync(_inner, _level, _mode, cancellation).ConfigureAwait(false);
         Local = table.Dialect.CreateSession(_inner, own, _mode);
+        Local.HasOpenReaders = Connection.Statements.HasEarlierReader;
         await Local.StartAsync(cancellation).ConfigureAwait(false);
         if (table.Dialect.HasOneWriter && !IsReadOnly)
         {
@@ -177,7 +179,7 @@ public sealed partial class XaBranch
 
     private async ValueTask<DoneEnd> RollbackLocalAsync()
     {
-        if (Local!.MayHaveCommitted && !Connection.Statements.IsBusy)
+        if (Local!.Ended == LocalState.Unknown && !Connection.Statements.IsBusy)
         {
             await CheckLocalAsync(isInDoubt: true, blocks: false).ConfigureAwait(false);
         }

@@ -10,6 +10,8 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal sealed class XaCommand(IStatementOwner? owner, DbCommand inner) : DbCommand, IDriverStatement
 {
+    public DbCommand Inner => inner;
+
     /// <inheritdoc/>
     [AllowNull]
     public override string CommandText

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Transactions;
@@ -15,6 +16,8 @@ namespace Ccr.Resources.Xa;
 public class XaConnection : DbConnection, IStatementOwner
 {
     private readonly XaBranch _branch;
+    private readonly string _name;
+    private readonly XaConnection? _first;
     private DbConnection? _lent;
     private int _parts;
 
@@ -22,7 +25,7 @@ public class XaConnection : DbConnection, IStatementOwner
     private XaConnection(XaBranch branch, DbConnection inner, TimeProvider time)
     {
         GC.SuppressFinalize(this);
-        _branch = branch;
+        (_branch, _name) = (branch, branch.Database);
         Inner = inner;
         Statements = new XaStatements(branch.Database, branch, time)
         {
@@ -32,6 +35,15 @@ public class XaConnection : DbConnection, IStatementOwner
         {
             inner.StateChange += RejectReopening;
         }
+    }
+
+    [SuppressMessage("Usage", "CA1816", Justification = "As above.")]
+    private XaConnection(XaConnection first, string name)
+    {
+        GC.SuppressFinalize(this);
+        (_first, _name, _branch) = (first, name, first._branch);
+        (Inner, Statements, Refuse) = (first.Inner, first.Statements, first.Refuse);
+        first.Ending += OnEnding;
     }
 
     /// <summary>The branch takes no more work: who shares its session has to let go of it. May come twice.</summary>
@@ -45,9 +57,12 @@ public class XaConnection : DbConnection, IStatementOwner
 
     /// <summary>
     /// The driver's transaction on <see cref="Inner"/>, for drivers that require it with each command. Do not commit it
-    /// or roll it back. Null for PostgreSQL, MariaDB and MySQL.
+    /// or roll it back. Null for PostgreSQL, MariaDB and MySQL. Read it directly before each use: that checks the
+    /// transaction, and selects this database in a shared SQL Server session.
     /// </summary>
-    public DbTransaction? InnerTransaction => _branch.Local?.Transaction;
+    [DebuggerBrowsable(DebuggerBrowsableState.Never)]
+    public DbTransaction? InnerTransaction =>
+        LocalTransaction is { } local ? Statements.Run(local, static one => one, this, by: null) : null;
 
     /// <inheritdoc/>
     [AllowNull]
@@ -61,7 +76,7 @@ public class XaConnection : DbConnection, IStatementOwner
     public override int ConnectionTimeout => Inner.ConnectionTimeout;
 
     /// <inheritdoc/>
-    public override string Database => Inner.Database;
+    public override string Database => _branch.Local?.CatalogOf(_name) ?? Inner.Database;
 
     /// <inheritdoc/>
     public override string DataSource => Inner.DataSource;
@@ -80,9 +95,11 @@ public class XaConnection : DbConnection, IStatementOwner
 
     DbConnection IStatementOwner.Connection => this;
 
-    string IStatementOwner.Name => _branch.Database;
+    string IStatementOwner.Name => _name;
 
     internal XaStatements Statements { get; }
+
+    internal DbTransaction? LocalTransaction => _branch.Local?.Transaction;
 
     internal char Quote => _branch.Quote;
 
@@ -123,9 +140,9 @@ public class XaConnection : DbConnection, IStatementOwner
         if (transaction is null || !transaction.Equals(Scope))
         {
             throw new InvalidOperationException(Scope is null
-                ? $"The connection to {_branch.Database} belongs to a branch of an atomic action, and cannot be "
+                ? $"The connection to {_name} belongs to a branch of an atomic action, and cannot be "
                     + "enlisted in a transaction: open one within its scope (CcrTransactions.OpenAsync)."
-                : $"The connection to {_branch.Database} belongs to another transaction until that one ends: open one "
+                : $"The connection to {_name} belongs to another transaction until that one ends: open one "
                     + "within the intended scope (CcrTransactions.OpenAsync).");
         }
     }
@@ -160,7 +177,15 @@ public class XaConnection : DbConnection, IStatementOwner
 
     internal void OnEnding() => Ending?.Invoke();
 
-    internal IsolationLevel LevelOfPart(IsolationLevel asked) => _branch.LevelOfPart(asked);
+    /// <summary>The connection of another database of a <see cref="SharedSession"/>.</summary>
+    internal XaConnection ForDatabase(string name) => new(this, name);
+
+    internal IsolationLevel LevelOfPart(IsolationLevel asked) =>
+        _branch.Where.Dialect.Local?.SettingAgainstSavepoints(Inner) is { } setting
+            ? throw new InvalidOperationException(
+                $"BeginTransaction on {_name} needs a savepoint, which {setting} rules out. Remove that setting, or "
+                + "the call: the work is already in a transaction.")
+            : _branch.LevelOfPart(asked);
 
     /// <summary>Not from Npgsql's cache of commands, which only one thread may use.</summary>
     internal static DbCommand CreateCommandOn(DbConnection session)
@@ -179,7 +204,7 @@ public class XaConnection : DbConnection, IStatementOwner
     {
         _branch.ThrowUnlessActive();
         DbCommand command = CreateCommandOn(Inner);
-        command.Transaction = InnerTransaction;
+        command.Transaction = LocalTransaction;
         return command;
     }
 
@@ -187,8 +212,8 @@ public class XaConnection : DbConnection, IStatementOwner
     internal string? Savepoint(string verb, string name) =>
         _branch.Where.Dialect.Local is { } local ? local.Savepoint(verb, name) : $"{verb} {name}";
 
-    internal string NewPart() =>
-        string.Create(CultureInfo.InvariantCulture, $"ccr_part_{Interlocked.Increment(ref _parts)}");
+    internal string NewPart() => _first?.NewPart()
+        ?? string.Create(CultureInfo.InvariantCulture, $"ccr_part_{Interlocked.Increment(ref _parts)}");
 
     internal static XaConnection Of(XaBranch branch, DbConnection inner, TimeProvider time) =>
         inner.GetType().Name == nameof(NpgsqlConnection)
@@ -213,7 +238,7 @@ public class XaConnection : DbConnection, IStatementOwner
     StatementRoute IStatementOwner.RouteFor(ManagedStatement statement) =>
         Scope is not null && _branch.IsActive && !JoinedBranch.IsCurrentScope(Scope) && EfCoreCaller.IsCalling
             ? throw JoinedBranch.NotCurrent(_branch.Database)
-            : new StatementRoute(Statements, Inner, InnerTransaction);
+            : new StatementRoute(Statements, Inner, LocalTransaction);
 
     bool IStatementOwner.Is(DbConnection connection) =>
         connection == this || connection == _lent || connection == Inner;

@@ -136,6 +136,11 @@ public sealed class XaDatabase
     /// <summary>It is never prepared, so it decides every transaction that writes to it (ADR 0035).</summary>
     internal bool IsOnePhase { get; set; }
 
+    /// <summary>Databases with the same key share one session in a transaction. Null if it shares none.</summary>
+    internal string? SessionKey => Outcomes?.Dialect.SessionKeyOf(this);
+
+    internal ReplicaWarning? ReplicaWarning { get; set; }
+
     /// <summary>All its branches are read-only.</summary>
     internal bool IsReadOnly { get; set; }
 

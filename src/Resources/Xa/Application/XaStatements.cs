@@ -44,6 +44,9 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     /// <summary>The number of statements that have begun.</summary>
     public int Count => Volatile.Read(ref _count);
 
+    /// <summary>True if the reader of a statement before the current one is still open.</summary>
+    public bool HasEarlierReader() => _openReaders?.Exists(static one => !one.IsClosed) == true;
+
     /// <summary>A library gets a driver's connection on the session. Its statements take no turns.</summary>
     public void Lend(DbConnection lent)
     {
@@ -211,7 +214,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     /// Drivers use one reader object for all statements of a session, and libraries close it before they dispose of
     /// it. So a closed reader is free only when its command is disposed of too, or its connection is closed.
     /// </summary>
-    private bool IsReadByOther(IStatementOwner? owner) => !AllowsOpenReaders
+    private bool IsReadByOther(IStatementOwner? owner) => (!AllowsOpenReaders || _readerOf?.Owner?.Name != owner?.Name)
         && _reader is { } reader && _readerOf is { Owner: { } other } command && other != owner && (!reader.IsClosed
             || !(command.IsDisposed || _keepsCommands || other.Connection.State == ConnectionState.Closed));
 

@@ -16,6 +16,16 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
     public static UsualDriver Sqlite { get; } =
         new("sqlite", "Microsoft.Data.Sqlite", new OnePhaseDialect(new SqliteDialect())) { Factory = "SqliteFactory" };
 
+    public static UsualDriver SqlClient { get; } =
+        new("sqlserver", "Microsoft.Data.SqlClient", new OnePhaseDialect(new SqlServerDialect()))
+        {
+            Factory = "SqlClientFactory",
+            IsPreview = true,
+        };
+
+    /// <summary>The configuration alone cannot add it, because the code must accept the preview.</summary>
+    public bool IsPreview { get; init; }
+
     /// <summary>The class of its DbProviderFactory.</summary>
     public string Factory { get; init; } = $"{Package}Factory";
 

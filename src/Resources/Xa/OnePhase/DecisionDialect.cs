@@ -68,6 +68,19 @@ public abstract class DecisionDialect
         return connection.BeginTransactionAsync(isolation, cancellation);
     }
 
+    /// <inheritdoc cref="XaDatabase.SessionKey"/>
+    internal virtual string? SessionKeyOf(XaDatabase database) => null;
+
+    /// <summary>A setting of its connection string with which the database must be read-only, or null.</summary>
+    internal virtual string? ReadOnlySettingOf(XaDatabase database) => null;
+
+    /// <summary>A setting of the connection that rules savepoints out, or null.</summary>
+    internal virtual string? SettingAgainstSavepoints(DbConnection connection) => null;
+
+    /// <summary>True if the database is known to have a replica that may be asynchronous.</summary>
+    internal virtual Task<bool> HasReplicaAsync(DbConnection connection, CancellationToken cancel) =>
+        Task.FromResult(false);
+
     /// <summary>Wraps the transaction of a branch.</summary>
     internal virtual LocalSession CreateSession(DbConnection connection, DbTransaction transaction, BranchMode mode) =>
         new(this, connection, transaction);

@@ -17,8 +17,6 @@ internal enum LocalState
 /// <summary>The local transaction of a one-phase branch. Its methods throw what the driver throws.</summary>
 internal class LocalSession(DecisionDialect dialect, DbConnection connection, DbTransaction transaction)
 {
-    private object? _id;
-
     public DbConnection Connection => connection;
 
     public DbTransaction Transaction => transaction;
@@ -32,9 +30,25 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
     /// <summary>The state of a transaction that is found to have ended.</summary>
     public virtual LocalState Ended => MayHaveCommitted ? LocalState.Unknown : LocalState.RolledBack;
 
+    /// <summary>Set by the branch.</summary>
+    public Func<bool> HasOpenReaders { get; set; } = null!;
+
+    /// <summary>What the server calls the transaction.</summary>
+    protected object? Id { get; set; }
+
+    /// <summary>Admits a database with the same session key. Returns why it cannot share, or null.</summary>
+    public virtual ValueTask<string?> ShareAsync(XaDatabase first, XaDatabase other, CancellationToken cancel) =>
+        default;
+
+    /// <summary>Advice if the error shows that the server cannot share a session, or else null.</summary>
+    public virtual string? WhyNotShared(DbException error) => null;
+
+    /// <summary>The server's name for one of the session's databases.</summary>
+    public virtual string CatalogOf(string database) => connection.Database;
+
     /// <summary>Called once, before the application's first statement.</summary>
     public virtual async ValueTask StartAsync(CancellationToken cancel) =>
-        _id = dialect.TransactionIdQuery is { } query
+        Id = dialect.TransactionIdQuery is { } query
             ? await ScalarAsync(query, blocks: false, cancel).ConfigureAwait(false)
             : null;
 
@@ -44,7 +58,7 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
     /// <param name="cancel">Cancels a query.</param>
     public virtual async ValueTask<LocalState> CheckAsync(bool isInDoubt, bool blocks, CancellationToken cancel) =>
         transaction.Connection is null || (isInDoubt && dialect.TransactionIdQuery is { } query
-            && !Equals(_id, await ScalarAsync(query, blocks, cancel).ConfigureAwait(false)))
+            && !Equals(Id, await ScalarAsync(query, blocks, cancel).ConfigureAwait(false)))
             ? Ended
             : LocalState.Active;
 

@@ -27,10 +27,13 @@ internal sealed class DriverPool
     public DriverPool(XaDatabase database, DriverSettings settings, bool isWriteLock = false)
     {
         _database = database;
-        _enlists = database.Dialect.Local is not null && (settings.IsOn("Enlist") || settings.IsOn("AutoEnlist"));
+
+        // An unknown driver may enlist by default without showing it in its settings, as Firebird's does.
+        _enlists = database.Dialect.Local is { } local && local.GetType().Assembly != typeof(DriverPool).Assembly;
         IsWriteLock = isWriteLock;
         Size = isWriteLock ? 1
-            : settings.IsOn("Pooling") && settings.Number("Maximum Pool Size") is > 0 and int size ? size
+            : settings.IsOn("Pooling")
+                && (settings.Number("Maximum Pool Size") ?? settings.Number("Max Pool Size")) is > 0 and int size ? size
             : int.MaxValue;
         TimeoutSeconds = settings.Number(isWriteLock ? "Default Timeout" : "Timeout")
             ?? settings.Number("Connection Timeout") ?? 0;

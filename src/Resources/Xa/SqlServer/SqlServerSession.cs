@@ -1,0 +1,169 @@
+using System.Collections.Concurrent;
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using static System.FormattableString;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>One transaction of SqlClient, for all databases of an instance and login.</summary>
+internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection connection, DbTransaction transaction)
+    : LocalSession(dialect, connection, transaction)
+{
+    private const int UseNotSupported = 40508;
+
+    /// <summary>Records whether the server reported a commit or a rollback. SqlTransaction drops it then.</summary>
+    private readonly object? _driverState = Hidden(transaction, "InternalTransaction");
+
+    /// <summary>A MARS batch may not leave a transaction open, so such a session begins only once.</summary>
+    private readonly int _depth = dialect.AllowsOpenReaders(connection) ? 1 : 2;
+
+    /// <summary>The database that was opened first. It stores the decision.</summary>
+    private readonly string _home = connection.Database;
+
+    /// <summary>The server's names of the other databases, by their names in Ccr.</summary>
+    private readonly ConcurrentDictionary<string, string> _catalogs = new();
+
+    /// <summary>Connections on which the application has executed USE.</summary>
+    private readonly Dictionary<IStatementOwner, string> _moved = [];
+
+    private (IStatementOwner Owner, string Catalog)? _last;
+    private bool _isGuarded, _isCommitSent, _isCommitted;
+
+    public override LocalState Ended => Hidden(_driverState, "IsAborted") is true ? LocalState.RolledBack
+        : Hidden(_driverState, "IsCommitted") is true ? LocalState.Unknown
+        : base.Ended;
+
+    /// <summary>The second BEGIN makes one unmatched COMMIT of the application harmless.</summary>
+    public override async ValueTask StartAsync(CancellationToken cancel) => Id = await ScalarAsync(
+        Invariant($"IF @@TRANCOUNT < {_depth} BEGIN TRANSACTION; SELECT CURRENT_TRANSACTION_ID()"), blocks: false,
+        cancel).ConfigureAwait(false);
+
+    /// <summary>The server tells the driver of every end. Only after an error may that report be unread.</summary>
+    public override ValueTask<LocalState> CheckAsync(bool isInDoubt, bool blocks, CancellationToken cancel) =>
+        base.CheckAsync(isInDoubt && HasFailed, blocks, cancel);
+
+    public override async ValueTask<string?> ShareAsync(XaDatabase first, XaDatabase other, CancellationToken cancel)
+    {
+        SqlServerTarget target = SqlServerTarget.Of(other);
+        _catalogs[other.Name] = await target.CatalogAsync(cancel).ConfigureAwait(false);
+        return target.DifferenceFrom(SqlServerTarget.Of(first)) is { } setting
+            ? $"They must share a session: give both connection strings the same value for {setting}."
+            : null;
+    }
+
+    public override string? WhyNotShared(DbException error) =>
+        DriverTraits.NumberOf(error) == UseNotSupported
+            ? "Azure SQL Database has no session for two databases. Declare one of them read-only, or merge them."
+            : null;
+
+    public override string CatalogOf(string database) => _catalogs.GetValueOrDefault(database, _home);
+
+    public override async ValueTask BeforeStatementAsync(
+        object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancel)
+    {
+        RejectRetries(statement);
+        if (_last is { } last && last.Catalog != Connection.Database)
+        {
+            _moved[last.Owner] = Connection.Database;
+        }
+
+        _last = null;
+        if (owner is not null)
+        {
+            string? moved = _moved.GetValueOrDefault(owner);
+            if (await UseAsync(moved ?? CatalogOf(owner.Name), blocks, cancel).ConfigureAwait(false) && moved is null)
+            {
+                _catalogs[owner.Name] = Connection.Database; // as the server spells it
+            }
+
+            _last = (owner, Connection.Database);
+        }
+    }
+
+    public override async ValueTask WriteDecisionAsync(string insert, CancellationToken cancel)
+    {
+        await UseAsync(_home, blocks: false, cancel).ConfigureAwait(false);
+        await GuardAsync($"{insert};", cancel).ConfigureAwait(false);
+    }
+
+    public override async Task CommitAsync()
+    {
+        await (_isGuarded ? Task.CompletedTask : GuardAsync("", CancellationToken.None)).ConfigureAwait(false);
+        _isCommitSent = true;
+        Block(Transaction.Commit);
+        _isCommitted = true;
+    }
+
+    public override bool IsRefusal(Exception error) => !_isCommitSent && Ended == LocalState.RolledBack;
+
+    /// <summary>A transaction that the application began after this one ended would keep its locks.</summary>
+    public override async ValueTask EndAsync()
+    {
+        bool hasEndedEarly = !_isCommitted && Transaction.Connection is null;
+        Block(Transaction.Dispose);
+        if (hasEndedEarly && Connection.State == ConnectionState.Open)
+        {
+            await ExecuteAsync("IF @@TRANCOUNT > 0 ROLLBACK", blocks: false, default).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>SqlClient has no asynchronous commit or rollback.</summary>
+    private static void Block(Action call)
+    {
+        using BlockedThreads.Region blocked = BlockedThreads.Enter();
+        call();
+    }
+
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A missing member counts as unknown.")]
+    private static object? Hidden(object? owner, string name) =>
+        owner?.GetType().GetProperty(name, BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(owner);
+
+    /// <summary>After a deadlock the driver sees no transaction, and would repeat the command outside it.</summary>
+    private static void RejectRetries(object? statement)
+    {
+        if (DriverTraits.Property((statement as XaCommand)?.Inner, "RetryLogicProvider") is { } provider
+            && DriverTraits.Property(DriverTraits.Property(provider, "RetryLogic"), "NumberOfTries") is not 1)
+        {
+            throw new InvalidOperationException(
+                "SqlClient would retry this command outside its transaction, so nothing was executed. Remove "
+                + "SqlConfigurableRetryLogicCommand from the configuration. RunAsync repeats whole transactions.");
+        }
+    }
+
+    /// <summary>Leaves one level open, because the driver's Commit ends only one, and reports success.</summary>
+    private async Task GuardAsync(string statement, CancellationToken cancel)
+    {
+        string sql = Invariant($"""
+            IF XACT_STATE() <> 1 OR CURRENT_TRANSACTION_ID() <> {Id}
+                THROW 50000, 'The transaction has ended early, or can only be rolled back.', 1;
+            IF @@TRANCOUNT > {_depth} THROW 50000, 'A BEGIN TRANSACTION of the application has no COMMIT.', 1;
+            {statement}
+            IF @@TRANCOUNT = 2 COMMIT TRANSACTION;
+            """);
+        await ExecuteAsync(sql, blocks: false, cancel).ConfigureAwait(false);
+        _isGuarded = true;
+    }
+
+    /// <summary>The statement of ChangeDatabase, which has no asynchronous form. False if none was needed.</summary>
+    private async ValueTask<bool> UseAsync(string catalog, bool blocks, CancellationToken cancel)
+    {
+        if (catalog == Connection.Database)
+        {
+            return false;
+        }
+
+        if (HasOpenReaders())
+        {
+            // The end of a MARS batch copies its database back to the session.
+            throw new InvalidOperationException(
+                $"A reader is open in {Connection.Database}, which shares its session with {catalog}: read its rows "
+                + "into a list first.");
+        }
+
+        await ExecuteAsync($"USE [{catalog.Replace("]", "]]", StringComparison.Ordinal)}]", blocks, cancel)
+            .ConfigureAwait(false);
+        return true;
+    }
+}
