@@ -1,5 +1,4 @@
 using System.Transactions;
-using Ccr.Client;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 
@@ -15,7 +14,7 @@ internal static class Application
     public const string Tested = "tested", Second = "second", Partner = "partner";
     public const string Done = "done", Failed = "failed", InDoubt = "in-doubt", AtStep = "step";
 
-    private static volatile bool s_reportsSteps;
+    private static volatile bool s_reportsSteps, s_isDamaged;
 
     public static async Task RunAsync()
     {
@@ -29,6 +28,7 @@ internal static class Application
                 engine.Add(setup, Second, second);
             }
         });
+        ccr.Transactions.Damaged += (_, _) => s_isDamaged = true;
         Console.WriteLine(Done);
         while (Read() is { Length: > 0 } first)
         {
@@ -83,9 +83,10 @@ internal static class Application
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         s_reportsSteps = false;
         Exception? error = work.Exception?.InnerException;
-        bool isInDoubt = error
-            is TransactionInDoubtException or { InnerException: CcrRolledBackException { Outcome.Damages.Count: > 0 } };
-        string outcome = work.IsCompletedSuccessfully ? Done : isInDoubt ? InDoubt : Failed;
+        string outcome = work.IsCompletedSuccessfully ? Done
+            : error is TransactionInDoubtException || s_isDamaged ? InDoubt
+            : Failed;
+        s_isDamaged = false;
         Console.WriteLine($"{outcome} {error?.Message} {error?.InnerException?.Message}".ReplaceLineEndings(" "));
     }
 }

@@ -135,6 +135,7 @@ internal sealed class Suite(Testbed bed, Action<string> report)
             {
                 (string key, string answer) = await CommitWithFaultAsync(part, step);
                 bool committed = await bed.VerifyAsync(key, answer, bed.Databases);
+                Require(committed || step != steps[^1], "A fault at the last step has undone the commit.");
                 outcomes.Add(committed);
                 return Outcome(committed) + (answer == InDoubt ? ", by recovery" : "");
             });
@@ -149,6 +150,11 @@ internal sealed class Suite(Testbed bed, Action<string> report)
 
     private async Task<(string Key, string Answer)> CommitWithFaultAsync(Part part, Step step)
     {
+        if (part == Part.KillApplication)
+        {
+            await EndAsync("commit", bed.Databases); // the first commit of a process has more steps
+        }
+
         string key = await bed.WorkAsync(bed.Databases);
         Task<HeldStep> holding = bed.Steps.Start(step);
         Task<string> answer = bed.AskAsync("commit");
