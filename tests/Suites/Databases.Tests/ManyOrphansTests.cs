@@ -11,6 +11,7 @@ namespace Ccr.Resources.Databases.Tests;
 /// looks at each prepared transaction once for each other one would.
 /// </summary>
 [Trait("Category", "Long")]
+[Trait("Category", "Soak")]
 public sealed class ManyOrphansTests
 {
     private const int Many = 12_000;

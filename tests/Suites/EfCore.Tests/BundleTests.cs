@@ -5,6 +5,7 @@ namespace Ccr.EfCore.Tests;
 /// <summary>Builds a migration bundle with dotnet ef, and runs it with and without UseCcr.</summary>
 [Collection("PostgreSQL")]
 [Trait("Category", "Long")]
+[Trait("Category", "Soak")]
 public sealed class BundleTests(Server server) : IDisposable
 {
     private const string Application = """
