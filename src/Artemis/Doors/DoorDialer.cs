@@ -10,6 +10,8 @@ internal sealed class DoorDialer
     private static readonly IPAddress Nobody4 = IPAddress.Parse("192.0.0.8");
     private static readonly IPAddress Nobody6 = IPAddress.Parse("100::1");
 
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<string, (IPAddress[] Known, Task<IPAddress[]>? Asked)> _hosts = [];
 
     /// <summary>The ways to connect to the program, so that it sees the client's address.</summary>
@@ -37,6 +39,17 @@ internal sealed class DoorDialer
         }
     }
 
+    /// <summary>Resolves hosts as far as that is quick: a failover must not depend on DNS.</summary>
+    internal void TryResolve(IEnumerable<string> hosts)
+    {
+        foreach (string host in hosts)
+        {
+            _ = Refresh(host);
+        }
+
+        _ = SpinWait.SpinUntil(() => _hosts.Values.All(one => one.Asked is not { IsCompleted: false }), LookupTimeout);
+    }
+
     /// <summary>Resolves the host of an outbound door, and waits for the result.</summary>
     /// <exception cref="IOException">It has none.</exception>
     internal void Resolve(string host)
@@ -54,11 +67,18 @@ internal sealed class DoorDialer
     /// <summary>
     /// Uses the addresses resolved last. It never waits for DNS, but refreshes them for the next connection.
     /// </summary>
-    internal IEnumerable<(NonBlockingSocket, IPEndPoint)> Outside(Door door)
+    internal IEnumerable<(NonBlockingSocket, IPEndPoint)> Outside(Door door) =>
+        Refresh(door.Host).Select(one => (NonBlockingSocket.Tcp(one.AddressFamily), new IPEndPoint(one, door.Port)));
+
+    /// <summary>An invalid host fails the task, where the library would throw at once.</summary>
+    private static async Task<IPAddress[]> LookUpAsync(string host) =>
+        await Dns.GetHostAddressesAsync(host).ConfigureAwait(false);
+
+    private IPAddress[] Refresh(string host)
     {
-        (IPAddress[] known, Task<IPAddress[]>? asked) = _hosts[door.Host];
+        (IPAddress[] known, Task<IPAddress[]>? asked) = _hosts.GetValueOrDefault(host, ([], null));
         known = asked is { IsCompletedSuccessfully: true, Result: var told } ? told : known;
-        _hosts[door.Host] = (known, asked is { IsCompleted: false } ? asked : Dns.GetHostAddressesAsync(door.Host));
-        return known.Select(one => (NonBlockingSocket.Tcp(one.AddressFamily), new IPEndPoint(one, door.Port)));
+        _hosts[host] = (known, asked is { IsCompleted: false } ? asked : LookUpAsync(host));
+        return known;
     }
 }

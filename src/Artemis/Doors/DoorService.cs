@@ -132,7 +132,7 @@ public sealed class DoorService : IDisposable
         }
         catch (Exception failed) when (failed is IOException or InvalidDataException)
         {
-            _isOver |= message.Kind == DoorMessageKind.Open;
+            _isOver |= message.Kind is DoorMessageKind.Open or DoorMessageKind.Run;
             _control.Tell(new DoorMessage(DoorMessageKind.Failed, failed.Message));
         }
     }
@@ -144,8 +144,12 @@ public sealed class DoorService : IDisposable
             case DoorMessageKind.Open:
                 Open(GroupSettings.Read(_folder) ?? new GroupSettings());
                 break;
-            case DoorMessageKind.Run or DoorMessageKind.Restart:
-                _network.Rewind(message.Number, isRestart: message.Kind == DoorMessageKind.Restart);
+            case DoorMessageKind.Run:
+                OutboundHosts(_network.Doors).ForEach(_connections.Dialer.Resolve); // a mistyped name stops a start
+                _network.Rewind(message.Number, isRestart: false);
+                break;
+            case DoorMessageKind.Restart:
+                _network.Rewind(message.Number, isRestart: true);
                 break;
             case DoorMessageKind.Built:
                 _network.Built(message.Number);
@@ -169,13 +173,12 @@ public sealed class DoorService : IDisposable
         }
     }
 
+    private static List<string> OutboundHosts(IEnumerable<Door> doors) =>
+        [.. doors.Where(door => !door.LeadsIn).Select(door => door.Host)];
+
     private void Open(GroupSettings settings)
     {
-        foreach (Door door in settings.Doors.Where(door => !door.LeadsIn))
-        {
-            _connections.Dialer.Resolve(door.Host);
-        }
-
+        _connections.Dialer.TryResolve(OutboundHosts(settings.Doors));
         _listeners.Open(settings, ClientEndpoints.TakeLost(_folder));
         _network.Doors = settings.Doors;
         (_isOver, _hasBackup) = (false, settings.Backup is not null);

@@ -131,7 +131,7 @@ public sealed class ServiceAddress
         ? ["valid_lft", $"{LeaseSeconds}", "preferred_lft", "0", "nodad"]
         : ["valid_lft", $"{LeaseSeconds}", "preferred_lft", $"{LeaseSeconds}"]);
 
-    private NetworkInterface? FindInterface() => NetworkInterface.GetAllNetworkInterfaces().FirstOrDefault(HoldsIt);
+    internal NetworkInterface? FindInterface() => NetworkInterface.GetAllNetworkInterfaces().FirstOrDefault(HoldsIt);
 
     private bool HoldsIt(NetworkInterface one) => one.GetIPProperties().UnicastAddresses.Any(
         its => its.Address.AddressFamily == _address.AddressFamily && !its.Address.Equals(_address)

@@ -153,11 +153,11 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// </summary>
     public async Task TellEndedAsync(int exitCode)
     {
-        ProgramExit exit = new(exitCode) { Planned = Lifecycle.Planned };
+        ProgramExit exit = await Lifecycle.ExitOfAsync(exitCode).ConfigureAwait(false);
         try
         {
             _options.Folder.LastEnd =
-                exit.Planned ?? (DoorSupervisor.IsNormalExit(exitCode) ? ProgramEnd.Exited : null);
+                exit.Planned ?? (DoorSupervisor.IsNormalExit(exit.Code) ? ProgramEnd.Exited : null);
         }
         catch (IOException)
         {
@@ -250,5 +250,6 @@ public sealed class CheckpointServer : IAsyncDisposable
         }
 
         _options.Folder.LastEnd = null;
+        _options.Folder.NoteCrashCodes(_options.Settings.CrashExitCodes);
     }
 }

@@ -8,7 +8,9 @@ internal sealed class GroupLifecycle(
     CheckpointServerOptions options, FinalCheckpoint final, CheckpointScheduler scheduler, BackupBranch? backup,
     DoorSupervisor? doors)
 {
-    private const int SigTerm = 15;
+    private const int SigTerm = 15, SigCont = 18;
+    private const int Aborted = 128 + 6, Terminated = 128 + SigTerm;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(90);
 
@@ -16,6 +18,8 @@ internal sealed class GroupLifecycle(
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private Task _requests = Task.CompletedTask;
+    private volatile bool _hasTerminatedSeveral;
+    private int _exitCode;
 
     /// <summary>Null unless the program is being ended on purpose.</summary>
     internal ProgramEnd? Planned { get; private set; }
@@ -25,6 +29,26 @@ internal sealed class GroupLifecycle(
     /// <summary>All participants know of the exit. Null: the server ends first.</summary>
     internal void Ended(ProgramExit? exit) => _ended.TrySetResult(exit);
 
+    /// <summary>
+    /// What the launcher's exit code means. A crash code becomes that of SIGABRT, which a backup of any release knows
+    /// as a crash.
+    /// </summary>
+    internal async Task<ProgramExit> ExitOfAsync(int code)
+    {
+        _exitCode = code;
+
+        // A start script dies of SIGTERM at once, and the launcher does not wait for the server behind it.
+        while (_hasTerminatedSeveral && options.Folder.AnyMember is not null)
+        {
+            await Task.Delay(PollInterval, options.Time).ConfigureAwait(false);
+        }
+
+        int meaning = Planned == ProgramEnd.Exited && code == Terminated ? (_hasTerminatedSeveral ? 0 : code)
+            : !PartLimits.IsKilled(code) && options.Settings.CrashExitCodes?.Contains(code) == true ? Aborted
+            : code;
+        return new ProgramExit(meaning) { Planned = Planned };
+    }
+
     internal Task<string> StopAsync() => InTurnAsync(async () =>
     {
         long number = await final.TakeAsync(static () => true, _ended.Task).ConfigureAwait(false) ?? throw NotTaken();
@@ -33,7 +57,12 @@ internal sealed class GroupLifecycle(
     });
 
     internal Task<string> TerminateAsync() => InTurnAsync(async () =>
-        $"'{Name}' has exited with {(await EndAsync(ProgramEnd.Exited).ConfigureAwait(false)).Code}.");
+    {
+        ProgramExit exit = await EndAsync(ProgramEnd.Exited).ConfigureAwait(false);
+        return $"'{Name}' has exited with {_exitCode}." + (PartLimits.IsKilled(exit.Code)
+            ? " That is a crash, so it may not have saved its state. 'artemis restart' resumes its last checkpoint."
+            : "");
+    });
 
     internal Task<string> SwitchOverAsync() => InTurnAsync(async () =>
     {
@@ -108,7 +137,15 @@ internal sealed class GroupLifecycle(
             await doors.PrepareSwitchoverAsync().ConfigureAwait(false);
         }
 
-        _ = Libc.kill(pid, how == ProgramEnd.Exited ? SigTerm : Libc.SigKill);
+        if (how == ProgramEnd.Exited)
+        {
+            TerminateAll();
+        }
+        else
+        {
+            _ = Libc.kill(pid, Libc.SigKill);
+        }
+
         try
         {
             return await _ended.Task.WaitAsync(ExitTimeout, options.Time).ConfigureAwait(false) ?? throw NotRunning();
@@ -116,10 +153,29 @@ internal sealed class GroupLifecycle(
         catch (TimeoutException)
         {
             Planned = how == ProgramEnd.Exited ? null : how;
+            options.Folder.NoteCrashCodes(options.Settings.CrashExitCodes);
             throw new CheckpointFailedException(
-                $"The program, process {pid}, has not ended within {ExitTimeout.TotalSeconds:F0} s.");
+                $"The program, process {Processes().FirstOrDefault(pid)}, has not ended within "
+                + $"{ExitTimeout.TotalSeconds:F0} s.");
         }
     }
+
+    /// <summary>Parents come first, so that none replaces a child that has just ended.</summary>
+    private void TerminateAll()
+    {
+        options.Folder.NoteCrashCodes(null);
+        int[] processes = [.. Processes()];
+        _hasTerminatedSeveral |= processes.Length > 1;
+        Array.ForEach(processes, pid => _ = Libc.kill(pid, SigTerm));
+        foreach (int pid in processes.Where(pid => ProcessStatus.OfLiving(pid) is { IsStopped: true }))
+        {
+            _ = Libc.kill(pid, SigCont);
+        }
+    }
+
+    /// <summary>All on this machine, including daemons, joined commands and adopted parts.</summary>
+    private IEnumerable<int> Processes() => options.Folder.PartFolders.Prepend(options.Folder).SelectMany(
+        folder => folder.Init is { } init ? ProcessTree.Below(init) : folder.First is { } first ? [first] : []);
 
     private CheckpointFailedException NotRunning() => new($"The program of '{Name}' is not running.");
 

@@ -9,6 +9,8 @@ internal sealed class PrimaryChecks(
 {
     private static readonly TimeSpan Stalled = TimeSpan.FromSeconds(10);
 
+    private readonly SettingsCheck _settings = new(server.Options, isBackup: false);
+
     private GroupSettings Settings => server.Options.Settings;
 
     /// <param name="empty">The status to fill in.</param>
@@ -41,7 +43,7 @@ internal sealed class PrimaryChecks(
             wanted.Set();
         }
 
-        return new UncoveredWrites(server.Options.Folder, Settings).AddTo(status);
+        return new UncoveredWrites(server.Options.Folder, Settings).AddTo(_settings.AddTo(status));
     }
 
     private IEnumerable<StatusProblem> CheckpointProblems()

@@ -52,6 +52,7 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
             ManagerSocket = layout.ManagerSocket,
             LocationSocket = layout.LocationSocket,
         };
+        settings = settings with { Origin = settings.Origin is { } own ? own with { Node = options.Node } : null };
         bool isNamedBackup = settings.Backup == options.Node;
         if (Pairing.Read(folder) is { } pairing)
         {

@@ -93,8 +93,9 @@ internal static class ArtemisBackupCommand
             options.Terminal.Error.WriteLine("ccrctl: the --on-take-over command failed. The program resumes anyway.");
         }
 
-        return await ArtemisRunCommands.GoOnAsync(
-            options, parse, backup.Folder, ArtemisRunCommands.SettingsOf(backup.Folder), (null, true), cancellation);
+        GroupSettings settings =
+            ArtemisRunCommands.SettingsOf(backup.Folder) with { OwnOptions = backup.Settings.OwnOptions };
+        return await ArtemisRunCommands.GoOnAsync(options, parse, backup.Folder, settings, (null, true), cancellation);
     }
 
     /// <summary>Until it is told to stop; null: the program is lost, and is to go on here.</summary>

@@ -19,7 +19,7 @@ internal static class ArtemisCommands
             ArtemisRunCommands.Restart(options), ArtemisBackupCommand.Create(options), List(options), Verify(options),
             Remove(options), new ArtemisUpCommand(options).Create(), ArtemisStatusCommand.Create(options),
             ArtemisStopCommands.Stop(options), ArtemisStopCommands.Switchover(options),
-            ArtemisDoorCommand.Create(options),
+            ArtemisCrashOptions.Reset(options), ArtemisDoorCommand.Create(options),
         };
         foreach (Command one in command.Subcommands)
         {

@@ -190,7 +190,7 @@ internal static class ArtemisRunCommands
             await using GroupHost host = await HostAsync(options, folder, settings, isTakeOver, cancellation);
             int exitCode = await run(host, start =>
             {
-                options.Service?.Launching(host.Server.Lifecycle);
+                options.Service?.Launching(host.Server);
                 return program = signals.Launch(start);
             });
             await host.Server.TellEndedAsync(exitCode);

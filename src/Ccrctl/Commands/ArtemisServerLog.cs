@@ -18,6 +18,8 @@ internal sealed class ArtemisServerLog(GroupFolder folder, Terminal terminal) : 
     /// <summary>For 'up', whose output is a journal: each change of the status is printed too.</summary>
     public bool IsService { get; init; }
 
+    public bool PrintsAll { get; init; }
+
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
@@ -38,7 +40,7 @@ internal sealed class ArtemisServerLog(GroupFolder folder, Terminal terminal) : 
                 _printed.Clear();
             }
 
-            if (isRecovered
+            if (isRecovered || PrintsAll
                 || (IsService && eventId.Id is StatusPublisher.ProtectedEvent or StatusPublisher.UnprotectedEvent)
                 || (logLevel >= LogLevel.Error && _printed.Count < PrintedMax && _printed.Add(line)))
             {

@@ -31,13 +31,16 @@ internal sealed class ArtemisService : IDisposable
 
     public CancellationToken Cancellation => _cancelling.Token;
 
+    public required CrashLoop CrashLoop { get; init; }
+
     /// <summary>The program is about to be started.</summary>
-    public void Launching(GroupLifecycle lifecycle)
+    public void Launching(CheckpointServer server)
     {
+        CrashLoop.Launching(server.Store.Read(state => state.LastNumber));
         lock (_lock)
         {
             Cancellation.ThrowIfCancellationRequested();
-            _running = lifecycle;
+            _running = server.Lifecycle;
         }
     }
 

@@ -78,7 +78,7 @@ internal static class ArtemisStopCommands
         }
     }
 
-    private static int Print(ArtemisOptions options, ParseResult parse, GroupFolder folder, string result)
+    internal static int Print(ArtemisOptions options, ParseResult parse, GroupFolder folder, string result)
     {
         if (options.Context.WantsJson(parse))
         {

@@ -11,10 +11,14 @@ namespace Ccr.Ccrctl.Commands;
 internal sealed class ArtemisUpCommand(ArtemisOptions options)
 {
     private const int EveryMsWithoutDoor = 1_000;
-    private const int CrashesMax = 5;
+
+    /// <summary>The systemd unit does not restart 'up' after this exit code. Few programs use it.</summary>
+    private const int KeepsCrashing = 117;
+
     private static readonly TimeSpan CrashPeriod = TimeSpan.FromSeconds(30);
 
     private readonly ArtemisProgramOptions _program = new(options);
+    private readonly ArtemisCrashOptions _crashes = new();
     private readonly Option<string?> _onTakeOver = ArtemisBackupCommand.OnTakeOverOption();
     private readonly Option<string> _takeOver = new("--take-over")
     {
@@ -37,10 +41,17 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         command.Options.Add(_takeOver);
         command.Options.Add(_onTakeOver);
         command.Options.Add(_parts);
+        command.Options.Add(_crashes.Codes);
+        command.Options.Add(_crashes.Anew);
         command.SetAction(async (parse, cancellation) =>
         {
             (GroupSettings settings, ArtemisBackupCommand.Backup backup) = Read(parse);
-            using ArtemisService service = options.Service = new ArtemisService(options.Terminal, cancellation);
+            using ArtemisService service = options.Service = new ArtemisService(options.Terminal, cancellation)
+            {
+                CrashLoop = new(
+                    backup.Folder, new ArtemisServerLog(backup.Folder, options.Terminal) { PrintsAll = true },
+                    TimeProvider.System),
+            };
             try
             {
                 return await RunAsync(parse, settings, backup, service);
@@ -77,11 +88,18 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         }
 
         byte[] words = Encoding.UTF8.GetBytes(string.Join('\0', parse.GetRequiredValue(_program.Program)));
-        typed = typed with { CommandHash = Convert.ToHexString(SHA256.HashData(words)) };
+        typed = typed with
+        {
+            CommandHash = Convert.ToHexString(SHA256.HashData(words)),
+            Origin = new ProgramOrigin(Environment.CurrentDirectory),
+            CrashExitCodes = _crashes.CodesOf(parse),
+            EveryMs = typed is { EveryMs: 0, Doors.Count: 0 } ? EveryMsWithoutDoor : typed.EveryMs,
+        };
         GroupSettings settings = parse.GetValue(_parts) ? typed : typed with { Listen = null, ListenHost = null };
+        GroupSettings ofBackup = new() { Node = typed.Node, Keep = typed.Keep, OwnOptions = settings };
         return (
-            settings is { EveryMs: 0, Doors.Count: 0 } ? settings with { EveryMs = EveryMsWithoutDoor } : settings,
-            new(folder, new GroupSettings { Node = typed.Node, Keep = typed.Keep }, typed.Listen!, typed.ListenHost,
+            settings with { OwnOptions = settings },
+            new(folder, ofBackup, typed.Listen!, typed.ListenHost,
                 TimeSpan.FromMilliseconds(ArtemisOptions.MillisecondsOf(parse.GetValue(_takeOver), parse)),
                 Fence: null, parse.GetValue(_onTakeOver)));
     }
@@ -92,10 +110,34 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
     {
         GroupFolder folder = backup.Folder;
         List<long> crashes = [];
+        int? lastCrash = null;
         for (bool anew = parse.GetValue(_program.Anew); ; anew = false)
         {
             ServicePlan plan = await ServicePlan.MakeAsync(folder, settings, Tell, service.Cancellation);
             plan = anew && plan.Step == ServiceStep.Restart ? plan with { Step = ServiceStep.Run } : plan;
+            if (plan.Step == ServiceStep.Restart && service.CrashLoop.IsDetected)
+            {
+                if (!parse.GetValue(_crashes.Anew))
+                {
+                    await service.CrashLoop.GiveUpAsync();
+                    return lastCrash ?? KeepsCrashing;
+                }
+
+                RequireSameFiles(folder, plan.Settings);
+                service.CrashLoop.ReportLoss();
+                crashes.Clear();
+                ProgramOrigin origin = plan.Settings.Origin! with { AfterCrashesAt = DateTimeOffset.UtcNow };
+                plan = new ServicePlan(ServiceStep.Run, plan.Settings with { Origin = origin });
+            }
+            else if (crashes.Count >= GroupFolder.CrashesMax)
+            {
+                return lastCrash!.Value;
+            }
+            else if (plan.Step == ServiceStep.Run && !anew)
+            {
+                RequireSameFiles(folder, plan.Settings);
+            }
+
             int? result = await DoAsync(parse, plan, backup, service.Cancellation);
             if (await service.EndStepAsync())
             {
@@ -107,14 +149,21 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                 continue;
             }
 
-            crashes.RemoveAll(at => Stopwatch.GetElapsedTime(at) > CrashPeriod);
-            crashes.Add(Stopwatch.GetTimestamp());
-            if (!PartLimits.IsKilled(exitCode) || crashes.Count > CrashesMax)
+            if (!PartLimits.IsKilled(exitCode)
+                && ArtemisRunCommands.SettingsOf(folder).CrashExitCodes?.Contains(exitCode) != true)
             {
                 return exitCode;
             }
 
-            Tell($"The program of '{folder.Name}' was killed or has crashed (exit code {exitCode}). Restarting it.");
+            lastCrash = exitCode;
+            crashes.RemoveAll(at => Stopwatch.GetElapsedTime(at) > CrashPeriod);
+            crashes.Add(Stopwatch.GetTimestamp());
+            await service.CrashLoop.CrashedAsync(exitCode);
+            if (crashes.Count < GroupFolder.CrashesMax && !service.CrashLoop.IsDetected)
+            {
+                Tell(
+                    $"The program of '{folder.Name}' was killed or has crashed (exit code {exitCode}). Restarting it.");
+            }
         }
     }
 
@@ -135,6 +184,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                 default:
                     await ResolveInDoubtAsync(folder, plan.Settings, cancellation);
                     ArtemisRunCommands.RefuseOccupied(folder, anew: true);
+                    folder.Crashes = 0;
                     return await ArtemisRunCommands.RunAsync(
                         options, folder, plan.Settings, parse.GetRequiredValue(_program.Program), cancellation);
             }
@@ -177,6 +227,16 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
 
     private static bool IsOutdated(GroupFolder folder) => Pairing.Read(folder) is { Role: PairingRole.Outdated };
 
+    /// <summary>A new version must not start without the data that the previous one brought along.</summary>
+    private static void RequireSameFiles(GroupFolder folder, GroupSettings now)
+    {
+        if (now.Backup is not null && OptionComparison.LostFiles(ArtemisRunCommands.SettingsOf(folder), now) is { } why)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Usage, $"{why} Use the same directories on both nodes, or start it anyway with --anew.");
+        }
+    }
+
     private GroupSettings ForRestart(GroupFolder folder, GroupSettings now)
     {
         GroupSettings before = ArtemisRunCommands.SettingsOf(folder);
@@ -195,7 +255,13 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                 + $"'ccrctl artemis stop {folder.InShell} --terminate', and then 'up' again.");
         }
 
-        return now with { CommandHash = before.CommandHash };
+        if (OptionComparison.LostFiles(before, now) is { } why)
+        {
+            Tell($"{why} It resumes with its previous --files.");
+            now = now with { Files = before.Files };
+        }
+
+        return now with { CommandHash = before.CommandHash, Origin = before.Origin };
     }
 
     private void Tell(string line) => options.Terminal.Error.WriteLine($"ccrctl: {line}");

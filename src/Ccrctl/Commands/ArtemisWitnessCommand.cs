@@ -23,7 +23,7 @@ internal static class ArtemisWitnessCommand
             {
                 await using WitnessServer server = await WitnessServer.StartAsync(
                     node, parse.GetRequiredValue(listen), ArtemisOptions.HostOf(parse, host),
-                    options.Terminal.Error.WriteLine, cancellation);
+                    line => Log(options.Terminal, line), cancellation);
                 await server.Registered.WaitAsync(cancellation);
                 options.Terminal.Output.WriteLine($"{server.Name} listens on {server.Address}.");
                 await Task.Delay(Timeout.InfiniteTimeSpan, cancellation);
@@ -43,5 +43,17 @@ internal static class ArtemisWitnessCommand
             return ExitCodes.Done;
         });
         return command;
+    }
+
+    private static void Log(Terminal terminal, string line)
+    {
+        try
+        {
+            terminal.Error.WriteLine(line);
+        }
+        catch (IOException)
+        {
+            // The log may be on the full disk that the witness is about to report.
+        }
     }
 }

@@ -29,7 +29,9 @@ internal sealed class ClusterWitness(ClusterOptions options) : IWitness
         (string? winner, UInt128 history) =
             await Task.Run(() => ClusterRegister.Claim(_cluster, pairing, claimant), cancellation)
                 .WaitAsync(cancellation);
-        return new WitnessAnswer(winner, history);
+        string? failure = winner is not null ? null
+            : await Task.Run(() => ClusterRegister.WriteFailure(_cluster), cancellation).WaitAsync(cancellation);
+        return new WitnessAnswer(winner, history, failure);
     }
 
     public ValueTask DisposeAsync()

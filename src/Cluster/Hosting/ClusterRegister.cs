@@ -16,4 +16,22 @@ internal static class ClusterRegister
             ? (response.Succeeded ? claimant : response.Text(0), history)
             : throw new IOException("etcd has just been restored.");
     }
+
+    /// <summary>
+    /// Why etcd would reject a claim, or null. The write is in the branch that is not taken: etcd still logs the
+    /// request and checks quota and permission, but adds no revision.
+    /// </summary>
+    public static string? WriteFailure(ClusterConnection cluster)
+    {
+        string key = cluster.Keys.Witness("probe");
+        try
+        {
+            cluster.OnAnyMember(() => cluster.Txn([Ops.Is(key, null)], [], Ops.Put(key, "probe")));
+            return null;
+        }
+        catch (EtcdException e)
+        {
+            return e.Message;
+        }
+    }
 }

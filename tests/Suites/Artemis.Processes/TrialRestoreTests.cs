@@ -132,6 +132,34 @@ public sealed class TrialRestoreTests
     }
 
     [Fact]
+    public async Task Growth_calls_for_another_trial_and_so_does_a_lack_of_memory()
+    {
+        await using Scripted script = new();
+        await script.StartAsync("kept = []");
+        ResourceUsage small = await UsageAsync();
+        await script.AskAsync("kept.append(b'x' * (48 << 20))");
+        await script.Program.TakeAsync();
+        await script.Program.KillAsync();
+        long available = 200 << 20;
+        TrialRestore trial = new(script.Program.Folder, TimeProvider.System) { AvailableMemory = () => available };
+        Assert.Equal(TrialState.Passed, (await trial.RunAsync(CancellationToken.None)).State);
+
+        Assert.True(trial.Usage!.HasOutgrown(small));
+        Assert.False(small.HasOutgrown(trial.Usage));
+        Assert.False(trial.IsInQuestion(trial.Usage));
+        Assert.True(trial.IsInQuestion(trial.Usage with { MemoryBytes = 200 << 20 }));
+        available = 100 << 20;
+        Assert.True(trial.IsInQuestion(trial.Usage));
+
+        async Task<ResourceUsage> UsageAsync()
+        {
+            TrialRestore first = new(script.Program.Folder, TimeProvider.System);
+            await first.RunAsync(CancellationToken.None);
+            return first.Usage!;
+        }
+    }
+
+    [Fact]
     public async Task A_released_jacket_is_reported_and_not_run()
     {
         using ReleasedCheckpoint released = await ReleasedCheckpoint.OfSecondReleaseAsync();

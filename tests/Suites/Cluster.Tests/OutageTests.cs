@@ -63,6 +63,7 @@ public sealed class OutageTests(ITestOutputHelper output) : EtcdTest(output)
                 is EtcdException { Error: EtcdError.OverQuota },
             "the quota is reached");
         await Until.TrueAsync(() => store.Cluster.Alarms.Count > 0, "the alarm is raised");
+        Assert.Contains("quota", ClusterRegister.WriteFailure(store.Cluster));
 
         Task flush = CommitAsync(tokyo, 2);
         string advice = await LoggedAsync("is over its quota");
@@ -70,6 +71,7 @@ public sealed class OutageTests(ITestOutputHelper output) : EtcdTest(output)
         await FollowAsync(advice);
 
         await flush;
+        await Until.TrueAsync(() => ClusterRegister.WriteFailure(store.Cluster) is null, "a witness could write");
         Assert.Equal(Enumerable.Range(1, 2), await SurvivorsAsync(tokyo));
     }
 

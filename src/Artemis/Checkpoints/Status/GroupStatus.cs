@@ -53,8 +53,14 @@ internal sealed record GroupStatus(
         ProgramEnd.Stopped => "The program was stopped.",
         ProgramEnd.Exited => "The program has exited.",
         ProgramEnd.SwitchedOver => "The program was switched over to the backup, and nothing serves the group here.",
+        _ when folder.Crashes >= GroupFolder.CrashesMax => KeepsCrashing(folder),
         _ => "The program is not running on this machine.",
     });
+
+    internal static string KeepsCrashing(GroupFolder folder) =>
+        $"The program crashed {GroupFolder.CrashesMax} times in a row from its checkpoints, and is no longer resumed. "
+        + "To start it from the beginning, with its files but without its memory, repeat 'artemis up' with --anew. "
+        + $"Or run 'ccrctl artemis reset {folder.InShell}', and start the service again.";
 
     /// <summary>Null if the bytes are damaged, or of an unknown version.</summary>
     internal static GroupStatus? Parse(ReadOnlySpan<byte> bytes)

@@ -16,6 +16,7 @@ internal sealed record StatusProblem(string Kind, string Text)
     internal const string Backup = "backup";
     internal const string Witness = "witness";
     internal const string Settings = "settings";
+    internal const string Network = "network";
     internal const string TrialFailed = "trial-failed";
     internal const string TrialPostponed = "trial-postponed";
     internal const string OldJacket = "old-jacket";

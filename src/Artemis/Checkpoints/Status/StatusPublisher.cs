@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Microsoft.Extensions.Logging;
@@ -84,7 +85,8 @@ internal sealed partial class StatusPublisher(CheckpointServerOptions options, s
         {
             return own(new GroupStatus(role, [], []));
         }
-        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException
+            or Win32Exception)
         {
             return new GroupStatus(role, [new(StatusProblem.Server, $"A check could not run: {e.Message}")], []);
         }

@@ -7,6 +7,7 @@ namespace Ccr.Artemis;
 internal sealed class MachineCheck
 {
     private const int MayRead = 4;
+    private const int CheckpointInodes = 32;
     private const int Fifo = 0x1000, Folder = 0x4000, Plain = 0x8000, Socket = 0xC000;
 
     private readonly List<Need> _needs;
@@ -14,11 +15,20 @@ internal sealed class MachineCheck
     private readonly FileManifest _manifest;
     private readonly IReadOnlyList<string> _directories;
     private readonly long[] _installed;
+    private readonly (string Path, long Bytes)? _firstCheckpoint;
 
-    internal MachineCheck(
-        CheckpointImage image, FileManifest manifest, NamedResources named, IReadOnlyList<string> directories)
+    internal MachineCheck(CheckpointImage image, FileManifest manifest, NamedResources named, GroupFolder group)
     {
+        GroupSettings settings = GroupSettings.Read(group) ?? new GroupSettings();
+        IReadOnlyList<string> directories = settings.Files ?? [];
         (_manifest, _directories) = (manifest, directories);
+
+        // No response leaves before the first checkpoint after a failover, in which all memory may have changed.
+        // Where the program runs, its checkpoints show whether they fit.
+        long memory = image.Pages.InOrder().Length * (long)JacketProtocol.PageBytes;
+        _firstCheckpoint = group.Member is null
+            ? (group.Root, memory + (settings.SpaceLimitOctets == 0 ? GroupStore.ReservedBytes : 0))
+            : null;
         _needs =
         [
             .. manifest.Directories.Keys.Concat(directories).Select(path => new Need(path, Folder)),
@@ -76,7 +86,7 @@ internal sealed class MachineCheck
 
     private string? FindDefect()
     {
-        Dictionary<ulong, Need> space = [];
+        DiskNeeds space = new();
         foreach (Need need in _needs)
         {
             FileState? there = FileState.Behind(need.Path);
@@ -86,15 +96,16 @@ internal sealed class MachineCheck
                 return defect;
             }
 
-            if (need.Bytes - FileVersion.EndOf(there?.Size ?? 0) is > 0 and long more
-                && FileState.Behind(place) is { Device: var disk })
-            {
-                space[disk] = new Need(place, Folder, more + (space.GetValueOrDefault(disk)?.Bytes ?? 0));
-            }
+            long growth = _firstCheckpoint is null ? 0 : need.Bytes / 10; // until it causes the next trial
+            space.Add(place, need.Bytes + growth - FileVersion.EndOf(there?.Size ?? 0), there is null ? 1 : 0);
         }
 
-        return space.Values.Where(disk => disk.Bytes > FileSystems.FreeBytes(disk.Path))
-            .Select(disk => $"The disk of '{disk.Path}' has no space for the program's files ({disk.Bytes} bytes).")
+        if (_firstCheckpoint is var (directory, bytes))
+        {
+            space.Add(directory, bytes, CheckpointInodes);
+        }
+
+        return space.Shortages()
             .Concat(_required.Where(NamedFiles.IsMissing).Select(
                 path => $"'{path}' does not exist here. The program uses it, and checkpoints do not contain it."))
             .FirstOrDefault();
@@ -102,7 +113,7 @@ internal sealed class MachineCheck
 
     private string? OfExisting(Need need, FileState there) => need.Kind switch
     {
-        Folder when !there.IsFolder && IsInFiles(need.Path) => null, // a restart moves it aside
+        _ when there.Kind != need.Kind && IsInFiles(need.Path) => null, // a restart moves it aside
         _ when there.Kind != need.Kind => $"A restart needs the path '{need.Path}', where another kind of file is.",
         Folder when _directories.Contains(need.Path) && !FileRestore.IsOwnAndReadOnly(need.Path) =>
             Denied(need.Path, MayRead | Libc.MayWrite | Libc.MayExecute, $"write in '{need.Path}'"),

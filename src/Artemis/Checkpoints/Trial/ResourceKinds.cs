@@ -6,11 +6,6 @@ namespace Ccr.Artemis;
 /// </summary>
 internal static class ResourceKinds
 {
-    /// <summary>Files that have grown by this factor may no longer fit on the disk.</summary>
-    private const double GrowthStep = 1.1;
-
-    private const long SmallBytes = 4 << 20;
-
     private static readonly Section[] OptionalSections = [Section.Locks, Section.Watches, Section.Guards];
 
     internal static HashSet<string> Of(SegmentMetadata checkpoint)
@@ -23,7 +18,6 @@ internal static class ResourceKinds
             .. named.Parents.Select(path => "writes in " + path),
             .. checkpoint.Files.Where(file => !file.Flags.HasFlag(CaptureFlags.Unlinked))
                 .Select(file => "writes in " + SystemPaths.ParentOf(file.Path)),
-            $"size {(int)Math.Log(checkpoint.Files.Sum(file => (double)file.Size) + SmallBytes, GrowthStep)}",
             .. named.Existing.Concat(named.Sockets).Concat(named.Fifos),
         ];
         foreach ((FileStamp stamp, UsedFile file) in named.Files)

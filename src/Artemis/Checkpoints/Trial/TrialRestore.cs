@@ -12,6 +12,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private long _number;
+    private long _memoryBytes;
     private string[] _missing = [];
 
     /// <summary>The kinds of resources in the checkpoint that was tried.</summary>
@@ -19,6 +20,12 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
 
     /// <summary>What that checkpoint needs of this machine, or null if the trial did not get that far.</summary>
     internal MachineCheck? Machine { get; private set; }
+
+    /// <summary>The amounts in that checkpoint, or null.</summary>
+    internal ResourceUsage? Usage { get; private set; }
+
+    /// <summary>A limit of this machine that they have reached, or null.</summary>
+    internal string? Limit { get; private set; }
 
     internal Func<long> AvailableMemory { get; init; } = FreeMemory.Bytes;
 
@@ -64,7 +71,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException
             or CheckpointFailedException or SocketException or Win32Exception)
         {
-            return Report(TrialState.Failed, e.Message);
+            return Report(TrialState.Failed, Limit is null ? e.Message : $"{Limit} {e.Message}");
         }
         finally
         {
@@ -72,6 +79,10 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
             await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    /// <summary>Whether a later checkpoint, or a change on this machine, may have ended this trial's pass.</summary>
+    internal bool IsInQuestion(ResourceUsage now) => (Limit is null && MachineLimits.Reached(now) is not null)
+        || (folder.Member is null && _memoryBytes + now.MemoryBytes - Usage?.MemoryBytes > AvailableMemory());
 
     private async Task<TrialReport> TryAsync(TrialRoot root, CancellationToken cancellation)
     {
@@ -94,9 +105,13 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
         }
 
         NamedResources named = new(processes);
-        Machine = new MachineCheck(image, manifest, named, GroupSettings.Read(folder)?.Files ?? []);
+        Machine = new MachineCheck(image, manifest, named, folder);
+        Usage = ResourceUsage.Of(
+            segments.Of(_number)!.ReadMetadata(), folder.ReadState().Candidates.LastOrDefault()?.Figures);
+        Limit = MachineLimits.Reached(Usage);
         _missing = Machine.MissingDirectories;
-        if ((JacketFiles.Complaint() ?? CcrGuard.Problem(folder) ?? Machine.Defect) is { } defect)
+        if ((JacketFiles.Complaint() ?? CcrGuard.Problem(folder) ?? Machine.Defect
+            ?? MachineLimits.FileTooLarge(Usage)) is { } defect)
         {
             return Report(TrialState.Failed, defect);
         }
@@ -117,6 +132,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
             .Where(file => file.Version.Flags.HasFlag(CaptureFlags.Unlinked))
             .Sum(file => (long)file.Blocks.InOrder().Length);
         long needed = (pages * JacketProtocol.PageBytes / 8 * 9) + Reserve, available = AvailableMemory();
+        _memoryBytes = needed;
         if (needed > available)
         {
             throw new TrialPostponedException(

@@ -27,7 +27,9 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     private readonly Task _running;
     private readonly long _startedAt;
     private volatile TrialReport _report;
-    private MachineCheck? _machine;
+    private TrialRestore? _last;
+    private ResourceUsage? _usage; // of the checkpoint that was examined last
+    private bool _isUntried; // a checkpoint since the last trial has had new or more resources
     private long _examined;
     private TimeSpan _endedAt;
     private TimeSpan _restedAt;
@@ -112,9 +114,14 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
 
         TimeSpan rest = Now - _endedAt;
         bool isRested = Now + Burst >= _restedAt || rest >= RestMax;
-        bool needsRetry = last.State is TrialState.Failed or TrialState.Postponed;
-        return HasMachineChanged()
-            || (isRested && (needsRetry ? rest >= RetryInterval : rest >= RepeatInterval || HoldsNewKinds(number)));
+        if (last.State is TrialState.Failed or TrialState.Postponed)
+        {
+            return HasMachineChanged() || (isRested && rest >= RetryInterval);
+        }
+
+        Examine();
+        return HasMachineChanged() || (isRested && (_isUntried || rest >= RepeatInterval))
+            || (rest >= RetryInterval && _usage is not null && _last?.IsInQuestion(_usage) == true);
     }
 
     private bool HasMachineChanged()
@@ -125,26 +132,32 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
             return false;
         }
 
-        bool hasChanged = _machine?.HasChanged() == true;
+        bool hasChanged = _last?.Machine?.HasChanged() == true;
         _checkAt = Now + RetryInterval + ((Now - began) * RestFactor);
         return hasChanged;
     }
 
-    private bool HoldsNewKinds(long number)
+    private void Examine()
     {
         try
         {
-            if (number == _examined || _store.Segments.Of(number)?.ReadMetadata() is not { } checkpoint)
+            if (_store.Read(state => state.Candidates.LastOrDefault()) is not { } newest || newest.Number == _examined
+                || _store.Segments.Of(newest.Number)?.ReadMetadata() is not { } checkpoint)
             {
-                return false;
+                return;
             }
 
-            _examined = number;
-            return !_tried.IsSupersetOf(ResourceKinds.Of(checkpoint));
+            (_examined, _usage) = (newest.Number, _last?.Usage);
+            _isUntried = _isUntried || !_tried.IsSupersetOf(ResourceKinds.Of(checkpoint));
+            if (_last is { Usage: { } tried, Limit: var limit })
+            {
+                _usage = ResourceUsage.Of(checkpoint, newest.Figures);
+                _isUntried |= _usage.HasOutgrown(tried) || MachineLimits.Reached(_usage) != limit;
+            }
         }
         catch (ObjectDisposedException)
         {
-            return false; // a newer checkpoint has replaced it
+            // A newer checkpoint has replaced it.
         }
     }
 
@@ -154,7 +167,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
         TimeSpan began = Now;
         TrialRestore trial = new(_options.Folder, _options.Time);
         TrialReport result = await trial.RunAsync(_stopping.Token).ConfigureAwait(false);
-        (_machine, _endedAt) = (trial.Machine, Now);
+        (_last, _usage, _isUntried, _endedAt) = (trial, trial.Usage, false, Now);
         _restedAt = (_restedAt > began ? _restedAt : began) + ((_endedAt - began) * RestFactor);
         if (result.State != before.State || _tried.Count > TriedMax)
         {

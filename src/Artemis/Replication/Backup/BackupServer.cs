@@ -12,8 +12,6 @@ public sealed class BackupServer : IAsyncDisposable
 {
     internal const string Kind = "artemis-backup";
 
-    private static readonly TimeSpan SettingsCheckInterval = TimeSpan.FromSeconds(2);
-
     /// <summary>For a primary that has just started: the findings so far may be about its previous program.</summary>
     private static readonly StatusProblem NotChecked =
         new(StatusProblem.Starting, "The running program has not been checked yet.");
@@ -25,11 +23,11 @@ public sealed class BackupServer : IAsyncDisposable
     private readonly FrameListener _listener;
     private readonly Failover _failover;
     private readonly StatusPublisher _status;
+    private readonly SettingsCheck _settings;
     private readonly Task _probing;
     private readonly CancellationTokenSource _stopping = new();
     private Task _preparing = Task.CompletedTask;
     private Task? _keepingDoor;
-    private (long At, StatusProblem[] Problems)? _settingsCheck;
     private int _disposed;
 
     private BackupServer(
@@ -42,7 +40,8 @@ public sealed class BackupServer : IAsyncDisposable
         _status = new StatusPublisher(options, "backup");
         _handler.OwnStatus = () => _status.Own;
         _dispatcher.Serve(_listener.Address, _status);
-        _status.Start(Check, WithPrimary);
+        _settings = new SettingsCheck(options, isBackup: true);
+        _status.Start(empty => WithSettings(Check(empty)), WithPrimary);
         _probing = Task.Run(() => _failover.ProbeWitnessAsync(_stopping.Token));
     }
 
@@ -171,7 +170,7 @@ public sealed class BackupServer : IAsyncDisposable
         {
             Problems =
             [
-                .. _dispatcher.Problems(), .. ofPairing.OfType<StatusProblem>(), .. CheckSettings(),
+                .. _dispatcher.Problems(), .. ofPairing.OfType<StatusProblem>(),
                 .. _options.Folder.HasEnded ? [StatusProblem.EarlierRun] : Array.Empty<StatusProblem>(),
                 .. isCurrent ? Array.Empty<StatusProblem>() : [NotChecked],
             ],
@@ -179,26 +178,9 @@ public sealed class BackupServer : IAsyncDisposable
         };
     }
 
-    /// <summary>What a trial restore cannot see, because it has neither the network nor the real directories.</summary>
-    private StatusProblem[] CheckSettings()
-    {
-        if (!Store.Read(state => state.Candidates.Any()))
-        {
-            return []; // the settings arrive with the first checkpoint
-        }
-
-        if (_settingsCheck is not { } last || _options.Time.GetElapsedTime(last.At) >= SettingsCheckInterval)
-        {
-            GroupSettings settings = GroupSettings.Read(_options.Folder) ?? _options.Settings;
-            IEnumerable<string> objections = DoorCheck.Objections(settings)
-                .Append(ReservedDirectories.Objection(settings.Files, _options.Folder.GroupRoot)).OfType<string>();
-            _settingsCheck = (
-                _options.Time.GetTimestamp(),
-                [.. objections.Select(why => new StatusProblem(StatusProblem.Settings, why))]);
-        }
-
-        return _settingsCheck.Value.Problems;
-    }
+    /// <summary>The settings arrive with the first checkpoint.</summary>
+    private GroupStatus WithSettings(GroupStatus status) =>
+        Store.Read(state => state.Candidates.Any()) ? _settings.AddTo(status) : status;
 
     private GroupStatus WithPrimary(GroupStatus own) => _handler.Partner.AddTo(
         own with { Problems = [.. own.Problems.Except([NotChecked])] }, "the primary",

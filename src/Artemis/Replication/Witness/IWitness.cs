@@ -14,7 +14,8 @@ internal interface IWitness : IAsyncDisposable
 /// <summary>What a witness knows of a pairing.</summary>
 /// <param name="Winner">The node that claimed it first, or null.</param>
 /// <param name="Register">A random identity that is lost together with the decisions. Null from release 0.2.0.</param>
-internal sealed record WitnessAnswer(string? Winner, UInt128? Register);
+/// <param name="Failure">Why it could not store a claim now, or null.</param>
+internal sealed record WitnessAnswer(string? Winner, UInt128? Register, string? Failure = null);
 
 /// <summary>Selects the implementation for the value of --witness.</summary>
 internal static class Witnesses

@@ -29,8 +29,8 @@ internal sealed class NodeWitness(CheckpointServerOptions options, string node) 
             _connection.Flush();
             BackupVerdict verdict = await _answer.Task.WaitAsync(cancellation).ConfigureAwait(false);
             return verdict.Pairing == pairing && (claimant is null || verdict.Winner is not null)
-                ? new WitnessAnswer(verdict.Winner?.Value, verdict.Register)
-                : throw new IOException("Its response does not match the request.");
+                ? new WitnessAnswer(verdict.Winner?.Value, verdict.Register, verdict.Failure)
+                : throw new IOException(verdict.Failure ?? "Its response does not match the request.");
         }
         catch (Exception e) when (e is IOException or CcrRefusedException or OperationCanceledException)
         {

@@ -115,7 +115,7 @@ internal sealed class WitnessClient(CheckpointServerOptions options) : IAsyncDis
             }
 
             answer = await _open.Value.Witness.SendAsync(pairing.Id, node, limit.Token).ConfigureAwait(false);
-            (Latest, _failure) = (answer, null);
+            (Latest, _failure) = (answer, answer.Failure);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

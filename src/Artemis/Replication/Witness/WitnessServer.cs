@@ -16,11 +16,12 @@ public sealed class WitnessServer : IAsyncDisposable
 {
     private readonly FileStream _claim;
     private readonly FrameListener _listener;
+    private readonly WriteProbe _probe;
     private readonly CcrServer _server;
 
-    private WitnessServer(FileStream claim, FrameListener listener, CcrServerOptions options)
+    private WitnessServer(FileStream claim, FrameListener listener, WriteProbe probe, CcrServerOptions options)
     {
-        (_claim, _listener, Name) = (claim, listener, options.Name);
+        (_claim, _listener, _probe, Name) = (claim, listener, probe, options.Name);
         _server = CcrServer.Start(options, new NoResource());
     }
 
@@ -63,14 +64,16 @@ public sealed class WitnessServer : IAsyncDisposable
         FileStream claim = new(Path.Combine(folder, "lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
         try
         {
-            FrameListener listener = FrameListener.Start("tcp:" + listen, new ClaimHandler(folder, logger), new()
+            WriteProbe probe = new(folder, TimeProvider.System);
+            ClaimHandler handler = new(folder, probe, logger);
+            FrameListener listener = FrameListener.Start("tcp:" + listen, handler, new()
             {
                 Credentials = NodeCredentials.OfNode(layout.Tls),
                 ApplicationsToo = true,
                 Host = host,
                 Log = logger.ListenerMessage,
             });
-            return new WitnessServer(claim, listener, new CcrServerOptions
+            return new WitnessServer(claim, listener, probe, new CcrServerOptions
             {
                 Name = NameOn(node),
                 Kind = "artemis-witness",
@@ -94,13 +97,14 @@ public sealed class WitnessServer : IAsyncDisposable
     {
         await _server.DisposeAsync().ConfigureAwait(false);
         await _listener.DisposeAsync().ConfigureAwait(false);
+        await _probe.Writing.ConfigureAwait(false);
         await _claim.DisposeAsync().ConfigureAwait(false);
     }
 
     internal static string NameOn(string node) => $"{node}.witness";
 
     /// <summary>Answers each query or claim. A claimed pairing has a file that names the winner.</summary>
-    private sealed class ClaimHandler(string folder, ILogger logger) : IFrameSink
+    private sealed class ClaimHandler(string folder, WriteProbe probe, ILogger logger) : IFrameSink
     {
         private readonly Lock _lock = new();
 
@@ -115,8 +119,7 @@ public sealed class WitnessServer : IAsyncDisposable
 
             try
             {
-                connection.Send<BackupMessage>(
-                    new BackupVerdict(claim.Pairing, WinnerOf(claim)) { Register = ReadIdentity() });
+                connection.Send<BackupMessage>(Decide(claim) with { Register = ReadIdentity() });
                 connection.Flush();
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
@@ -129,6 +132,20 @@ public sealed class WitnessServer : IAsyncDisposable
         public void OnClosed(FramedConnection connection, string reason)
         {
             // Nothing was kept for it.
+        }
+
+        /// <summary>A claim without a winner tells the claimant to repeat it.</summary>
+        private BackupVerdict Decide(BackupClaim claim)
+        {
+            try
+            {
+                return new BackupVerdict(claim.Pairing, WinnerOf(claim)) { Failure = probe.Check() };
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException && claim.Node is not null)
+            {
+                logger.ClaimFailed(e.Message);
+                return new BackupVerdict(claim.Pairing, null) { Failure = WriteProbe.Describe(e) };
+            }
         }
 
         /// <summary>Read for each answer, so that it changes if the directory is emptied at any time.</summary>
@@ -159,7 +176,7 @@ public sealed class WitnessServer : IAsyncDisposable
                 }
                 catch (FileNotFoundException) when (claim.Node is { } first)
                 {
-                    DurableFile.Replace(path, Encoding.UTF8.GetBytes(first.Value + "\n"));
+                    probe.Store(path, Encoding.UTF8.GetBytes(first.Value + "\n"));
                     logger.PairingWon(first.Value, claim.Pairing);
                     return first;
                 }

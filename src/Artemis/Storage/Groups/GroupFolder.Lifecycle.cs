@@ -18,6 +18,9 @@ internal enum ProgramEnd
 /// <content>The files behind 'status', 'stop' and 'up'.</content>
 public sealed partial class GroupFolder
 {
+    /// <summary>After so many crashes in a row, 'up' no longer resumes a program.</summary>
+    internal const int CrashesMax = 6;
+
     internal string StatusFile => In("status.json");
 
     internal string ControlSocket => In("control.sock");
@@ -39,11 +42,43 @@ public sealed partial class GroupFolder
         }
     }
 
+    /// <summary>The crashes in a row that led to the last checkpoint. A newer checkpoint makes it 0.</summary>
+    internal int Crashes
+    {
+        get => ValueFile.Read(In("crashes"))?.Split(':') is [var text, var number]
+            && number == $"{ReadState().LastNumber}"
+            && int.TryParse(text, CultureInfo.InvariantCulture, out int count) ? count : 0;
+        set
+        {
+            if (value == 0)
+            {
+                File.Delete(In("crashes"));
+            }
+            else
+            {
+                ValueFile.Write(In("crashes"), $"{value}:{ReadState().LastNumber}");
+            }
+        }
+    }
+
     /// <summary>The highest segment number that earlier runs may have used. The backup may still have it.</summary>
     internal long LastEarlierSegment
     {
         get => long.TryParse(ValueFile.Read(In("last-segment")), CultureInfo.InvariantCulture, out long id) ? id : 0;
         set => ValueFile.Write(In("last-segment"), $"{value}");
+    }
+
+    /// <summary>For the launcher, which ends all processes when the first one crashes (crash_codes.c).</summary>
+    internal void NoteCrashCodes(int[]? codes)
+    {
+        if (codes is null)
+        {
+            File.Delete(In("crash-codes"));
+        }
+        else
+        {
+            File.WriteAllText(In("crash-codes"), $"v1 ,{string.Join(',', codes)},\n");
+        }
     }
 
     /// <summary>Durably discards all checkpoints, including those in doubt.</summary>

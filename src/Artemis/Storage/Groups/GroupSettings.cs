@@ -77,6 +77,19 @@ public sealed record GroupSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal string? CommandHash { get; init; }
 
+    /// <summary>Where and why 'artemis up' started the program, or null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal ProgramOrigin? Origin { get; init; }
+
+    /// <summary>The exit codes that mean a crash, in ascending order, or null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal int[]? CrashExitCodes { get; init; }
+
+    /// <summary>This node's own options of 'artemis up', or null. They are neither stored nor sent.</summary>
+    internal GroupSettings? OwnOptions { get; init; }
+
     /// <summary>Null: this is no part.</summary>
     internal PartName? Part => Home is null ? null : new PartName(PartHost, PartTag);
 
@@ -172,6 +185,12 @@ public sealed record GroupSettings
 
     private string Text() => JsonSerializer.Serialize(this, GroupSettingsJson.Default.GroupSettings);
 }
+
+/// <summary>How 'artemis up' started a program from its beginning.</summary>
+/// <param name="Directory">The working directory.</param>
+/// <param name="Node">The node, if the group has a backup.</param>
+/// <param name="AfterCrashesAt">When, if the start discarded checkpoints from which the program kept crashing.</param>
+internal sealed record ProgramOrigin(string Directory, string? Node = null, DateTimeOffset? AfterCrashesAt = null);
 
 /// <summary>The generated serializer of group.json, which also works in native code.</summary>
 [JsonSourceGenerationOptions(WriteIndented = true)]

@@ -7,7 +7,7 @@ namespace Ccr.Artemis;
 internal sealed partial class GroupStore : IDisposable
 {
     private const long JournalBytesMax = 1 << 20;
-    private const long ReservedBytes = 256L << 20;
+    internal const long ReservedBytes = 256L << 20;
 
     private readonly Lock _stateLock = new();
     private readonly Lock _writing = new();

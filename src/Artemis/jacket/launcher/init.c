@@ -107,7 +107,7 @@ static bool reap(const struct options *options, struct group_call *group, int ch
         group->first = 0;
         group->status = code;
         was_asked = WIFSIGNALED(status);
-        if (died(status)) {
+        if (died(status) || is_crash_code(options, code)) {
             kill(-1, SIGKILL);
             call_library(options, "jacket_group_died", group);
             return false;

@@ -68,6 +68,9 @@ char *join(const char *first, const char *second, const char *third);
 char *beside_socket(const struct options *options, const char *name); /* in the group's folder */
 size_t count_of(char *const *strings);
 
+/* crash_codes.c */
+int is_crash_code(const struct options *options, int code);
+
 /* strays.c: closes what was handed on to it by mistake. */
 void close_strays(void);
 

@@ -98,6 +98,9 @@ public sealed record BackupVerdict(UInt128 Pairing, NodeName? Winner) : BackupMe
     /// <summary>The identity of the witness's register. Null from release 0.2.0.</summary>
     public UInt128? Register { get; init; }
 
+    /// <summary>Why the witness cannot store a claim now, or null.</summary>
+    public string? Failure { get; init; }
+
     private protected override int Alternative => 9;
 
     private protected override void WriteFields(BerWriter writer)
@@ -105,11 +108,13 @@ public sealed record BackupVerdict(UInt128 Pairing, NodeName? Winner) : BackupMe
         BackupPairing.WriteId(writer, Pairing);
         writer.WriteOptionalNode(C1, Winner);
         BackupPairing.WriteRegister(writer, Register);
+        writer.WriteOptionalText(C3, Failure);
     }
 
     internal static BackupVerdict Read(ref BerReader reader) =>
         new(BackupPairing.ReadId(ref reader), reader.ReadOptionalNode(C1))
         {
             Register = BackupPairing.ReadRegister(ref reader),
+            Failure = reader.ReadOptionalText(C3),
         };
 }

@@ -18,6 +18,7 @@ public sealed class SwitchoverTests
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Without_a_witness_nothing_is_fenced_and_the_former_primary_cannot_restart()
     {
         DirectoryInfo directory = Directory.CreateTempSubdirectory("ccr-w");

@@ -6,6 +6,7 @@ namespace Ccr.Artemis.Groups.Doors;
 public sealed class TakeOverTests
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_take_over_waits_for_a_manager_that_is_being_started_again()
     {
         using Shopping shop = await Shopping.OpenAsync();

@@ -1,0 +1,77 @@
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.Artemis;
+
+/// <summary>
+/// Finds out for 'artemis up' that a program's checkpoints lead to a crash again and again. The count is kept in the
+/// group's directory, because a service manager restarts 'up' too.
+/// </summary>
+internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, TimeProvider time)
+{
+    /// <summary>The cause may be a request that the door replays. Dropping it loses nothing acknowledged.</summary>
+    private const int CrashesBeforeReset = 4;
+
+    private static readonly TimeSpan CrashedSoon = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan KilledSoon = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
+
+    private (long At, long Number, int Crashes) _launch;
+
+    internal bool IsDetected => folder.Crashes >= GroupFolder.CrashesMax;
+
+    /// <summary>The program is about to be started or resumed.</summary>
+    internal void Launching(long lastCheckpoint) => _launch = (time.GetTimestamp(), lastCheckpoint, folder.Crashes);
+
+    /// <summary>Counts a crash, unless the program had recovered from the previous one.</summary>
+    internal async Task CrashedAsync(int exitCode)
+    {
+        TimeSpan ran = time.GetElapsedTime(_launch.At);
+        long last = folder.ReadState().Candidates.LastOrDefault()?.Number ?? 0;
+        bool isStuck = last <= _launch.Number;
+
+        // SIGKILL usually comes from outside, and then says nothing about the checkpoint.
+        bool isRepeated = exitCode == 128 + Libc.SigKill ? isStuck && ran < KilledSoon : isStuck || ran < CrashedSoon;
+        int crashes = last == 0 ? 0 : isRepeated ? _launch.Crashes + 1 : 1;
+        folder.Crashes = crashes;
+        if (crashes == CrashesBeforeReset && folder.Door is not null)
+        {
+            CrashInputDropped(logger, crashes);
+            await EndDoorAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Clients must not wait for a restart that does not come.</summary>
+    internal Task GiveUpAsync()
+    {
+        CrashLoopStopped(logger, GroupStatus.KeepsCrashing(folder));
+        return EndDoorAsync();
+    }
+
+    internal void ReportLoss() => CrashLoopStartedAnew(logger, GroupFolder.CrashesMax);
+
+    [LoggerMessage(
+        1820, LogLevel.Error,
+        "The program crashed {Count} times in a row. Its connections are reset, so that no request is replayed.")]
+    private static partial void CrashInputDropped(ILogger logger, int count);
+
+    [LoggerMessage(1821, LogLevel.Error, "{Reason}")]
+    private static partial void CrashLoopStopped(ILogger logger, string reason);
+
+    [LoggerMessage(
+        1822, LogLevel.Error,
+        "The program crashed {Count} times in a row, and starts from the beginning. Its files are kept. All that it "
+        + "had only in memory is lost, including acknowledged writes.")]
+    private static partial void CrashLoopStartedAnew(ILogger logger, int count);
+
+    /// <summary>After SIGTERM the door resets its connections, and removes the service address.</summary>
+    private async Task EndDoorAsync()
+    {
+        const int SigTerm = 15;
+        long began = time.GetTimestamp();
+        for (int signal = SigTerm; folder.Door is { } door && Libc.kill(door, signal) == 0;)
+        {
+            await Task.Delay(PollInterval, time).ConfigureAwait(false);
+            signal = time.GetElapsedTime(began) < DoorLimits.AnswerTimeout ? 0 : Libc.SigKill;
+        }
+    }
+}
