@@ -41,7 +41,7 @@ internal sealed class OnePhaseBenchmark : IBenchmark
                 + $"CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES {rows}");
         }
 
-        await CompareAsync("PostgreSQL", Atomic("hosted", "stock"), "default mode", Atomic("orders", "stock"), 0.95, 13);
+        await CompareAsync("PostgreSQL", Atomic("hosted", "stock"), "default", Atomic("orders", "stock"), 0.95, 13);
         await CompareAsync("SQLite journal, last", Atomic("stock", "journal"), Commits, Plain("journal"), 0.5, 5);
         await CompareAsync("SQLite WAL, last", Atomic("stock", "wal"), Commits, Plain("wal"), 0.5, 5);
         await CompareAsync("SQLite WAL, first", Atomic("wal", "stock"), Commits, Plain("wal"), 0.5, 3);
