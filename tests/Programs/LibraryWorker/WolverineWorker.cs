@@ -19,6 +19,8 @@ public static class WolverineWorker
         {
             options.PersistMessagesWithPostgresql(settings.Orders, "wolverine");
             options.UseCcrTransactions("orders");
+
+            // Without confirms a kill loses the replies that have left the outbox, and not yet reached the broker.
             options.UseRabbitMq(settings.Broker).DisableDeadLetterQueueing().ConfigureChannelCreation(channel =>
                 channel.PublisherConfirmationsEnabled = channel.PublisherConfirmationTrackingEnabled = true);
             options.ListenToRabbitQueue(Queues.Orders).DefaultIncomingMessage<Order>().UseDurableInbox();
