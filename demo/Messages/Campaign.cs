@@ -80,7 +80,8 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
                 await oldest.Exited;
             }
 
-            int? prepared = await _orders.TryCountPreparedAsync() + (IsSmall ? 0 : await _stock.TryCountPreparedAsync());
+            int? prepared =
+                await _orders.TryCountPreparedAsync() + (IsSmall ? 0 : await _stock.TryCountPreparedAsync());
             say($"Killed a worker. {prepared} branches are prepared. Starting another one.");
             await StartWorkersAsync();
         }
