@@ -55,6 +55,21 @@ public sealed class ConformanceTests(ITestOutputHelper output)
         Assert.Contains("Not atomic", text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [Trait("Category", "Soak")]
+    [InlineData("true", 0)]
+    [InlineData("false", 1)]
+    public async Task The_command_needs_the_users_crash_command_to_succeed(string crash, int expected)
+    {
+        using StandInServer server = new();
+
+        (int status, string text) = await CommandAsync(
+            "sqlserver", server.ConnectionString("orders"), "--crash", crash, "--only", "KillServer");
+
+        Assert.Equal(expected, status);
+        Assert.Contains("KillServer at reply 1 of tested", text, StringComparison.Ordinal);
+    }
+
     private async Task<(int Status, string Text)> CommandAsync(params string[] arguments)
     {
         string program = ThisBuild.OutputOf("Ccr.DatabaseConformance", "Ccr.DatabaseConformance.dll");

@@ -46,7 +46,7 @@ internal sealed class Suite(Testbed bed, Action<string> report)
 
         foreach (Part part in parts)
         {
-            if (part == Part.KillServer && bed.Target.CrashServer is null)
+            if (part == Part.KillServer && (bed.Target.CrashServer is null || bed.Proxy is null))
             {
                 NotRun.Add(part);
                 report($"not run  {part}: {(bed.Proxy is null ? "the database has no server" : "it needs --crash")}");
