@@ -30,6 +30,7 @@ internal static class Registry
         new DeadlockBenchmark(),
         new WatchedBenchmark(),
         new FailuresBenchmark(),
+        new ReadmeBenchmark(),
         new ModesBenchmark(),
         new BeforeBenchmark(),
         new StepsBenchmark(),

@@ -22,9 +22,13 @@ internal sealed class TakeOverBenchmark : IBenchmark
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
-        string native = await NativeCode.FolderAsync(
-            report, ["Services/Manager", "Services/Location", "Ccrctl"], cancellation);
-        await MeasureAsync(report, native, cancellation);
+        if (!OtherBuild.IsShort)
+        {
+            string native = await NativeCode.FolderAsync(
+                report, ["Services/Manager", "Services/Location", "Ccrctl"], cancellation);
+            await MeasureAsync(report, native, cancellation);
+        }
+
         await MeasureAsync(report, native: null, cancellation);
     }
 
@@ -58,6 +62,8 @@ internal sealed class TakeOverBenchmark : IBenchmark
             $"machine lost to the first answer, without the detector's limit, {how}", middle, "ms",
             string.Create(CultureInfo.InvariantCulture, $"{Losses} losses: {times[0]:0} to {times[^1]:0}"), null,
             native is null ? "shown" : $"{ReachMs} ms or less", native is null || middle <= ReachMs));
+        report.Add(new Figure(
+            $"the client's outage, {how}", middle + Silence.TotalMilliseconds, "ms", null, null, null, true));
         report.Add(new Figure(
             $"an answer through the door, committed on both, {how}", customers.MedianMs, "ms", null, null, null, true));
     }

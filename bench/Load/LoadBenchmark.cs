@@ -9,8 +9,9 @@ namespace Ccr.Bench.Load;
 /// </summary>
 internal sealed class LoadBenchmark(int delayMs) : IBenchmark
 {
-    private const int TurnSeconds = 2, WarmUpSeconds = 30, Pairs = 5;
+    private const int TurnSeconds = 2;
 
+    private static readonly int WarmUpSeconds = OtherBuild.IsShort ? 20 : 30, Pairs = OtherBuild.IsShort ? 3 : 5;
     private static readonly int[] Connections = [1, 8, 64, 512];
 
     public string Name => delayMs == 0 ? "load-loopback" : "load-delayed";
