@@ -15,6 +15,7 @@ public sealed class FirstHourTests(ReadmeShop shop) : IClassFixture<ReadmeShop>
     public void The_program_has_25_lines_at_most() => Assert.InRange(shop.Program.Split('\n').Length, 10, 25);
 
     [Theory]
+    [Trait("Category", "Soak")] // DemoTests has both cases too
     [InlineData(1)] // between the two commits: both rows
     [InlineData(0)] // before the decision: none
     public async Task Killed_at_a_commit_and_started_again_it_has_both_rows_or_none(int commits)
