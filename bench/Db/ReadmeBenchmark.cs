@@ -55,11 +55,11 @@ internal sealed class ReadmeBenchmark : IBenchmark
     {
         string plain = ThisBuild.OutputOf("Ccr.PlainSales", "Ccr.PlainSales.dll");
         using SalesProcess separately = separate.Start(plain, "separate");
-        await RunForAsync(separately, s_warmUpSeconds);
+        await WarmUpAsync(separate, separately);
         using SalesProcess inScope = scope.Start(plain, "scope");
-        await RunForAsync(inScope, s_warmUpSeconds);
+        await WarmUpAsync(scope, inScope);
         using SalesProcess withCcr = own.Start(SalesDatabases.ReadmeProgram, $"{int.MaxValue}");
-        await RunForAsync(withCcr, s_warmUpSeconds);
+        await WarmUpAsync(own, withCcr);
 
         List<(double Scope, double Own, double Separate)> rounds = [];
         while (rounds.Count < s_rounds)
@@ -71,6 +71,12 @@ internal sealed class ReadmeBenchmark : IBenchmark
 
         report.Add(FigureOf("Npgsql's scope", [.. rounds.Select(round => (round.Own, round.Scope))]));
         report.Add(FigureOf("two separate commits", [.. rounds.Select(round => (round.Own, round.Separate))]));
+
+        async Task WarmUpAsync(SalesDatabases databases, SalesProcess program)
+        {
+            await Until.TrueAsync(async () => await TurnAsync(databases, program) > 0, "the first sale", 120_000);
+            await RunForAsync(program, s_warmUpSeconds);
+        }
 
         // Turns are short, because after a pause of five seconds Ccr would consider its log store down.
         async Task<double> TurnAsync(SalesDatabases databases, SalesProcess program)
@@ -93,5 +99,6 @@ internal sealed class ReadmeBenchmark : IBenchmark
     private static Figure FigureOf(string baseline, (double Own, double Baseline)[] pairs) => new(
         $"sales, against {baseline}", Math.Round(LoadResult.Middle(pairs.Select(pair => pair.Own))), "1/s",
         $"{baseline}: {LoadResult.Middle(pairs.Select(pair => pair.Baseline)):F0}",
-        Math.Round(LoadResult.Middle(pairs.Select(pair => pair.Own / pair.Baseline)), 2), null, true);
+        Math.Round(LoadResult.Middle(pairs.Select(pair => pair.Own / pair.Baseline)), 2), "sales in each turn",
+        pairs.All(pair => pair.Own > 0));
 }
