@@ -48,7 +48,7 @@ static inline bool is_go_program(long fd)
     struct {
         Elf64_Ehdr head;
         Elf64_Phdr segments[16]; /* linkers put them here, and one read is cheaper than many */
-    } start;
+    } start = {0};
     if (!read_exactly(fd, &start, sizeof start, 0))
         return false;
     for (unsigned i = 0; start.head.e_phoff == sizeof start.head && i < start.head.e_phnum && i < 16; i++)

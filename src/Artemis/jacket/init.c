@@ -181,9 +181,9 @@ __attribute__((constructor)) static void begin(int count, char **arguments, char
     const char *mode = variable(environment, "JACKET_MODE"), *tracking = variable(environment, "JACKET_TRACKING");
     if (!socket || !member || !mode || text_length(socket) >= 108 || text_length(member) >= 256)
         return;
+    long error = arena_map();
     if (!text_equal(mode, "rst"))
         traps_recognize(environment);
-    long error = arena_map();
     bool is_child = text_equal(mode, "sub"); /* its output is the program's affair: a cut will name it */
     if (error && is_child)
         return;

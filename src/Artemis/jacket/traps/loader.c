@@ -121,8 +121,8 @@ static bool set_executable(struct naming *naming)
 {
     set_layout((uint64_t)naming);
     if (naming->error == -EPERM) {
-        long child = helper_start(CLONE_VM | CLONE_VFORK | CLONE_NEWUSER, ARENA->stack + ARENA_STACK_BYTES, set_layout,
-                                  (uint64_t)naming, 0);
+        long child = helper_start(CLONE_VM | CLONE_VFORK | CLONE_NEWUSER, ARENA->stack + sizeof ARENA->stack,
+                                  set_layout, (uint64_t)naming, 0);
         if (child > 0)
             RAW(SYS_wait4, child, 0, __WALL, 0);
     }

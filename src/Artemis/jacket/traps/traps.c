@@ -11,6 +11,7 @@
 #include "static_program.h"
 
 enum { EXIT_FORBIDDEN = 69 /* as the launcher's */, EXIT_NOT_EXECUTED = 126 /* as a shell's */ };
+enum { GO_RUNTIME_BYTES_MIN = 400 << 10 };
 
 #define NO_FILTER "Go and static programs need a seccomp filter, and this system denies prctl(PR_SET_SECCOMP). Allow " \
                   "that call in the container's profile, or use a kernel with CONFIG_SECCOMP_FILTER."
@@ -18,6 +19,16 @@ enum { EXIT_FORBIDDEN = 69 /* as the launcher's */, EXIT_NOT_EXECUTED = 126 /* a
 static Elf64_auxv_t *vector;
 static const char *static_path;
 static bool is_loaded;
+
+/* Small tools are started often, and are spared a look at their file. */
+static bool has_room_for_go(void)
+{
+    const Elf64_Phdr *segments = (const Elf64_Phdr *)auxiliary_entry(vector, AT_PHDR)->a_un.a_val;
+    uint64_t bytes = 0;
+    for (uint64_t i = auxiliary_entry(vector, AT_PHNUM)->a_un.a_val; i > 0; i--)
+        bytes += segments[i - 1].p_memsz;
+    return bytes >= GO_RUNTIME_BYTES_MIN;
+}
 
 static bool executable_is_go(void)
 {
@@ -34,7 +45,7 @@ void traps_recognize(char **environment)
     while (*environment)
         environment++;
     vector = (Elf64_auxv_t *)(environment + 1);
-    bypasses_library = static_path || executable_is_go();
+    bypasses_library = static_path || (has_room_for_go() && executable_is_go());
     filter_adopt();
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 __attribute__((used, section(".go.buildinfo"))) static const char build_info[] = "none";
+__attribute__((used)) static char runtime[1 << 20];
 
 int main(void)
 {
