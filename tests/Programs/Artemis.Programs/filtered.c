@@ -1,5 +1,5 @@
 /*
- * filtered fail|kill|only CALL MASK COMMAND...: runs a command under a seccomp filter, as systemd's settings install one.
+ * filtered fail|kill|only CALL MASK COMMAND...: runs a command under a seccomp filter, as systemd installs one.
  * It denies the system call with that number if its first argument has all bits of the mask.
  * "only" is like "fail", for an argument that equals the mask.
  */

@@ -13,6 +13,7 @@
 enum { EXIT_FORBIDDEN = 69 /* as the launcher's */, EXIT_NOT_EXECUTED = 126 /* as a shell's */ };
 enum { GO_RUNTIME_BYTES_MIN = 400 << 10 };
 
+#define EXPORTED __attribute__((visibility("default")))
 #define NO_FILTER "Go and static programs need a seccomp filter, and this system denies prctl(PR_SET_SECCOMP). Allow " \
                   "that call in the container's profile, or use a kernel with CONFIG_SECCOMP_FILTER."
 
@@ -130,7 +131,7 @@ __attribute__((constructor)) static void start_program(int count, char **argumen
 }
 
 /* The launcher looks for this symbol: a restarted group may have the jacket of an older release. */
-__attribute__((visibility("default"))) void jacket_has_traps(struct group_call *group)
+EXPORTED void jacket_has_traps(struct group_call *group)
 {
     (void)group;
 }
