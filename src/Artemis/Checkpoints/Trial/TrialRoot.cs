@@ -41,8 +41,9 @@ internal sealed class TrialRoot : IDisposable
             LinkSegments();
             GroupState state = _folder.ReadState();
             number = state.Candidates.LastOrDefault()?.Number ?? 0;
-            List<SegmentBuffer> logged = _folder.ReadLoggedSegments(state);
             LinkSegments();
+            List<SegmentBuffer> logged = _folder.ReadLoggedSegments(state);
+            LinkSegments(); // those that have left the log meanwhile
             SegmentStore segments = SegmentStore.Open(new DiskDirectory(Outside(_folder.Segments)), readOnly: true);
             segments.AddLogged(logged);
             if (tries == LinkTries || segments.Damaged.Count > 0

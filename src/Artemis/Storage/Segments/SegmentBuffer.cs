@@ -22,7 +22,7 @@ internal sealed class SegmentBuffer(long id, int capacity) : IStoreFile
 
     internal bool HasFile => Volatile.Read(ref _file) is not null;
 
-    private byte[] Bytes => _bytes ?? throw new IOException($"Segment {id} is no longer in memory.");
+    private byte[] Bytes => _bytes ?? throw new ObjectDisposedException(SegmentFile.NameOf(id));
 
     public void ReadAt(long offset, Span<byte> bytes)
     {
