@@ -25,10 +25,10 @@ internal sealed class DoorBenchmark : IBenchmark
     {
         report.Progress($"{Name}: building {Release}, once");
         string released = await ReleaseBenchmark.BuildReleaseAsync(Release, cancellation);
-        using Scratch ours = Scratch.Create(Cluster.LongestName), theirs = Scratch.Create(Cluster.LongestName);
-        ours.Keep = theirs.Keep = false;
-        using Cluster now = await StartAsync(null, ours.Folder, cancellation);
-        using Cluster before = await StartAsync(released, theirs.Folder, cancellation);
+        using Scratch scratch = Scratch.Create("/a" + Cluster.LongestName);
+        scratch.Keep = false;
+        using Cluster now = await StartAsync(null, Path.Combine(scratch.Folder, "a"), cancellation);
+        using Cluster before = await StartAsync(released, Path.Combine(scratch.Folder, "b"), cancellation);
         PairedFigure median = new("median response time, one client", "µs", Release);
         PairedFigure tail = new("99th percentile, one client", "µs", Release);
         PairedFigure floor = new("median response time, one client", "µs", "pause + round trip + flush");
@@ -75,6 +75,7 @@ internal sealed class DoorBenchmark : IBenchmark
 
     private static async Task<Cluster> StartAsync(string? programs, string directory, CancellationToken cancellation)
     {
+        Directory.CreateDirectory(directory);
         using NativeCode chosen = new(programs);
         Cluster cluster = await Cluster.MakeAsync(directory, TimeSpan.FromSeconds(10));
         try

@@ -9,7 +9,7 @@ namespace Ccr.Bench.Artemis;
 /// <summary>Whether programs without a door have become slower. This build and a release take turns.</summary>
 internal sealed class NoDoorBenchmark : IBenchmark
 {
-    private const int Pauses = 100, Runs = 5;
+    private const int Pauses = 200, Runs = 5;
     private const double Target = 1.05;
 
     /// <summary>A new checkpoint server compiles its code on the processor beside the program's.</summary>
