@@ -89,7 +89,7 @@ internal sealed class SingleProcessFreeze(
 
         HasWaited = true;
         await member.SendAsync(Frame.Of(FrameType.Look, asked, slab.Path)).ConfigureAwait(false);
-        if (SandboxCheck.Objection(member.Pid) is { } objection) // while the jacket works
+        if (SandboxCheck.ObjectionToProcess(member.Pid) is { } objection) // while the jacket works
         {
             throw new IOException(objection);
         }

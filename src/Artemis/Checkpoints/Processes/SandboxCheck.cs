@@ -29,6 +29,12 @@ internal static class SandboxCheck
             ? Objection(pid, program, Launcher.Of(init ?? program.Parent))
             : null;
 
+    /// <summary>The same for a process whose threads <see cref="IsReady"/> has just checked.</summary>
+    internal static string? ObjectionToProcess(int pid) =>
+        ProcessStatus.Read($"/proc/{pid}") is { } program && Launcher.Of(program.Parent) is { } launcher
+            ? OfRights(program, launcher.Status) ?? OfPlaces($"/proc/{pid}", launcher)
+            : null;
+
     /// <summary>The same for several: the first one that there is something against, with its name.</summary>
     internal static string? Objection(IEnumerable<int> pids, int init)
     {
