@@ -24,8 +24,12 @@ public sealed class ContentTests
                 .Single(e => e.Name.LocalName == "description").Value;
             string readme = Encoding.UTF8.GetString(Read(package, "README.md").ToArray());
             Assert.EndsWith(".", description, StringComparison.Ordinal); // a sentence, not "Package Description"
+            Assert.Contains(
+                XDocument.Load(Read(package, $"{id}.nuspec")).Descendants(),
+                e => e.Name.LocalName == "releaseNotes" && e.Value.Contains("CHANGELOG.md", StringComparison.Ordinal));
             if (!Former.Contains(id))
             {
+                Assert.NotNull(package.GetEntry("CHANGELOG.md"));
                 Assert.StartsWith($"# {id}\n\n{description}\n", readme, StringComparison.Ordinal);
             }
 
