@@ -9,7 +9,9 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports reports)
 {
+    private readonly OidReservationWatch _oids = new();
     private volatile Look? _last;
+    private volatile string[] _followed = [];
     private volatile LosslessFailover? _lossless;
     private long _timeline;
     private bool _wasInterrupted;
@@ -29,8 +31,11 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
     /// <summary>True until a heartbeat has looked at a change to this origin.</summary>
     public bool IsPending(string origin) => _last is { } last && !Fingerprint.AreSame(last.Origin, origin);
 
+    /// <summary>True for an earlier origin of this store. The store may lack writes, but is no clone of it.</summary>
+    public bool HasFollowed(string origin) => Array.Exists(_followed, one => Fingerprint.AreSame(one, origin));
+
     /// <summary>The store has lost something.</summary>
-    public void Forget() => (_last, _lossless) = (null, null);
+    public void Forget() => (_last, _lossless, _followed) = (null, null, []);
 
     /// <summary>The heartbeat's session has ended.</summary>
     public void Interrupted() => _wasInterrupted = true;
@@ -48,7 +53,7 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
             long timeline = own.Length == 0 ? 0 : sql.TimelineOf(query => Ask(query, cancel));
             if (last.Own.Any(old => own.Any(now => HasLastBeat(old, now))))
             {
-                string? proof = ProofOf(last, origin, wasInterrupted, cancel);
+                string? proof = ProofOf(last, origin, timeline, wasInterrupted, cancel);
                 bool isNew = proof is not null && Timeline > 0 && timeline > Timeline;
                 _lossless = isNew ? new LosslessFailover(Timeline, timeline) : _lossless;
                 foreach (SlotRow row in rows.Where(row => proof is not null && IsOf(row, last.Origin)))
@@ -56,7 +61,12 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
                     table.SetOrigin(row, origin, isNew ? _lossless : null, cancel);
                 }
 
+                _followed = [.. _followed, last.Origin];
                 reports.FailedOver(proof);
+            }
+            else
+            {
+                _followed = [];
             }
 
             Volatile.Write(ref _timeline, timeline);
@@ -67,7 +77,8 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
             Volatile.Write(ref _timeline, sql.TimelineOf(query => Ask(query, cancel)));
         }
 
-        _last = new Look(origin, table.Server.IsSynchronous, own);
+        _last = new Look(origin, table.Server.IsSynchronous, own) { Reserved = _oids.Of(table.Server) };
+        _oids.Refresh(table.Server, Timeline, query => Ask(query, cancel));
     }
 
     /// <summary>Each write of the log raises both numbers, and must not hide a heartbeat that is lost.</summary>
@@ -77,15 +88,23 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
     private static bool IsOf(SlotRow row, string origin) => row.IsUsable && Fingerprint.AreSame(row.Origin, origin)
         && row.Origin.All(c => char.IsAsciiHexDigit(c) || c == '-');
 
-    private string? ProofOf(Look last, string origin, bool wasInterrupted, CancellationToken cancel) =>
+    private string? ProofOf(Look last, string origin, long timeline, bool wasInterrupted, CancellationToken cancel) =>
         last.IsSynchronous ? "The standby was synchronous"
         : LosesNothing ? "The setting FailoversLoseNothing is on"
         : table.ReadOrigin(isHeartbeat: true, cancel) != origin ? null // the two connections lead to two servers
         : !wasInterrupted && table.IsDirect && Fingerprint.HaveOneMachine(last.Origin, origin)
             ? "It is the same server, and only its tables were rebuilt"
-        : Timeline > 0 && sql.FollowsShutdown(Timeline, query => Ask(query, cancel))
+        : Timeline > 0 && FollowsShutdown(last, timeline, query => Ask(query, cancel))
             ? "The standby had replayed the clean shutdown of the old primary"
         : null;
+
+    /// <summary>A timeline between the two may have had writes that are lost.</summary>
+    private bool FollowsShutdown(Look last, long timeline, Func<string, string> ask) =>
+        sql.FollowsShutdown(Timeline, ask)
+        || (timeline == Timeline + 1 && last.Reserved is { } reserved
+            && OidReservation.Parse(ask(OidReservation.Query), timeline) is { } now
+            && now.Started == table.Server.Started && now.Started != reserved.Started
+            && reserved.Contains(now.Assigned));
 
     /// <summary>A server that rejects the query has no proof, and must not fail every heartbeat.</summary>
     private string Ask(string query, CancellationToken cancel)
@@ -101,5 +120,9 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         }
     }
 
-    private sealed record Look(string Origin, bool IsSynchronous, SlotRow[] Own);
+    private sealed record Look(string Origin, bool IsSynchronous, SlotRow[] Own)
+    {
+        /// <summary>From before that heartbeat, so a server that has the heartbeat has replayed it.</summary>
+        public OidReservation? Reserved { get; init; }
+    }
 }

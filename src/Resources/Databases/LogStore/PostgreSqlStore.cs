@@ -104,7 +104,8 @@ internal sealed class PostgreSqlStore : StoreSql
                     AND (a.state IS NULL OR a.state = 'active' AND a.query ILIKE '%database%'))
                 THEN EXISTS (SELECT FROM pg_catalog.pg_lock_status() WHERE classid = d.tableoid AND objid = d.oid
                     AND locktype = 'object' AND mode IN ('ShareLock', 'AccessExclusiveLock'))
-                ELSE false END)
+                ELSE false END,
+            EXISTS (SELECT FROM pg_catalog.pg_stat_get_wal_senders()))
         FROM pg_catalog.pg_database d WHERE datname = current_database())
         """;
 

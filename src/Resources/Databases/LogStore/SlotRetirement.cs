@@ -67,7 +67,7 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
             && commit.Servers.All(one => databases.ContainsKey(one.Server));
 
     /// <summary>Null for a log that is damaged, or has changed since the row was read.</summary>
-    private LogContent[]? LiveRecordsOf(SlotRow row, CancellationToken cancel)
+    public LogContent[]? LiveRecordsOf(SlotRow row, CancellationToken cancel)
     {
         try
         {

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Ccr.CcrManager;
 using Ccr.CcrManager.Links;
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Resources.Databases;
@@ -88,8 +89,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         {
             store.Reports.Reject(row, new(StoreProblemKind.SlotDamaged, row.Node));
         }
-        else if (hasLaterEpoch || row.Status == SlotRow.Free || !store.Retirement.TryRetire(
-            row, isTrusted, await store.Databases.ScanAsync(row, cancel).ConfigureAwait(false), cancel))
+        else if (hasLaterEpoch || row.Status == SlotRow.Free || !await TryRetireAsync().ConfigureAwait(false))
         {
             store.Reports.Reject(row, new(StoreProblemKind.SlotInOldCopy, row.Node));
         }
@@ -141,6 +141,21 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
     {
         _taken = Next(kept, origin);
         return store.Heartbeat.HasPendingOldCopyMark ? null : TryTake(IsOwn, cancel);
+    }
+
+    /// <summary>For a slot that may lack records. A clone must not commit the branches of its original.</summary>
+    private async Task<bool> TryRetireAsync()
+    {
+        if (store.Heartbeat.Failover.HasFollowed(row.Origin)
+            && store.Retirement.LiveRecordsOf(row, cancel) is { } live
+            && await store.Databases.CommitDecidedAsync(row, live.OfType<LogCommit>(), cancel).ConfigureAwait(false)
+                is > 0 and int count)
+        {
+            store.Reports.CommittedDecided(row.Node, count);
+        }
+
+        SlotScan scan = await store.Databases.ScanAsync(row, cancel).ConfigureAwait(false);
+        return store.Retirement.TryRetire(row, isTrusted: false, scan, cancel);
     }
 
     private long ReadTimeline()

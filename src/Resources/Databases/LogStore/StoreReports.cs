@@ -101,6 +101,9 @@ internal sealed partial class StoreReports(string database, string table, ILogge
             ? $"{proof}, so all slots are recovered as usual."
             : "It is not known to have all writes of the others, so the slot of a dead replica will be reported."));
 
+    public void CommittedDecided(string node, int branches) => StoreNotice(
+        logger, $"Branches of the slot {node} had a commit decision from before the failover. Committed: {branches}.");
+
     public void Retired(string node) => SlotRetired(logger, node);
 
     public void Renewed(string node) => SlotRenewed(logger, node);

@@ -119,9 +119,13 @@ internal sealed record ServerState(string Started, bool IsSynchronous, bool IsEx
 {
     public static ServerState Unknown { get; } = new("", false, false);
 
-    public static ServerState Parse(string text) => text.Split('/') is [string started, string sync, string exclusive]
-        ? new ServerState(started, sync == "t", exclusive == "t")
-        : Unknown;
+    /// <summary>It sends its WAL to at least one receiver.</summary>
+    public bool HasStandby { get; init; }
+
+    public static ServerState Parse(string text) =>
+        text.Split('/') is [string started, string sync, string exclusive, .. string[] standby]
+            ? new ServerState(started, sync == "t", exclusive == "t") { HasStandby = standby is ["t"] }
+            : Unknown;
 }
 
 /// <summary>The store's database is being dropped or restored, or was created again and has no tables yet.</summary>

@@ -1,0 +1,36 @@
+namespace Ccr.Resources.Databases;
+
+/// <summary>Keeps an <see cref="OidReservation"/> current. It asks more often while the server uses many IDs.</summary>
+internal sealed class OidReservationWatch
+{
+    private const int BeatsMin = 2, BeatsMax = 256;
+
+    /// <summary>So the known block is the current one nearly all the time.</summary>
+    private const int OidsPerInterval = OidReservation.BlockSize / 128;
+
+    private OidReservation? _known;
+    private string _started = "";
+    private int _interval, _beatsLeft;
+
+    /// <summary>The last one that was read since this server has started.</summary>
+    public OidReservation? Of(ServerState server) => _known?.Started == server.Started ? _known : null;
+
+    /// <summary>Follows each heartbeat. Only a server with an asynchronous or a quorum standby is asked.</summary>
+    public void Refresh(ServerState server, long timeline, Func<string, string> ask)
+    {
+        if (server.Started != _started)
+        {
+            (_started, _known, _interval, _beatsLeft) = (server.Started, null, BeatsMin, 0);
+        }
+
+        OidReservation? before = _known;
+        if (--_beatsLeft <= 0 && timeline > 0 && server is { HasStandby: true, IsSynchronous: false })
+        {
+            _beatsLeft = _interval; // a query that throws must not fail every heartbeat
+            _known = OidReservation.Parse(ask(OidReservation.Query), timeline);
+            bool isBusy = _known?.Assigned - before?.Assigned > OidsPerInterval;
+            _beatsLeft = _interval = _known is null ? BeatsMax
+                : Math.Clamp(isBusy ? _interval / 8 : _interval * 2, BeatsMin, BeatsMax);
+        }
+    }
+}
