@@ -123,7 +123,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         new[]
         {
             NoCheckpoint, ReplicationLog.WithoutBackup, ReplicationLog.NoWitness, ReplicationLog.NeedsUpgrade,
-            MultiNodeLog.StopsWithPart, MultiNodeLog.WaitsForPart,
+            MultiNodeLog.StopsWithPart, MultiNodeLog.WaitsForPart, CrashLoop.Prefix,
         }.Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal))
         || line.Split(' ') is ["The", "trial", "restore", "of", "checkpoint", _, "failed:", ..];
 

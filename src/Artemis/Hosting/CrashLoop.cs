@@ -8,6 +8,9 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, TimeProvider time)
 {
+    /// <summary>How its errors begin, for <see cref="CheckpointServer.IsUrgent"/>.</summary>
+    internal const string Prefix = "Crash loop: ";
+
     /// <summary>The cause may be a request that the door replays. Dropping it loses nothing acknowledged.</summary>
     private const int CrashesBeforeReset = 4;
 
@@ -51,16 +54,17 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
 
     [LoggerMessage(
         1820, LogLevel.Error,
-        "The program crashed {Count} times in a row. Its connections are reset, so that no request is replayed.")]
+        Prefix + "The program crashed {Count} times in a row. Its connections are reset, so that no request is "
+        + "replayed.")]
     private static partial void CrashInputDropped(ILogger logger, int count);
 
-    [LoggerMessage(1821, LogLevel.Error, "{Reason}")]
+    [LoggerMessage(1821, LogLevel.Error, Prefix + "{Reason}")]
     private static partial void CrashLoopStopped(ILogger logger, string reason);
 
     [LoggerMessage(
         1822, LogLevel.Error,
-        "The program crashed {Count} times in a row, and starts from the beginning. Its files are kept. All that it "
-        + "had only in memory is lost, including acknowledged writes.")]
+        Prefix + "The program crashed {Count} times in a row, and starts from the beginning. Its files are kept. "
+        + "All that it had only in memory is lost, including acknowledged writes.")]
     private static partial void CrashLoopStartedAnew(ILogger logger, int count);
 
     /// <summary>After SIGTERM the door resets its connections, and removes the service address.</summary>
