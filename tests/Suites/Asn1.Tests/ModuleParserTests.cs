@@ -17,11 +17,11 @@ public sealed class ModuleParserTests
     }
 
     [Theory]
-    [InlineData("CCR-Session", "Session-message", 58)]
-    [InlineData("CCR-Link", "Link-message", 17)]
+    [InlineData("CCR-Session", "Session-message", 60)]
+    [InlineData("CCR-Link", "Link-message", 18)]
     [InlineData("CCR-Location", "Location-message", 8)]
     [InlineData("CCR-Files", "Files-message", 3)]
-    [InlineData("CCR-Backup", "Backup-message", 12)]
+    [InlineData("CCR-Backup", "Backup-message", 13)]
     [InlineData("CCR-Parts", "Parts-message", 10)]
     [InlineData("CCR-Log", "Log-content", 10)]
     [InlineData("CCR", "CCR-APDUS", 15)]
