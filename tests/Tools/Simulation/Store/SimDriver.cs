@@ -7,7 +7,7 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Simulation.Store;
 
-/// <summary>Answers the product's scans of the application's databases, as MariaDB would. They take no time.</summary>
+/// <summary>Answers the product's statements in the application's databases at once, as MariaDB would.</summary>
 internal sealed class SimDriver(StoreWorld world, SimReplica replica) : DbProviderFactory
 {
     private static readonly MySqlStore s_sql = new();
@@ -49,6 +49,20 @@ internal sealed class SimDriver(StoreWorld world, SimReplica replica) : DbProvid
                 .. world.Transactions.Where(one => one.IsPrepared)
                     .SelectMany(one => one.NamesOn(server)).Select(RowOf),
             ];
+        }
+
+        if (query.Split("XA COMMIT ") is [_, string xid])
+        {
+            foreach (SimTransaction one in world.Transactions.FindAll(one => one.IsPrepared))
+            {
+                foreach (XaName name in one.NamesOn(server).Where(name => xid.Equals(RowOf(name)[^1])))
+                {
+                    world.Count(replica, "committed without a takeover", one.Action);
+                    one.Commit(name);
+                }
+            }
+
+            return [];
         }
 
         if (query == s_sql.DatabasePlace || query == s_sql.ServerPlaces)

@@ -37,6 +37,9 @@ internal sealed class SimTransaction(StoreWorld world, ManagerIdentity manager, 
         Check();
     }
 
+    internal void Commit(XaName name) =>
+        End(Enumerable.Range(0, databases.Length).Single(branch => IdOf(branch) == name.Branch), Outcome.Committed);
+
     internal void Tell(Outcome outcome)
     {
         _told = outcome;
