@@ -8,7 +8,7 @@ artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 
 # The groups that take longest start first.
 longest="Hosting.Tests Load.Tests Packages SystemTransactions.Tests Databases.Tests Processes Artemis.Tests Http.Tests"
-# Their long tests time real processes, and wait half of the time. They run after the others, in two queues.
+# Their long tests time real processes, and wait half of the time. They run at the end, beside one other group.
 queues=("Artemis.Groups Artemis.Processes" "DatabaseAttack Processes Files.Tests Histories.Tests Attack")
 # Wine is too slow on a busy machine. It runs last.
 last=Windows
@@ -182,22 +182,27 @@ run_queue() {
   done
 }
 
+# wait_below COUNT: until fewer jobs run.
+wait_below() {
+  local ended i
+  while [ ${#running[@]} -ge "$1" ]; do
+    wait -n -p ended "${running[@]}"
+    for i in "${!running[@]}"; do [ "${running[i]}" != "$ended" ] || unset "running[i]"; done
+  done
+}
+
 report group passed failed skipped minutes 'CPU minutes'
 run_background &
 run_background &
 running=()
 for group in "${groups[@]}"; do
   case " ${queues[*]} $last $background" in *" $group "*) continue ;; esac
-  while [ ${#running[@]} -ge "$jobs" ]; do
-    wait -n -p ended "${running[@]}"
-    for i in "${!running[@]}"; do [ "${running[i]}" != "$ended" ] || unset "running[i]"; done
-  done
+  wait_below "$jobs"
   run_group "$group" "${short_lived[@]}" &
   running+=($!)
 done
-[ ${#running[@]} = 0 ] || wait "${running[@]}"
-running=()
 for queue in "${queues[@]}"; do
+  wait_below $((jobs < 2 ? 1 : 2))
   run_queue "$queue" &
   running+=($!)
 done
