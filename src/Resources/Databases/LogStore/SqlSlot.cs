@@ -203,7 +203,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         if (LacksDatabases)
         {
             isFree &= WasFree;
-            _store.HeldPartly(Node);
+            _store.HeldPartly(_taken, Found!.Count);
         }
 
         try

@@ -26,7 +26,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
     /// <summary>The versions of free slots that this process can neither use nor renew.</summary>
     private readonly ConcurrentDictionary<string, string> _kept = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, long> _heldPartlyAt = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Attempt> _heldPartly = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Attempt> _givesWay = new(StringComparer.Ordinal);
 
     /// <summary>It does nothing by itself before <see cref="Start"/>. The simulator passes its connections.</summary>
@@ -145,7 +145,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     {
         if (Heartbeat.Seen.Rows.FirstOrDefault(one => one.Node == node) is { } seen)
         {
-            _tried[node] = new Attempt(seen.Version, _time.GetTimestamp());
+            _tried[node] = new Attempt(seen.Version, _time.GetTimestamp(), Databases.CountOf(seen));
         }
 
         SlotRow? row = Table.Find(node, cancel);
@@ -181,10 +181,12 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     public void KeepForPeers(SlotRow row) => _kept[row.Node] = row.Version;
 
     /// <summary>This process has released a slot that it could not finish. Others get time to take it.</summary>
-    public void HeldPartly(string node) => _heldPartlyAt[node] = _time.GetTimestamp();
+    public void HeldPartly(SlotRow row, int databases) =>
+        _heldPartly[row.Node] = new Attempt(row.Version, _time.GetTimestamp(), databases);
 
-    public bool WasHeldPartly(SlotRow row) =>
-        _heldPartlyAt.TryGetValue(row.Node, out long at) && _time.GetElapsedTime(at) < RejectedRetry;
+    /// <summary>False as soon as the program has registered more of the slot's databases.</summary>
+    public bool WasHeldPartly(SlotRow row, int databases) => _heldPartly.GetValueOrDefault(row.Node) is { } last
+        && databases <= last.Databases && _time.GetElapsedTime(last.At) < RejectedRetry;
 
     /// <summary>True at first: a replica that has all of the slot's databases must get it before this one.</summary>
     public bool GivesWay(SlotRow row)
@@ -214,7 +216,12 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
     private bool IsDue(SlotRow row) => row.IsUsable && IsAbandoned(row) && !Retirement.IsWaiting(row)
         && (_tried.GetValueOrDefault(row.Node) is not { } last || last.Version != row.Version
-            || _time.GetElapsedTime(last.At) >= (Reports.HasRejected(row) ? RejectedRetry : Retry));
+            || last.Databases < Databases.CountOf(row)
+            || _time.GetElapsedTime(last.At)
+                >= (Reports.HasRejected(row) && !GaveWay(row, last) ? RejectedRetry : Retry));
 
-    private sealed record Attempt(string Version, long At);
+    private bool GaveWay(SlotRow row, Attempt last) => _givesWay.GetValueOrDefault(row.Node) is { } since
+        && _time.GetElapsedTime(since.At, last.At) < HeadStart;
+
+    private sealed record Attempt(string Version, long At, int Databases = 0);
 }

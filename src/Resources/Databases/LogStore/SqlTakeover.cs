@@ -222,9 +222,10 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
             return null;
         }
 
-        if ((scan.HasBranches || store.IsWanted(row)) && !store.WasHeldPartly(row))
+        bool givesWay = store.GivesWay(row); // that time also runs while the slot is rejected
+        if ((scan.HasBranches || store.IsWanted(row)) && !store.WasHeldPartly(row, _found.Count))
         {
-            return store.GivesWay(row) ? null : Take(row, origin);
+            return givesWay ? null : Take(row, origin);
         }
 
         store.Reports.Reject(row, new(StoreProblemKind.DatabaseMissing, row.Node, missing));

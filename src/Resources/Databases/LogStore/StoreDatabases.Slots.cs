@@ -17,6 +17,9 @@ internal sealed partial class StoreDatabases
     /// <summary>A database of the slot that this program does not have under the same name, or null.</summary>
     public string? MissingOf(SlotRow slot) => slot.Resources.Keys.FirstOrDefault(name => Named(slot, name) is null);
 
+    /// <summary>How many of the slot's databases this program has by name.</summary>
+    public int CountOf(SlotRow slot) => All.Count(one => slot.Resources.ContainsKey(one.Name));
+
     /// <summary>The program's databases by their names in the slot, also those that were renamed.</summary>
     public Dictionary<string, DatabaseDefinition> Match(SlotRow slot) => (
         from listed in slot.Resources

@@ -39,17 +39,25 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
         return store;
     }
 
-    internal SqlSlotStore StoreIn(Db database, params Db[] others)
+    internal static DatabasesOptions OptionsOf(params Db[] databases)
     {
         DatabasesOptions options = new() { SessionTag = $"{Guid.NewGuid():N}"[..16] };
         (options.Drivers["postgresql"], options.Drivers["mysql"]) =
             (NpgsqlFactory.Instance, MySqlConnectorFactory.Instance);
-        foreach (Db one in others.Prepend(database))
+        foreach (Db one in databases)
         {
             options.Databases[one.Name] =
                 new DatabaseOptions { Kind = one.IsMariaDb ? "mysql" : "postgresql", Connection = one.Text };
         }
 
+        return options;
+    }
+
+    internal SqlSlotStore StoreIn(Db database, params Db[] others) =>
+        StoreIn(database, OptionsOf([database, .. others]));
+
+    internal SqlSlotStore StoreIn(Db database, DatabasesOptions options)
+    {
         StoreDatabases databases = new(options, database.Name);
         return Keep(new SqlSlotStore(databases, "shop", Seen.CreateLogger("store"), TimeProvider.System).Start());
     }
