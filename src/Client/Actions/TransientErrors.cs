@@ -14,7 +14,14 @@ internal static class TransientErrors
         static cause => cause is DbException { SqlState: "40001" or "40P01" } || IsSqlServerConflict(cause));
 
     public static bool IsTransient(Exception error) => IsConflict(error) || CausesOf(error).Any(
-        static cause => cause is CcrException { IsTransient: true } or DbException { IsTransient: true });
+        static cause => cause is CcrException { IsTransient: true } or DbException { IsTransient: true }
+            || IsWithoutPrimary(cause));
+
+    /// <summary>
+    /// Npgsql remembers that none of several hosts is a primary, as during a switchover. That error has no code.
+    /// </summary>
+    private static bool IsWithoutPrimary(Exception error) =>
+        error is DbException { InnerException: null, Message: "No suitable host was found." };
 
     /// <summary>True for the errors that follow in a branch after one of its statements has failed.</summary>
     public static bool IsOfFailedBranch(Exception error) => CausesOf(error).Any(

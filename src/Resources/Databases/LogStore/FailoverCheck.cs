@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 
 namespace Ccr.Resources.Databases;
 
@@ -113,7 +114,7 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         {
             return table.Ask(query, isHeartbeat: true, cancel);
         }
-        catch (IOException e) when (e.InnerException is DbException { IsTransient: false })
+        catch (IOException e) when (e.InnerException is DbException && !TransientErrors.IsTransient(e))
         {
             Interrupted();
             return "";

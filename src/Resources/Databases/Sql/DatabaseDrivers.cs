@@ -10,6 +10,12 @@ namespace Ccr.Resources.Databases;
 /// <summary>Opens databases by what their registration says: kind, driver, connection string.</summary>
 internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider time) : IAsyncDisposable
 {
+    /// <summary>
+    /// How long Npgsql tries each of several hosts, and remembers its role. With its defaults, a host that is switched
+    /// off would use up <see cref="DatabaseLimits.ConnectTimeout"/>, and a new primary would be found 10 s late.
+    /// </summary>
+    private const int HostSeconds = 2;
+
     private readonly ConcurrentDictionary<(DatabaseDefinition, string?), Lazy<Func<DbConnection>>> _connectors = [];
     private readonly ConcurrentDictionary<(string Driver, string Path), DbProviderFactory> _loaded = [];
     private readonly ConcurrentDictionary<DbDataSource, DatabaseDefinition> _sources = [];
@@ -193,6 +199,12 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
         TrySet(builder, "Enlist", false);
         TrySet(builder, "Auto Enlist", false);
         TrySet(builder, "Application Name", ProgramOf(node));
+        if (builder.TryGetValue("Host", out object? hosts) && $"{hosts}".Contains(',', StringComparison.Ordinal)
+            && TrySet(builder, "Host Recheck Seconds", HostSeconds))
+        {
+            TrySet(builder, "Timeout", HostSeconds);
+        }
+
         if (database is not null)
         {
             TrySet(builder, "Database", database);

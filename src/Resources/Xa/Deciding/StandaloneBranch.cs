@@ -38,8 +38,8 @@ internal static class StandaloneBranch
 
             return await XaBranch.BeginAsync(database, name, options, cancellation, action).ConfigureAwait(false);
         }
-        catch (Exception e)
-            when (e is IOException || (e is DbException { IsTransient: true } && action.Client.Manager is null))
+        catch (Exception e) when (e is IOException
+            || (e is DbException && TransientErrors.IsTransient(e) && action.Client.Manager is null))
         {
             // A program that has never had a manager gets this exception also for the database that is down.
             action.Client.Host!.MissedLog();
