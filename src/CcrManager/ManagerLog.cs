@@ -128,7 +128,8 @@ internal static partial class ManagerLog
         44, LogLevel.Warning,
         "The log in {Root} is {Where}. If it is lost in the middle of a commit, rows stay locked until an operator "
         + "resolves them. Mount a persistent volume at that directory (docker run -v NAME:FOLDER; in Kubernetes a "
-        + "StatefulSet's volumeClaimTemplate).", EventName = "LogNotPersistent")]
+        + "StatefulSet's volumeClaimTemplate). If event 1210 says that no database can hold the log, correct that "
+        + "instead.", EventName = "LogNotPersistent")]
     public static partial void LogVanishes(ILogger logger, string root, string where);
 
     [LoggerMessage(34, LogLevel.Warning, "{Line}")]

@@ -42,9 +42,12 @@ internal static class StoreCheck
         HealthFindings findings = new(store.Name, null);
         await AddForeignAsync(findings, databases, shown, cancel);
         AddDatabases(findings, databases, branches, slots);
+        ILookup<string, string> reasons = slots.SelectMany(one => ReportOf(one.Slot, one.Liveness))
+            .Where(one => one.Kind == ProblemKinds.StoreDegraded).ToLookup(one => one.Node, one => $" {one.Cause}");
+        string otherwise = slots.Any(one => one.Liveness == StoreStatus.Alive) ? "" : " No replica runs: start one.";
         foreach ((StoredSlot slot, string liveness) in slots)
         {
-            findings.Include(OfSlot(slot, liveness, branches));
+            findings.Include(OfSlot(slot, liveness, branches, reasons[slot.Row.Node].FirstOrDefault(otherwise)));
         }
 
         NodeHealth report = findings.ToReport();
@@ -52,7 +55,8 @@ internal static class StoreCheck
         option += request.Kind is null ? "" : $" --kind {store.Kind.Name}";
         return report with
         {
-            Problems = [.. report.Problems.Select(one => one with { Command = one.Command + option })],
+            Problems = [.. report.Problems.Select(
+                one => one.Command.Length == 0 ? one : one with { Command = one.Command + option })],
         };
     }
 
@@ -108,7 +112,7 @@ internal static class StoreCheck
         }
     }
 
-    private static NodeHealth OfSlot(StoredSlot slot, string liveness, Branch[] branches)
+    private static NodeHealth OfSlot(StoredSlot slot, string liveness, Branch[] branches, string whyNotTaken)
     {
         string node = slot.Row.Node;
         HealthFindings findings = new(node, null);
@@ -121,17 +125,19 @@ internal static class StoreCheck
         if (slot.Note is { } note && (slot.Row.Status != SlotRow.Free || slot.Damage is not null))
         {
             findings.Add(new HealthProblem(
-                ProblemKinds.StoreDegraded, HealthLevel.Critical, node, $"The slot {node} needs an operator: {note}.",
+                ProblemKinds.StoreDegraded, HealthLevel.Critical, node,
+                $"The slot {node} needs an operator: {note}. In a clone, add --discard.",
                 findings.Ccrctl($"recover --slot {node}")));
         }
 
-        AddFailures(findings, slot, liveness);
+        ReportOf(slot, liveness).Where(one => one is { Kind: ProblemKinds.TransactionsFailing }
+            or { Kind: ProblemKinds.StoreDegraded, Node: "" }).ToList().ForEach(findings.Add);
         bool isAbandoned = liveness != StoreStatus.Alive && slot.Row.Status != SlotRow.Free;
         if (isAbandoned)
         {
             findings.Add(new HealthProblem(
                 ProblemKinds.TakeoverFailed, HealthLevel.Warning, node,
-                $"The replica of {node} is {liveness}, and no other replica has taken its slot over yet.",
+                $"The replica of {node} is {liveness}, and no other replica has taken its slot over yet.{whyNotTaken}",
                 findings.Ccrctl("status")));
         }
 
@@ -153,20 +159,13 @@ internal static class StoreCheck
         };
     }
 
-    /// <summary>Failed transactions leave nothing in a log, so only their replica can tell.</summary>
-    private static void AddFailures(HealthFindings findings, StoredSlot slot, string liveness)
-    {
-        string stored = slot.Row.State.GetValueOrDefault(ReplicaReport.StateName, "");
-        if (liveness == StoreStatus.Alive && Base64.IsValid(stored)
-            && ReplicaReport.Decode(Convert.FromBase64String(stored), slot.Row.Owner) is { } report)
-        {
-            foreach (HealthProblem problem in report.ProblemsAt(slot.Row.Node)
-                .Where(one => one.Kind == ProblemKinds.TransactionsFailing))
-            {
-                findings.Add(problem);
-            }
-        }
-    }
+    /// <summary>What only a living replica can tell: failed transactions, lost writes, and why a slot waits.</summary>
+    private static IEnumerable<HealthProblem> ReportOf(StoredSlot slot, string liveness) =>
+        liveness == StoreStatus.Alive && slot.Row.State.GetValueOrDefault(ReplicaReport.StateName) is { } stored
+        && Base64.IsValid(stored)
+        && ReplicaReport.Decode(Convert.FromBase64String(stored), slot.Row.Owner) is { } report
+            ? report.ProblemsAt(slot.Row.Node)
+            : [];
 
     private sealed record Branch(string Database, PreparedBranch Found, long AgeMs)
     {

@@ -55,7 +55,8 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
         _others = owners.Length == 0 ? [] : await _probe
             .AskAsync(stop => Task.Run(() => Read(own, owners), stop), cancellation).ConfigureAwait(false);
         string command = store is SqlSlotStore ? "ccrctl list --held --store CONNECTION-STRING" : "";
-        foreach (HealthProblem problem in _others.SelectMany(one => one.Value.ProblemsAt(one.Key)))
+        foreach (HealthProblem problem in _others.SelectMany(one => one.Value.ProblemsAt(one.Key))
+            .Where(one => ProblemKinds.IsOfTransactions(one.Kind)))
         {
             findings.Add(problem with { Command = problem.Kind == ProblemKinds.TransactionsFailing ? "" : command });
         }
@@ -88,7 +89,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
                     one => ProblemKinds.IsOfTransactions(one.Kind) && one.Node == (own?.Slot.Node ?? setup.Program));
                 if (own?.Slot is SharedSlot slot && runner!.Store!.Heartbeat?.Failure is null)
                 {
-                    Publish(slot, problems);
+                    Publish(slot, [.. problems, .. (runner.Store as SqlSlotStore)?.SharedProblems ?? []]);
                 }
             }
             catch (Exception)

@@ -59,6 +59,9 @@ internal sealed class MySqlStore : StoreSql
         "SELECT HEX(schema_name), CONCAT(@@hostname, ':', @@port), schema_name FROM information_schema.schemata "
         + "LIMIT 100000";
 
+    public override string IdentityBeside(string identity, string name) =>
+        Convert.ToHexString(System.Text.Encoding.UTF8.GetBytes(name));
+
     public override async Task<StoreSession> OpenAsync(
         DbConnection connection, string tag, bool isHeartbeat, CancellationToken cancel)
     {

@@ -89,6 +89,8 @@ internal sealed class PostgreSqlStore : StoreSql
         "SELECT concat_ws('/', system_identifier, datname), current_setting('port'), datname::text "
         + "FROM pg_control_system(), pg_catalog.pg_database";
 
+    public override string IdentityBeside(string identity, string name) => $"{identity.Split('/')[0]}/{name}";
+
     // Without the right pg_read_all_stats only the number of standbys can be seen. The locks are listed only while a
     // session of another database may be at such a statement: that stops all others for a moment. The functions take
     // less time to plan than their views.

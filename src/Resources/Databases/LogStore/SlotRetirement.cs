@@ -39,7 +39,7 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
         IReadOnlyDictionary<string, string> own = store.Databases.Places;
         bool IsEmpty(string name, string place) => scan.Empty.Contains(place)
             || (own.GetValueOrDefault(found.GetValueOrDefault(name)?.Name ?? name) is { } now
-                && scan.Empty.Contains(now)
+                && (isClone ? scan.Scanned : scan.Empty).Contains(now) // the original may be on the same server
                 && (found.ContainsKey(name) || isClone || (!isTrusted && Fingerprint.HaveOneAddress(now, place))));
         if (!row.Resources.All(one => IsEmpty(one.Key, one.Value)))
         {

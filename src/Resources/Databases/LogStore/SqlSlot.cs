@@ -104,6 +104,11 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             return BatchFate.Rejected; // it was never sent
         }
 
+        if (replaces && Found is null)
+        {
+            _state[DatabaseNames.StateName] = _store.Databases.NamesFor(_listed);
+        }
+
         long number = ++_numbered;
         string resources = replaces ? Resources : _resources;
         BatchWrite write = new(

@@ -95,6 +95,11 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     public IEnumerable<StoreProblem> Problems =>
         Reports.Open(Heartbeat.Seen.Rows.ToArray() is [_, ..] rows ? Array.FindAll(rows, IsAbandoned) : null);
 
+    /// <summary>Those that the tables do not show, for ccrctl. One that concerns a slot has it as its node.</summary>
+    public IEnumerable<HealthProblem> SharedProblems => Problems
+        .Where(one => one.Kind is not (StoreProblemKind.UnknownBranch or StoreProblemKind.LaterFormat))
+        .Select(one => HealthOf(one) with { Node = one.Kind == StoreProblemKind.OldCopy ? "" : one.Subject });
+
     StoreHeartbeat ISlotStore.Heartbeat => Heartbeat;
 
     public SqlSlotStore Start()
@@ -112,14 +117,12 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
             findings.Add(Info.Unreachable(Info.Down(failure)));
         }
 
-        foreach (string cause in Problems.Select(Reports.TextOf))
-        {
-            findings.Add(new HealthProblem(
-                ProblemKinds.StoreDegraded, HealthLevel.Critical, Info.Name, cause, StoreInfo.StatusCommand));
-        }
-
+        Problems.Select(HealthOf).ToList().ForEach(findings.Add);
         return Task.CompletedTask;
     }
+
+    private HealthProblem HealthOf(StoreProblem problem) => new(
+        ProblemKinds.StoreDegraded, HealthLevel.Critical, Info.Name, Reports.TextOf(problem), StoreInfo.StatusCommand);
 
     public async Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel)
     {

@@ -6,7 +6,8 @@ namespace Ccr.Resources.Databases;
 /// <summary>What the servers of a slot's databases have shown of its log.</summary>
 /// <param name="HasBranches">One of the program's databases has a prepared branch.</param>
 /// <param name="Empty">The places of the databases whose whole server has none.</param>
-internal sealed record SlotScan(bool HasBranches, IReadOnlySet<string> Empty);
+/// <param name="Scanned">The places of the program's databases that have answered.</param>
+internal sealed record SlotScan(bool HasBranches, IReadOnlySet<string> Empty, IReadOnlySet<string> Scanned);
 
 /// <content>Compares the databases of a slot with those of this program (ADR 0030).</content>
 internal sealed partial class StoreDatabases
@@ -16,6 +17,13 @@ internal sealed partial class StoreDatabases
 
     /// <summary>A database of the slot that this program does not have under the same name, or null.</summary>
     public string? MissingOf(SlotRow slot) => slot.Resources.Keys.FirstOrDefault(name => Named(slot, name) is null);
+
+    /// <summary>The <see cref="DatabaseNames"/> for a slot whose manager has these databases.</summary>
+    public string NamesFor(IReadOnlyList<DatabaseDefinition>? listed) => DatabaseNames.Encode(
+        from one in _configured.Union(listed ?? [])
+        let name = AddressOf(one).Split('/')[^1]
+        where name != one.Name
+        select name);
 
     /// <summary>How many of the slot's databases this program has by name.</summary>
     public int CountOf(SlotRow slot) => All.Count(one => slot.Resources.ContainsKey(one.Name));
@@ -38,17 +46,23 @@ internal sealed partial class StoreDatabases
     /// <summary>A server lists the branches of all its databases, also of those that this program lacks.</summary>
     public async Task<SlotScan> ScanAsync(SlotRow slot, CancellationToken cancel)
     {
-        ConcurrentQueue<string> empty = [];
+        ConcurrentQueue<string> empty = [], scanned = [];
         bool hasBranches = false;
         await AskAllAsync(
             async (database, kind, connection, late) =>
             {
-                List<string> places = await Sql.RowsAsync(
-                    connection, kind.Store!.ServerPlaces,
-                    row => Fingerprint.Of(row.Text(0), row.Text(1), AddressOf(database, row.Text(2))), late)
+                List<(string Identity, string Machine, string Name)> there = await Sql.RowsAsync(
+                    connection, kind.Store!.ServerPlaces, row => (row.Text(0), row.Text(1), row.Text(2)), late)
                     .ConfigureAwait(false);
+                IEnumerable<(string Identity, string Machine, string Name)> dropped =
+                    from any in there.Take(1)
+                    from name in DatabaseNames.Of(slot).Except(there.Select(one => one.Name))
+                    select (kind.Store.IdentityBeside(any.Identity, name), any.Machine, name);
+                IEnumerable<string> places = there.Concat(dropped)
+                    .Select(one => Fingerprint.Of(one.Identity, one.Machine, AddressOf(database, one.Name)));
                 PreparedBranch[] own = [.. (await kind.Dialect.ScanAsync(connection, late).ConfigureAwait(false))
                     .Where(one => StoreBranches.EpochOf(one, slot.Log) is not null)];
+                scanned.Enqueue(PlaceOf(database));
                 if (own.Length == 0)
                 {
                     places.Append(PlaceOf(database)).ToList().ForEach(empty.Enqueue);
@@ -59,7 +73,7 @@ internal sealed partial class StoreDatabases
                 }
             },
             cancel).ConfigureAwait(false);
-        return new SlotScan(hasBranches, empty.ToHashSet());
+        return new SlotScan(hasBranches, empty.ToHashSet(), scanned.ToHashSet());
     }
 
     /// <summary>For a slot that an administrator has accepted, the name is enough.</summary>

@@ -33,6 +33,8 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     /// <summary>A prepared branch whose log is not in the store, or null.</summary>
     public StoreProblem? Unknown { get; set => field = LogIfNew(field, value); }
 
+    private StoreProblem? Loss => _loss is var (problem, untilMs) && untilMs > Environment.TickCount64 ? problem : null;
+
     /// <summary>What needs an operator now.</summary>
     /// <param name="abandoned">The rows that need an owner. Null while they are not known.</param>
     public IEnumerable<StoreProblem> Open(SlotRow[]? abandoned)
@@ -42,8 +44,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
             _rejected.TryRemove(version, out _);
         }
 
-        return new[] { _loss }.Select(one => one?.Item2 > Environment.TickCount64 ? one.Item1 : null)
-            .Concat(_rejected.Values.OrderBy(one => one.Subject, StringComparer.Ordinal)).Append(Unknown)
+        return _rejected.Values.OrderBy(one => one.Subject, StringComparer.Ordinal).Prepend(Loss).Append(Unknown)
             .OfType<StoreProblem>().Concat((abandoned ?? []).Where(row => !row.IsUsable)
                 .Select(row => new StoreProblem(StoreProblemKind.LaterFormat, row.Node, $"{row.Format}")));
     }
@@ -66,18 +67,18 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     {
         (StoreProblemKind kind, string subject, string detail) = problem;
         string recover = $"ccrctl recover --store CONNECTION-STRING{(IsMySql ? " --kind mysql" : "")} --slot {subject}";
-        string accept = $"'{recover}', which first shows what would be committed and rolled back. Without ccrctl: "
-            + $"UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}'";
+        string accept = $"'{recover}', which first shows what would be committed and rolled back. Without ccrctl, "
+            + $"if nothing was lost: UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}';";
         string delete = $"finish its prepared branches manually, and run: '{recover} --discard'. Without ccrctl: "
-            + $"DELETE FROM {table} WHERE node = '{subject}'";
+            + $"DELETE FROM {table} WHERE node = '{subject}';";
         return kind switch
         {
             StoreProblemKind.SlotDamaged =>
                 $"The log of the slot {subject} is damaged, and is not recovered. Please {delete}",
             StoreProblemKind.SlotInOldCopy =>
                 $"The slot {subject} is not recovered, because the store is an old copy: it was restored, cloned or "
-                + "failed over, and commit records may be missing. If it has lost nothing and is no clone, run: "
-                + $"{accept}. Otherwise {delete}",
+                + "failed over, and commit records may be missing. Unless it is a clone, run: "
+                + $"{accept} In a clone, {delete}",
             StoreProblemKind.DatabaseMissing =>
                 $"The slot {subject} may have unfinished transactions in the database {detail}, which this program "
                 + $"does not have. Start a replica that has it. If that database is no longer used, {delete}",
@@ -87,11 +88,14 @@ internal sealed partial class StoreReports(string database, string table, ILogge
                 + $"run: {accept}",
             StoreProblemKind.UnknownBranch =>
                 $"The database {subject} has a prepared branch whose log is not in the store: {detail}. It belongs to "
-                + "another application, or the store is an old copy. No replica commits it or rolls it back.",
+                + "another application, or the store is an old copy. No replica commits it or rolls it back. If "
+                + "another version of this program keeps its log in another database, start a replica that has it, "
+                + "with its name in Ccr:LogDatabase.",
             StoreProblemKind.LaterFormat =>
                 $"A slot has the format {detail}, which this version of Ccr cannot recover. Start the newer one.",
             _ => $"The log store in the database {subject} is an old copy: {detail}. It was restored, cloned, "
-                + "recreated or failed over. Unless that was a failover to a synchronous standby, compare the data.",
+                + "recreated or failed over. Unless it is a clone, compare the data: the last transactions before that "
+                + "may be in only some of their databases.",
         };
     }
 

@@ -33,6 +33,9 @@ internal abstract class StoreSql
     /// <summary>The same for each database of the server, followed by its name.</summary>
     public abstract string ServerPlaces { get; }
 
+    /// <summary>The identity that a database of this name would have on the server of another one.</summary>
+    public abstract string IdentityBeside(string identity, string name);
+
     /// <summary>An expression for <see cref="ServerState.Parse"/>; null where the server is not asked.</summary>
     public virtual string? ServerState => null;
 

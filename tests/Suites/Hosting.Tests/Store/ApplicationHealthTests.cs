@@ -136,6 +136,46 @@ public sealed class ApplicationHealthTests(Servers servers, ITestOutputHelper ou
         Assert.Contains(CcrOf(second).Health.History.Ended, past => past.Problem.Kind == "transactions-failing");
     }
 
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task Ccrctl_check_reports_that_the_store_has_lost_writes()
+    {
+        Db stock = await DatabaseAsync("stock");
+        IHost host = await StartReplicaAsync(SettingsOf(stock));
+        using StringWriter printed = new();
+        Terminal pipe = new(printed, printed, TextReader.Null, interactive: false);
+
+        await stock.AskAsync("UPDATE ccr.slots SET beat = 0");
+
+        await BecomesAsync(host, HealthStatus.Degraded);
+        await Until.TrueAsync(
+            async () => await CommandLine.RunAsync(["check", "--store", stock.Text], pipe, default) == 2
+                && printed.ToString().Contains("store-degraded stock", StringComparison.Ordinal),
+            "ccrctl reports it", 30_000);
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task Ccrctl_check_says_why_a_slot_is_not_taken_over()
+    {
+        Db stock = await DatabaseAsync("stock"), audit = await DatabaseAsync("audit", isMariaDb: true);
+        await StartReplicaAsync(SettingsOf(stock, audit));
+        await StopReplicasAsync();
+        await stock.AskAsync("UPDATE ccr.slots SET status = 'unfinished'");
+
+        Assert.True(await SaysAsync("No replica runs"));
+        await StartReplicaAsync(SettingsOf(stock));
+        await Until.TrueAsync(() => SaysAsync("audit, which this program does not have"), "ccrctl says why", 60_000);
+
+        async Task<bool> SaysAsync(string words)
+        {
+            using StringWriter printed = new();
+            Terminal pipe = new(printed, printed, TextReader.Null, interactive: false);
+            await CommandLine.RunAsync(["check", "--store", stock.Text], pipe, default);
+            return printed.ToString().Contains(words, StringComparison.Ordinal);
+        }
+    }
+
     /// <summary>All three need the same 20 seconds.</summary>
     [Fact]
     [Trait("Category", "Long")]

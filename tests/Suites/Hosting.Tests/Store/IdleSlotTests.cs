@@ -109,6 +109,40 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
         await stock.AskAsync(reason == "branch" ? $"ROLLBACK PREPARED '{branch}'" : "SELECT");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_slot_is_freed_when_its_missing_database_was_dropped(bool isMariaDb)
+    {
+        Db orders = await DatabaseAsync("orders", isMariaDb), stock = await DatabaseAsync("stock", isMariaDb);
+        Owner stopped = await ClaimWithPlacesAsync(orders, stock with { Gate = orders.Gate });
+        stopped.State.Write("any", "a manager writes its state when it starts"u8);
+        stopped.Dispose();
+        await orders.AskAsync($"DROP DATABASE {stock.Own}{(isMariaDb ? "" : " WITH (FORCE)")}");
+
+        Assert.Null(await StoreIn(orders).TryTakeAsync(First, false, Wait.Token()));
+
+        Assert.Equal("free", await orders.AskAsync($"SELECT status FROM {Slots(orders)}"));
+    }
+
+    [Fact]
+    public async Task A_clone_frees_its_slot_while_the_original_has_a_branch_on_the_same_server()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        Owner stopped = await ClaimWithPlacesAsync(orders, stock);
+        string branch = $"{AssistedName.For(stopped.Log.Self, stopped.Action(1))}/1";
+        stopped.Dispose();
+        await RestoreAsync(orders);
+        Db copy = await DatabaseAsync("copy");
+        await stock.AskAsync($"BEGIN; PREPARE TRANSACTION '{branch}'");
+        SqlSlotStore clone = StoreIn(orders with { Gate = copy.Gate }, copy with { Name = "stock" });
+
+        Assert.Null(await clone.TryTakeAsync(First, false, Wait.Token()));
+
+        await stock.AskAsync($"ROLLBACK PREPARED '{branch}'"); // it is still there
+        Assert.Equal("free", await orders.AskAsync("SELECT status FROM ccr.slots"));
+    }
+
     /// <summary>An upgraded server has a new identity at the old address.</summary>
     [Fact]
     [Trait("Category", "Long")]
