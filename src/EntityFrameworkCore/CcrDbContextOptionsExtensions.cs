@@ -33,7 +33,7 @@ public static class CcrDbContextOptionsExtensions
         IDbContextOptionsBuilderInfrastructure builder = options;
         builder.AddOrUpdateExtension(provider.WithConnectionString(null).WithConnection(ccr.Placeholder));
         builder.AddOrUpdateExtension(ccr);
-        if (database.Dialect.Local is not null)
+        if (database.Local is not null)
         {
             OnePhaseProviders.IgnoreWarnings(options, provider);
         }

@@ -23,7 +23,7 @@ internal sealed class DriverDatabaseCreator(
     /// <summary>The connection of the last Exists, whose string an interceptor may have changed on opening.</summary>
     private (DbConnection Driver, JoiningConnection For, string ConnectionString)? _probed;
 
-    private IRelationalCommand? TableQuery => ccr.Database.Dialect.ApplicationTableQuery is { } sql
+    private IRelationalCommand? TableQuery => ccr.Database.Engine.ApplicationTableQuery is { } sql
         ? context.GetRequiredService<IRawSqlCommandBuilder>().Build(sql)
         : null;
 

@@ -26,7 +26,7 @@ public sealed partial class CcrBuilder
     {
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(dialect);
-        UsualDriver driver = new(dialect.Product, "", new OnePhaseDialect(dialect));
+        UsualDriver driver = new(dialect.Product, "", TwoPhase: null, dialect);
         return Add(new NamedDatabase(name, driver, null) { Source = source, IsReadOnly = readOnly });
     }
 

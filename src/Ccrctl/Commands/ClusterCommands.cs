@@ -11,8 +11,6 @@ using Ccr.Clustering;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
-using MySqlConnector;
-using Npgsql;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -163,8 +161,7 @@ internal sealed class ClusterCommands(CommandContext context)
                 ? $"{layout.Root} has no log. A new node joins when it starts with --cluster."
                 : $"The log of {member} is already in a cluster.");
         ClusterMember self = new(node, layout);
-        (self.Databases.Drivers["postgresql"], self.Databases.Drivers["mysql"]) =
-            (NpgsqlFactory.Instance, MySqlConnectorFactory.Instance);
+        self.Databases.LoadDrivers();
         LogMove move = new(new ClusterStore(cluster, self));
         int live = joins ? move.Join() : move.Leave();
         Done(parse, node, joins

@@ -56,7 +56,7 @@ internal static class DatabaseCommands
         Argument<string> name = new("NAME") { Description = "its name for Clients, unique on the node" };
         Option<string> kind = new("--kind")
         {
-            Description = "postgresql or mysql (MariaDB too)",
+            Description = new Resources.Databases.DatabaseKinds().Choices(),
             HelpName = "KIND",
             DefaultValueFactory = _ => "postgresql",
         };

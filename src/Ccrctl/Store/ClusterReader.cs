@@ -4,8 +4,6 @@ using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Etcdserverpb;
 using Microsoft.Extensions.Logging.Abstractions;
-using MySqlConnector;
-using Npgsql;
 
 namespace Ccr.Ccrctl.Store;
 
@@ -84,8 +82,7 @@ internal sealed class ClusterReader(ClusterOptions options, NodeLayout? node)
         { FirstPosition = first };
         Dictionary<string, byte[]> state = read.Rows(4).ToDictionary(Ops.Name, one => one.Value.ToByteArray());
         DatabasesOptions drivers = new();
-        (drivers.Drivers["postgresql"], drivers.Drivers["mysql"]) =
-            (NpgsqlFactory.Instance, MySqlConnectorFactory.Instance);
+        drivers.LoadDrivers();
         return new StoredSlot(record.Holder, row, [.. (batches ?? []).Select((batch, i) => (first + i, batch))])
         {
             Databases = DatabaseRegistry.AllInCluster(state.GetValueOrDefault, node?.DatabasesFile, drivers),

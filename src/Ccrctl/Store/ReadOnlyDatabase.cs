@@ -3,7 +3,6 @@ using Ccr.Client.Settings;
 using Ccr.Protocol;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
-using MySqlConnector;
 using Npgsql;
 
 namespace Ccr.Ccrctl.Store;
@@ -23,11 +22,6 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
     /// <summary>Its name on the server.</summary>
     public string Name => _connection.Database;
 
-    // A setting of the session would stay behind in PgBouncer, so each transaction has its own.
-    private string Begin => Kind.Name == ConnectionUrl.MySql
-        ? "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION READ ONLY"
-        : "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
-
     /// <summary>Connects to a primary: a standby may lag, and shows neither sessions nor prepared branches.</summary>
     /// <param name="subject">Begins each message: "The store".</param>
     /// <param name="text">A connection string or a URL. No message repeats it.</param>
@@ -36,11 +30,12 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
     public static async Task<ReadOnlyDatabase> ConnectAsync(
         string subject, string text, string? kindName, CancellationToken cancel)
     {
-        DatabaseKinds kinds = new();
+        DatabasesOptions known = new();
+        known.LoadDrivers();
         kindName ??= ConnectionUrl.KindOf(text) ?? ConnectionUrl.PostgreSql;
-        DatabaseKind kind = kinds.Find(kindName)
-            ?? throw new CommandFailedException(ExitCodes.Usage, kinds.NoSuchKind(kindName));
-        ReadOnlyDatabase database = new(subject, kind, SourceOf(subject, text, kind));
+        DatabaseKind kind = known.Kinds.Find(kindName)
+            ?? throw new CommandFailedException(ExitCodes.Usage, known.Kinds.NoSuchKind(kindName));
+        ReadOnlyDatabase database = new(subject, kind, SourceOf(subject, text, kind, known.Drivers[kind.Name]));
         try
         {
             return await database.UseAsync(
@@ -63,7 +58,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
     public Task<T> ReadAsync<T>(Func<DbConnection, Task<T>> read, CancellationToken cancel) => UseAsync(
         async connection =>
         {
-            await Sql.ExecuteAsync(connection, Begin, cancel);
+            await Sql.ExecuteAsync(connection, Kind.Store!.BeginSnapshot, cancel);
             T result = await read(connection);
             await Sql.ExecuteAsync(connection, "ROLLBACK", cancel);
             return result;
@@ -99,7 +94,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
         await _source.DisposeAsync();
     }
 
-    private static DbDataSource SourceOf(string subject, string text, DatabaseKind kind)
+    private static DbDataSource SourceOf(string subject, string text, DatabaseKind kind, DbProviderFactory driver)
     {
         try
         {
@@ -112,9 +107,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
 
         try
         {
-            return kind.Name == ConnectionUrl.MySql
-                ? new MySqlDataSource(new MySqlConnectionStringBuilder(text) { Pooling = false }.ConnectionString)
-                : PostgreSql(text);
+            return driver is NpgsqlFactory ? PostgreSql(text) : Unpooled(driver, text);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -124,6 +117,14 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
                 $"{subject} has a connection string that is not valid for {kind.Dialect.Product}. Write Host=...;"
                 + "Database=...;Username=...;Password=..., with --kind for MariaDB and MySQL, or a URL.");
         }
+    }
+
+    private static DbDataSource Unpooled(DbProviderFactory driver, string text)
+    {
+        DbConnectionStringBuilder settings = driver.CreateConnectionStringBuilder()!;
+        settings.ConnectionString = text;
+        settings["Pooling"] = false;
+        return driver.CreateDataSource(settings.ConnectionString);
     }
 
     // The slim builder keeps the native program small.

@@ -3,6 +3,7 @@ using Ccr.AtomicActionLog;
 using Ccr.Ccrctl.Commands;
 using Ccr.Client;
 using Ccr.Clustering;
+using Ccr.Resources.Databases;
 
 namespace Ccr.Ccrctl.Store;
 
@@ -25,7 +26,7 @@ internal sealed class StoreOptions(CommandContext context, string? meaning = nul
 
     private readonly Option<string?> _kind = new("--kind")
     {
-        Description = "the store's kind, unless it is a URL: postgresql (the default), mariadb or mysql",
+        Description = $"the store's kind, unless it is a URL: {new DatabaseKinds().Choices()}; postgresql by default",
         HelpName = "KIND",
     };
 

@@ -9,23 +9,8 @@ namespace Ccr.Resources.Xa;
 /// </content>
 public abstract partial class XaDialect
 {
-    /// <summary>Set if its databases take part with a local transaction, and cannot prepare (ADR 0035).</summary>
-    internal virtual DecisionDialect? Local => null;
-
     /// <summary>True if a branch's name is first used when it is prepared.</summary>
     internal virtual bool NamesAtPrepare => false;
-
-    /// <summary>True if the SQL would end the session's transaction. False if that cannot be told.</summary>
-    internal virtual bool EndsTransaction(string sql) => false;
-
-    /// <summary>Null if connections that share a session share its settings too.</summary>
-    internal virtual SettingsSql? SessionSettings => null;
-
-    /// <summary>Returns a row if the database has a table or view that is not Ccr's. Null if unknown.</summary>
-    internal virtual string? ApplicationTableQuery => null;
-
-    /// <summary>True where <see cref="DecisionTable"/> works: it can decide for others (ADR 0012).</summary>
-    public virtual bool CanDecide => false;
 
     /// <summary>
     /// True where nobody can end a prepared branch as long as the connection that prepared it is open.
@@ -103,36 +88,12 @@ public abstract partial class XaDialect
     /// <summary>True when the session had lost a statement that was prepared in it.</summary>
     public virtual bool IsLossOfStatement(Exception exception) => false;
 
-    /// <summary>
-    /// Commits the transaction of a connection together with its row in <see cref="DecisionTable"/>, in one round trip.
-    /// </summary>
-    /// <exception cref="NotSupportedException">It cannot decide (<see cref="CanDecide"/>).</exception>
-    public virtual Task<OnePhaseResult> DecideAsync(
-        DbConnection connection, Guid action, DriverUse use = default, CancellationToken cancel = default) =>
-        throw new NotSupportedException($"{Product} cannot decide for other databases.");
-
-    /// <summary>The same, but see <see cref="OnePhaseResult.IsDeclined"/>.</summary>
-    internal virtual Task<OnePhaseResult> DecideOrDeclineAsync(
-        DbConnection connection, Guid action, DriverUse use, CancellationToken cancel) =>
-        DecideAsync(connection, action, use, cancel);
-
-    /// <summary>Where a database of this kind keeps decisions; null: nowhere.</summary>
-    /// <param name="make">Makes a connection to it that is not open.</param>
-    internal virtual IDecisionStore? DecisionsOf(Func<DbConnection> make) =>
-        CanDecide ? new PostgreSqlDecisions(this) : null;
-
     /// <summary>True when an error says that another program of this user has a branch of that name.</summary>
     internal virtual Task<bool> IsNameTakenAsync(DbConnection connection, string branch, DbException error) =>
         Task.FromResult(false);
 
     /// <summary>True where a crash may undo a confirmed one-phase commit of the connection's branch.</summary>
     internal virtual bool MayLoseOnePhase(DbConnection connection) => false;
-
-    /// <summary>True where a pooler may give the session away between the two phases.</summary>
-    internal virtual ValueTask<bool> NeedsPinningAsync(DbConnection connection, CancellationToken cancel) => new(false);
-
-    /// <summary>A statement that limits each wait of the session for a table's lock to two seconds, or null.</summary>
-    internal virtual string? ShortLockWaits => null;
 
     /// <summary>Prepares a branch that this connection will end, by <see cref="EndPreparedAsync"/>.</summary>
     internal virtual Task<PrepareResult> PrepareOwnAsync(

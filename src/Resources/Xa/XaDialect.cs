@@ -12,7 +12,7 @@ namespace Ccr.Resources.Xa;
 /// caller at a time. What a database or driver says is returned as a value; only a misuse is thrown.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract partial class XaDialect
+public abstract partial class XaDialect : ISessionDialect
 {
     /// <summary>"PostgreSQL", for sentences.</summary>
     public abstract string Product { get; }
@@ -34,11 +34,6 @@ public abstract partial class XaDialect
     internal virtual Task<DbTransaction?> BeginTaggedAsync(
         DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode, string? tag,
         CancellationToken cancel) => BeginAsync(connection, branch, isolation, mode, cancel);
-
-    /// <summary>
-    /// Behind a pooler only the transaction can have the tag. It is called before each statement, until it is true.
-    /// </summary>
-    internal virtual bool TagTransaction(DbConnection connection, string tag, string statement) => true;
 
     /// <summary>
     /// Prepares the branch that was begun on the connection. Ready only by the database's word; after Refused and
@@ -172,9 +167,6 @@ public abstract partial class XaDialect
     internal Refusal EndedBefore(Exception exception) => new(RefusalCode.AssociationLost,
         $"{Product} closed the session before the commit, so nothing was committed: retry as a new transaction. "
         + $"{exception.Message}");
-
-    /// <summary>What names are quoted with, where they need it.</summary>
-    internal virtual char Quote => '"';
 
     // PostgreSQL's answer when it has no room for a prepared transaction; Npgsql gives the connection up all the same.
     private const string OutOfMemory = "53200";

@@ -59,7 +59,7 @@ internal static class ConnectionProbe
             DbConnection connection = await open(enough).ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
-                await database.Dialect.RequirePrimaryAsync(connection, enough).ConfigureAwait(false);
+                await database.Engine.RequirePrimaryAsync(connection, enough).ConfigureAwait(false);
             }
         }
     }

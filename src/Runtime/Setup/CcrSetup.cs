@@ -126,7 +126,7 @@ internal sealed class CcrSetup
             }
         }
 
-        Recovery.Kinds.Served().ToList().ForEach(kind => Load(kind.Usual!));
+        Recovery.Kinds.ServedDrivers().ForEach(Load);
     }
 
     /// <summary>A driver that is not in use is optional: only a database of an earlier run may still need it.</summary>
@@ -225,7 +225,7 @@ internal sealed class CcrSetup
 
     private XaDatabase Make(string name, DatabaseOptions database)
     {
-        UsualDriver driver = Recovery.Kinds.Find(database.Kind)!.Usual!;
+        UsualDriver driver = Recovery.Kinds.DriverOf(database.Kind)!;
         NamedDatabase? named = Code.Databases.Find(one => one.Name == name);
         XaDatabase made = driver.Make(
             name, database.Connection, Settings.DatabasesDecide ?? true,

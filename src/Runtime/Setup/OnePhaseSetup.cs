@@ -20,10 +20,10 @@ internal sealed partial class OnePhaseSetup
         foreach ((string name, DatabaseOptions options) in setup.Recovery.Databases.ToArray())
         {
             NamedDatabase? named = setup.Code.Databases.Find(one => one.Name == name)
-                ?? (setup.Recovery.Kinds.FindAny(options.Kind)?.Usual is { IsPreview: false } driver
+                ?? (setup.Recovery.Kinds.DriverOf(options.Kind) is { IsPreview: false } driver
                     ? new(name, driver, null)
                     : null);
-            if (named?.Driver.Dialect.Local is not null)
+            if (named?.Driver.Local is not null)
             {
                 _local.Add(named with { Connection = options.Connection });
                 setup.Recovery.Databases.Remove(name);
@@ -55,7 +55,7 @@ internal sealed partial class OnePhaseSetup
             foreach ((string use, _) in tables.Where(
                 table => one.Name.Equals(table.Database, StringComparison.OrdinalIgnoreCase)))
             {
-                yield return $"'{one.Name}' is a {one.Driver.Dialect.Product} database, which cannot hold {use}: name "
+                yield return $"'{one.Name}' is a {one.Driver.Product} database, which cannot hold {use}: name "
                     + "a PostgreSQL, MariaDB or MySQL database.";
             }
         }
@@ -72,17 +72,17 @@ internal sealed partial class OnePhaseSetup
     {
         bool decides = _setup.Settings.DatabasesDecide ?? true;
         XaDatabase made = named.Source is { } source
-            ? new XaDatabase(named.Name, source, named.Driver.Dialect) { SharesDecisions = decides }
+            ? new XaDatabase(named.Name, source, null, named.Driver.Local, null) { SharesDecisions = decides }
             : named.Driver.Make(named.Name, named.Connection!, decides, named.MakeSource);
         made.IsReadOnly = named.IsReadOnly;
-        if (!made.IsReadOnly && made.Dialect.Local!.ReadOnlySettingOf(made) is { } setting)
+        if (!made.IsReadOnly && made.Local!.ReadOnlySettingOf(made) is { } setting)
         {
             throw CcrSetup.Wrong([$"'{made.Name}' has {setting}: remove that, or add it with readOnly: true."]);
         }
 
         made.ReplicaWarning = made.IsReadOnly
             ? null
-            : new(made.Dialect.Local!, finding => OnePhaseReplicated(_setup.Logger, named.Name, finding));
+            : new(made.Local!, finding => OnePhaseReplicated(_setup.Logger, named.Name, finding));
         made.Outcomes!.IsNeeded = decides && _setup.Recovery.Databases.Count > _setup.Recovery.NeverPrepared.Count;
         made.Outcomes.OnObjection = why => OnePhaseCannotDecide(_setup.Logger, named.Name, why);
         _setup.Recovery.OnePhase.Add(made.Outcomes);

@@ -9,8 +9,6 @@ using Ccr.Services.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
-using MySqlConnector;
-using Npgsql;
 
 namespace Ccr.Services.Manager;
 
@@ -46,11 +44,7 @@ internal static class ManagerPart
 
         services.AddSingleton<LivenessCheck>(provider => cancellation =>
             NodeEndpoints.IsAliveAsync(provider.GetRequiredService<CcrManagerService>(), cancellation));
-        services.AddCcrDatabases(databases =>
-        {
-            databases.Drivers["postgresql"] = NpgsqlFactory.Instance;
-            databases.Drivers["mysql"] = MySqlConnectorFactory.Instance;
-        }).AddCcrManager(options =>
+        services.AddCcrDatabases(databases => databases.LoadDrivers()).AddCcrManager(options =>
         {
             options.ExitOnFailure = true;
             configure(options);

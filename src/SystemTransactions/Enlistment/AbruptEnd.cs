@@ -85,7 +85,7 @@ internal static class AbruptEnd
             if (scope.Action.Find(database.Name) is XaBranch branch)
             {
                 branch.EndedBecause = why;
-                if (BranchNote.TryParse(branch.Note, out BranchNote note) && note.Backend != 0
+                if (branch.Local is null && BranchNote.TryParse(branch.Note, out BranchNote note) && note.Backend != 0
                     && branch.Connection.Inner.State == System.Data.ConnectionState.Open
                     && await HasEndedAsync(database, note.Backend, owner.Log).ConfigureAwait(false))
                 {

@@ -9,7 +9,7 @@ internal static class SourceCheck
     /// <summary>Npgsql and MySqlConnector enlist by themselves unless told not to: then two would decide.</summary>
     public static void DoesNotEnlist(XaDatabase database)
     {
-        if (database.Dialect.EnlistSettingOf(DriverOf(database.Source)) is not { } setting)
+        if (database.TwoPhase?.EnlistSettingOf(DriverOf(database.Source)) is not { } setting)
         {
             return;
         }

@@ -134,9 +134,10 @@ public sealed class DecidingTests(DecidingTests.Partner partner)
     {
         SqlServerDialect dialect = new();
         OnePhaseSql sql = new(dialect);
+        string tables = ((ISessionDialect)dialect).ApplicationTableQuery!;
 
         Assert.All(
-            [sql.ReadOld(1, 1), sql.Delete([Guid.Empty, Guid.AllBitsSet]), dialect.ApplicationTableQuery],
+            [sql.ReadOld(1, 1), sql.Delete([Guid.Empty, Guid.AllBitsSet]), tables],
             text => Assert.Single(Batch.Parse(text)));
         Assert.Throws<NotSupportedException>(() => Batch.Parse("ROLLBACK TO SAVEPOINT one"));
     }

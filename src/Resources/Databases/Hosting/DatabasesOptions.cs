@@ -55,6 +55,9 @@ public sealed class DatabasesOptions
             ?? throw new IOException($"{Section}:Databases:{one.Key}: {Kinds.NoSuchKind(one.Value.Kind)}"),
         one.Value.Connection, one.Value.Driver, one.Value.Path))];
 
+    /// <inheritdoc cref="DatabaseKinds.LoadDrivers"/>
+    internal void LoadDrivers() => Kinds.LoadDrivers(Drivers);
+
     internal bool IsTenant(string name) => Tenants?.Has(name) == true;
 
     /// <summary>Serves databases of another kind, beside those of PostgreSQL, MySQL and MariaDB.</summary>

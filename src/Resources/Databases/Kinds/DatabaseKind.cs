@@ -19,12 +19,6 @@ public sealed record DatabaseKind(string Name, XaDialect Dialect)
     /// </summary>
     public DbProviderFactory? Driver { get; init; }
 
-    /// <summary>The driver that AddCcr loads for it. Null for a program's own kind.</summary>
-    internal UsualDriver? Usual { get; init; }
-
-    /// <summary>False if a manager has nothing to scan there, and so does not serve it (ADR 0035).</summary>
-    internal bool CanPrepare => Dialect.Local is null;
-
     /// <summary>Takes a connection, the log, and the mark of this start. Null: it has no named locks.</summary>
     internal Func<DbConnection, LogIdentity, string, ILogLocks>? LogLocks { get; init; }
 

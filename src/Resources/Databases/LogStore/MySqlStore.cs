@@ -50,6 +50,11 @@ internal sealed class MySqlStore : StoreSql
 
     public override string UnlessPresent => "ON DUPLICATE KEY UPDATE node = node";
 
+    public override string ShortLockWaits => "SET SESSION lock_wait_timeout = 2";
+
+    public override string BeginSnapshot =>
+        "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION READ ONLY";
+
     public override string HasSession =>
         "COALESCE(IS_USED_LOCK(CONCAT('ccr1/', owner, '/beat')), IS_USED_LOCK(CONCAT('ccr1/', owner, '/log')), 0) > 0";
 

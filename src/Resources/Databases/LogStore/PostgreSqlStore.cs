@@ -76,6 +76,10 @@ internal sealed class PostgreSqlStore : StoreSql
     /// <summary>It fails while a restore has not added the primary key yet.</summary>
     public override string UnlessPresent => "ON CONFLICT (node) DO NOTHING";
 
+    public override string ShortLockWaits => "SET lock_timeout = '2s'";
+
+    public override string BeginSnapshot => "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
+
     public override string HasSession =>
         $"('ccr-manager {SessionName} ' || owner IN (SELECT application_name FROM pg_catalog.pg_stat_activity "
         + "WHERE application_name IS NOT NULL))::int";

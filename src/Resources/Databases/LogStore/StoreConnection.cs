@@ -144,9 +144,9 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
                 .ConfigureAwait(false);
 
             // A statement locks its tables before it runs, and a backend that waits does not see its client leave.
-            if (_session.IsDirect && databases.StoreDialect.ShortLockWaits is { } setting)
+            if (_session.IsDirect)
             {
-                await Sql.ExecuteAsync(connection, setting, late.Token).ConfigureAwait(false);
+                await Sql.ExecuteAsync(connection, databases.StoreSql.ShortLockWaits, late.Token).ConfigureAwait(false);
             }
 
             return connection;

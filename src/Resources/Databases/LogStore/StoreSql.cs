@@ -24,6 +24,12 @@ internal abstract class StoreSql
     /// <summary>Follows an INSERT into <see cref="Slots"/>, so that an existing row is no error.</summary>
     public abstract string UnlessPresent { get; }
 
+    /// <summary>Limits each wait of the session for a table's lock to two seconds.</summary>
+    public abstract string ShortLockWaits { get; }
+
+    /// <summary>Begins a read-only snapshot. It leaves no setting behind in a pooler's session.</summary>
+    public abstract string BeginSnapshot { get; }
+
     /// <summary>An expression for a row of <see cref="Slots"/>: 1 when its owner has a store session, else 0.</summary>
     public abstract string HasSession { get; }
 

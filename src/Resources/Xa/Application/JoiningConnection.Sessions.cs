@@ -125,7 +125,7 @@ internal partial class JoiningConnection
     private void Attach(DbConnection alone)
     {
         _alone = alone;
-        _lasting = !_isUnmanaged && _database.Dialect.SessionSettings is { } sql ? new(_database, sql) : null;
+        _lasting = !_isUnmanaged && _database.Engine.SessionSettings is { } sql ? new(_database, sql) : null;
         _session = new OwnSession(alone, keepsSettings: _lasting is not null);
         alone.StateChange += (_, _) => ReportState(alone.State == ConnectionState.Open);
     }

@@ -34,7 +34,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         _shownString = shownString;
         _statements = new XaStatements(database.Name, branch: null, database.Time)
         {
-            AllowsOpenReaders = database.Dialect.Local?.AllowsOpenReaders(alone) == true,
+            AllowsOpenReaders = database.Local?.AllowsOpenReaders(alone) == true,
         };
         Attach(alone);
     }

@@ -54,7 +54,7 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
             .Replace("; Enlist=False", "", StringComparison.OrdinalIgnoreCase).TrimStart(';');
 
     private string TargetOf(string? text) =>
-        database.Dialect.Local is null ? ConnectionTarget.Of(Driver, text) : ConnectionTarget.OfAny(Driver, text);
+        database.Local is null ? ConnectionTarget.Of(Driver, text) : ConnectionTarget.OfAny(Driver, text);
 
     private DbProviderFactory FindDriver()
     {

@@ -61,7 +61,7 @@ public sealed partial class XaBranch
         ? new XaSessionEndedException(why.Text, new CcrRefusedException(why))
         {
             MayRetry = true,
-            State = Dialect.DeadlockState,
+            State = Engine.DeadlockState,
         }
         : null;
 }

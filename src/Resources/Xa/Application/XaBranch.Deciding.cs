@@ -20,7 +20,7 @@ public sealed partial class XaBranch : IRegisteredBranch
     /// <inheritdoc/>
     public bool DecidesFor(IApplicationBranch other) => other is XaBranch { _promised.DecidedBy: not 0 } its
         && its._promised.DecidedBy == (LocalDecider?.Number ?? _database.Decider.KnownId)
-        && !Dialect.MayLoseOnePhase(_inner);
+        && _database.TwoPhase?.MayLoseOnePhase(_inner) != true;
 
     /// <inheritdoc/>
     public async ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation)
@@ -128,7 +128,7 @@ public sealed partial class XaBranch : IRegisteredBranch
     {
         try
         {
-            return database.Dialect.NativeName(name);
+            return database.TwoPhase?.NativeName(name) ?? "";
         }
         catch (XaNameException) when (name.DecidedBy != 0)
         {

@@ -28,7 +28,7 @@ public sealed partial class XaBranch
             "The transaction has ended early, perhaps by a COMMIT of the application. Such a commit cannot be undone, "
             + "so check the data before you retry. Let Ccr commit and roll back.")
         : new(!IsConnected ? RefusalCode.AssociationLost
-            : _lastError is null ? RefusalCode.WrongState : Dialect.Translate(_lastError).Code,
+            : _lastError is null ? RefusalCode.WrongState : Engine.Translate(_lastError).Code,
             "The database has rolled the transaction back, so it cannot be continued. "
             + (_lastError?.Message ?? "Let Ccr commit and roll back."));
 
@@ -67,7 +67,7 @@ public sealed partial class XaBranch
     /// <summary>The decision of a one-phase database would then be stored without the work, or after it.</summary>
     internal void ThrowIfItEnds(object? statement)
     {
-        if (_database.IsOnePhase && Dialect.EndsTransaction(TextOf(statement)))
+        if (_database.IsOnePhase && Engine.EndsTransaction(TextOf(statement)))
         {
             _localState = LocalState.RolledBack;
         }
@@ -175,7 +175,7 @@ public sealed partial class XaBranch
     }
 
     private Refusal Translate(Exception error) =>
-        Of(IsConnected ? Dialect.Translate(error) : new Refusal(RefusalCode.AssociationLost, error.Message));
+        Of(IsConnected ? Engine.Translate(error) : new Refusal(RefusalCode.AssociationLost, error.Message));
 
     private async ValueTask<DoneEnd> RollbackLocalAsync()
     {

@@ -83,7 +83,7 @@ public sealed partial class XaBranch
     /// <summary>The level of a part of the branch, which cannot have another one than the whole.</summary>
     internal IsolationLevel LevelOfPart(IsolationLevel asked) =>
         asked is IsolationLevel.Unspecified or IsolationLevel.ReadUncommitted or IsolationLevel.ReadCommitted
-        || asked == _level || _level == IsolationLevel.Serializable || Dialect.Local is { HasOneWriter: true }
+        || asked == _level || _level == IsolationLevel.Serializable || _database.Local is { HasOneWriter: true }
         || (asked, _level) is (IsolationLevel.Snapshot, IsolationLevel.RepeatableRead)
             or (IsolationLevel.RepeatableRead, IsolationLevel.Snapshot)
             ? _level

@@ -72,14 +72,17 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
     /// Where nothing was written, there may still be a notification, which is sent by COMMIT: not before the action is
     /// sure to be committed. A serializable transaction may be refused by its COMMIT, and so goes before.
     /// </summary>
-    public bool CommitsLast => Dialect.NotifiesAtCommit && _level != IsolationLevel.Serializable;
+    public bool CommitsLast =>
+        _database.TwoPhase is { NotifiesAtCommit: true } && _level != IsolationLevel.Serializable;
 
     /// <summary>Why the branch was undone while the application worked in it; null: it was not.</summary>
     internal string? EndedBecause { get; set; }
 
     internal bool IsActive => _stage == Stage.Active && !_isEnding;
 
-    internal char Quote => Dialect.Quote;
+    internal char Quote => Engine.Quote;
+
+    private ISessionDialect Engine => _database.Engine;
 
     private XaDialect Dialect => _database.Dialect;
 
@@ -154,7 +157,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
     {
         try
         {
-            return await Dialect.HasChangedAsync(_inner, cancellation).ConfigureAwait(false);
+            return Local is not null || await Dialect.HasChangedAsync(_inner, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
         {

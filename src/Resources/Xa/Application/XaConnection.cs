@@ -29,7 +29,7 @@ public class XaConnection : DbConnection, IStatementOwner
         Inner = inner;
         Statements = new XaStatements(branch.Database, branch, time)
         {
-            AllowsOpenReaders = branch.Where.Dialect.Local?.AllowsOpenReaders(inner) == true,
+            AllowsOpenReaders = branch.Where.Local?.AllowsOpenReaders(inner) == true,
         };
         if (branch.Where.UseDriverCommands)
         {
@@ -181,7 +181,7 @@ public class XaConnection : DbConnection, IStatementOwner
     internal XaConnection ForDatabase(string name) => new(this, name);
 
     internal IsolationLevel LevelOfPart(IsolationLevel asked) =>
-        _branch.Where.Dialect.Local?.SettingAgainstSavepoints(Inner) is { } setting
+        _branch.Where.Local?.SettingAgainstSavepoints(Inner) is { } setting
             ? throw new InvalidOperationException(
                 $"BeginTransaction on {_name} needs a savepoint, which {setting} rules out. Remove that setting, or "
                 + "the call: the work is already in a transaction.")
@@ -210,7 +210,7 @@ public class XaConnection : DbConnection, IStatementOwner
 
     /// <inheritdoc cref="DecisionDialect.Savepoint"/>
     internal string? Savepoint(string verb, string name) =>
-        _branch.Where.Dialect.Local is { } local ? local.Savepoint(verb, name) : $"{verb} {name}";
+        _branch.Where.Local is { } local ? local.Savepoint(verb, name) : $"{verb} {name}";
 
     internal string NewPart() => _first?.NewPart()
         ?? string.Create(CultureInfo.InvariantCulture, $"ccr_part_{Interlocked.Increment(ref _parts)}");

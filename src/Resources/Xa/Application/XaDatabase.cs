@@ -24,10 +24,17 @@ public sealed class XaDatabase
     /// <param name="time">The clock for timeouts, or null for the system clock.</param>
     /// <exception cref="ArgumentException">The name is too long, or the source multiplexes its connections.</exception>
     public XaDatabase(string name, DbDataSource source, XaDialect dialect, TimeProvider? time = null)
+        : this(name, source, dialect, local: null, time)
+    {
+    }
+
+    /// <summary>Exactly one of the two dialects is set.</summary>
+    internal XaDatabase(
+        string name, DbDataSource source, XaDialect? dialect, DecisionDialect? local, TimeProvider? time)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         ArgumentNullException.ThrowIfNull(source);
-        ArgumentNullException.ThrowIfNull(dialect);
+        Engine = (ISessionDialect?)dialect ?? local ?? throw new ArgumentNullException(nameof(dialect));
         CheckpointNotice.Give();
         if (System.Text.Encoding.UTF8.GetByteCount(name) > Limits.ServerNameOctetsMax)
         {
@@ -45,14 +52,14 @@ public sealed class XaDatabase
 
         Name = name;
         Source = source;
-        Dialect = dialect;
+        (TwoPhase, Local) = (dialect, local);
         Time = time ?? TimeProvider.System;
         Decider = new Decider(this);
         Choice = new DeciderChoice(this);
-        bool hasOneWriter = dialect.Local is { HasOneWriter: true };
+        bool hasOneWriter = local is { HasOneWriter: true };
         Pool = new PoolQueue(new DriverPool(this, settings, hasOneWriter));
         ReadPool = hasOneWriter ? new PoolQueue(new DriverPool(this, settings)) : Pool;
-        Outcomes = dialect.Local is { } local ? new OutcomeTable(this, local) : null;
+        Outcomes = local is null ? null : new OutcomeTable(this, local);
         IsOnePhase = Outcomes is not null;
     }
 
@@ -91,7 +98,9 @@ public sealed class XaDatabase
     public DbDataSource Source { get; }
 
     /// <summary>The kind of database.</summary>
-    public XaDialect Dialect { get; }
+    /// <exception cref="NotSupportedException">It is from AddSqlite, AddSqlServer or AddDatabase.</exception>
+    public XaDialect Dialect => TwoPhase
+        ?? throw new NotSupportedException($"{Name} is a {Engine.Product} database, which has no XA dialect.");
 
     /// <summary>
     /// The database that stores the commit decision when a transaction changes both (last-resource commit). That saves
@@ -102,7 +111,7 @@ public sealed class XaDatabase
     public XaDatabase? DecidedBy
     {
         get;
-        init => field = value is null or { Dialect.CanDecide: true } && value != this
+        init => field = value is null or { TwoPhase.CanDecide: true } && value != this
             ? value
             : throw new ArgumentException(
                 $"{value!.Name} cannot decide for {Name}: name another PostgreSQL database.", nameof(value));
@@ -124,6 +133,14 @@ public sealed class XaDatabase
     public bool UseDriverCommands { get => field && Outcomes is null; init; } =
         AppContext.TryGetSwitch("Ccr.Resources.Xa.UseDriverCommands", out bool isOn) && isOn;
 
+    internal ISessionDialect Engine { get; }
+
+    /// <summary>Null if its engine cannot prepare.</summary>
+    internal XaDialect? TwoPhase { get; }
+
+    /// <summary>Set if it takes part with a plain local transaction instead (ADR 0035).</summary>
+    internal DecisionDialect? Local { get; }
+
     /// <summary>A connection has waited for a transaction that its own caller had begun on another one.</summary>
     internal bool NestsConnections { get; set; }
 
@@ -137,7 +154,7 @@ public sealed class XaDatabase
     internal bool IsOnePhase { get; set; }
 
     /// <summary>Databases with the same key share one session in a transaction. Null if it shares none.</summary>
-    internal string? SessionKey => Outcomes?.Dialect.SessionKeyOf(this);
+    internal string? SessionKey => Local?.SessionKeyOf(this);
 
     internal ReplicaWarning? ReplicaWarning { get; set; }
 
@@ -210,7 +227,7 @@ public sealed class XaDatabase
     {
         if (!_knowsPooler)
         {
-            Sessions.Pins = await Dialect.NeedsPinningAsync(connection, cancel).ConfigureAwait(false);
+            Sessions.Pins = await Engine.NeedsPinningAsync(connection, cancel).ConfigureAwait(false);
             _knowsPooler = true;
         }
     }
@@ -233,7 +250,7 @@ public sealed class XaDatabase
     internal async ValueTask<IsolationLevel> LevelAsync(
         DbConnection connection, XaOpenOptions options, CancellationToken cancel)
     {
-        if (options is not { Isolation: IsolationLevel.Unspecified, Mode: BranchMode.ReadWrite })
+        if (TwoPhase is null || options is not { Isolation: IsolationLevel.Unspecified, Mode: BranchMode.ReadWrite })
         {
             return options.Isolation;
         }

@@ -32,7 +32,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     public SavepointStack Savepoints { get; } = new(database);
 
     public SharedSettings? Settings { get; } =
-        branch?.Where.Dialect.SessionSettings is { } sql ? new(branch, sql) : null;
+        branch?.Where.Engine.SessionSettings is { } sql ? new(branch, sql) : null;
 
     /// <inheritdoc cref="DecisionDialect.AllowsOpenReaders"/>
     public bool AllowsOpenReaders { get; init; }
@@ -260,7 +260,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         {
             string? text = statement is DbBatch { BatchCommands: [var first, ..] } ? first.CommandText
                 : (statement as DbCommand)?.CommandText;
-            _isTagged = pooled.Dialect.TagTransaction(branch.Connection.Inner, tag, text ?? "");
+            _isTagged = pooled.Engine.TagTransaction(branch.Connection.Inner, tag, text ?? "");
         }
     }
 

@@ -57,13 +57,13 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
         try
         {
             using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-            _views ??= await database.Dialect.OpenLockViewsAsync(database.Pool.Driver).ConfigureAwait(false);
+            _views ??= await database.Engine.OpenLockViewsAsync(database.Pool.Driver).ConfigureAwait(false);
             await (_views is null ? Task.CompletedTask : operation(_views)).ConfigureAwait(false);
         }
         catch (Exception e)
         {
             bool isDenied = e is DbException { SqlState: ['4', '2', ..] } violation // the class of access rules
-                && !database.Dialect.IsTooManyConnections(violation);
+                && !database.Engine.IsTooManyConnections(violation);
             _retryAtMs = Environment.TickCount64 + (isDenied ? DeniedRetryMs : RetryMs);
             if (isDenied && !database.HasLoggedLockViews)
             {

@@ -15,8 +15,8 @@ internal static class TakenNames
     /// <summary>Null unless the error says that a copy has a branch of this name.</summary>
     public static async Task<Refusal?> OfBranchAsync(
         AtomicAction? action, XaDatabase database, DbConnection connection, string branch, Exception? error) =>
-        action is not null && error is DbException answer
-        && await database.Dialect.IsNameTakenAsync(connection, branch, answer).ConfigureAwait(false)
+        action is not null && error is DbException answer && database.TwoPhase is { } dialect
+        && await dialect.IsNameTakenAsync(connection, branch, answer).ConfigureAwait(false)
             ? await ReportAsync(action, database, $"another copy of the log has the branch {branch}")
                 .ConfigureAwait(false)
             : null;

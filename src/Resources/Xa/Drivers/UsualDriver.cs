@@ -6,22 +6,25 @@ namespace Ccr.Resources.Xa;
 /// <summary>The driver that a connection string is meant for when the program names none.</summary>
 /// <param name="Kind">What a registration calls the database's kind.</param>
 /// <param name="Package">The driver's package, assembly and namespace.</param>
-/// <param name="Dialect">The database's words.</param>
-internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialect)
+/// <param name="TwoPhase">The dialect of an engine that prepares.</param>
+/// <param name="Local">The dialect of any other engine.</param>
+internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPhase, DecisionDialect? Local = null)
 {
     public static UsualDriver Npgsql { get; } = new("postgresql", "Npgsql", PostgreSqlDialect.Instance);
 
     public static UsualDriver MySqlConnector { get; } = new("mysql", "MySqlConnector", MySqlDialect.Instance);
 
     public static UsualDriver Sqlite { get; } =
-        new("sqlite", "Microsoft.Data.Sqlite", new OnePhaseDialect(new SqliteDialect())) { Factory = "SqliteFactory" };
+        new("sqlite", "Microsoft.Data.Sqlite", null, new SqliteDialect()) { Factory = "SqliteFactory" };
 
     public static UsualDriver SqlClient { get; } =
-        new("sqlserver", "Microsoft.Data.SqlClient", new OnePhaseDialect(new SqlServerDialect()))
+        new("sqlserver", "Microsoft.Data.SqlClient", null, new SqlServerDialect())
         {
             Factory = "SqlClientFactory",
             IsPreview = true,
         };
+
+    public string Product => TwoPhase?.Product ?? Local!.Product;
 
     /// <summary>The configuration alone cannot add it, because the code must accept the preview.</summary>
     public bool IsPreview { get; init; }
@@ -30,7 +33,7 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
     public string Factory { get; init; } = $"{Package}Factory";
 
     /// <summary>A name of the kind that only those managers know which ask its table of decisions.</summary>
-    public string DecidingKind => Dialect.CanDecide ? Kind : $"{Kind}-deciding";
+    public string DecidingKind => TwoPhase is { CanDecide: true } ? Kind : $"{Kind}-deciding";
 
     /// <summary>"TYPE, ASSEMBLY".</summary>
     public string Provider => $"{Package}.{Factory}, {Package}";
@@ -51,7 +54,7 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
         {
             DbProviderFactory factory = Load();
             DbConnectionStringBuilder settings = factory.CreateConnectionStringBuilder()!;
-            if (Dialect.Local is { } local)
+            if (Local is { } local)
             {
                 settings.ConnectionString = connectionString;
                 local.Configure(settings);
@@ -59,7 +62,7 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
             else
             {
                 settings.ConnectionString = connectionString = ConnectionUrl.ToConnectionString(connectionString, Kind);
-                settings[Dialect.EnlistSettingOf(Package)!] = false;
+                settings[TwoPhase!.EnlistSettingOf(Package)!] = false;
             }
 
             makeSource ??= factory.CreateDataSource;
@@ -71,14 +74,14 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
         {
             // The driver's message is left out where it may repeat a URL with a password.
             string why = !e.Message.Contains("://", StringComparison.Ordinal) ? e.Message
-                : Dialect.Local is not null ? "Write Data Source=..., and not a URL."
+                : Local is not null ? "Write Data Source=..., and not a URL."
                 : ConnectionUrl.IsUrl(connectionString) ? e.Message
                 : "Write only a URL, or Host=...;Database=...;Username=...;Password=....";
             throw new ArgumentException($"{Package} cannot parse the connection string of '{name}'. {why}");
         }
 
-        XaDatabase made = new(name, source, Dialect) { SharesDecisions = databasesDecide };
-        made.Registration = Dialect.Local is null ? new Registration(made, this, connectionString) : null;
+        XaDatabase made = new(name, source, TwoPhase, Local, time: null) { SharesDecisions = databasesDecide };
+        made.Registration = Local is null ? new Registration(made, this, connectionString) : null;
         made.Pool.Driver.CreateUnpooled = () => makeSource(unpooled);
         EfCoreCommands.Guard(made);
         return made;
@@ -93,7 +96,7 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect Dialec
         catch (DriverException e)
         {
             throw new DriverException(
-                $"This program has no driver for {Dialect.Product}: run 'dotnet add package {Package}'.", e);
+                $"This program has no driver for {Product}: run 'dotnet add package {Package}'.", e);
         }
     }
 }

@@ -6,11 +6,9 @@ namespace Ccr.Resources.Xa;
 // Independence from the session's settings, and semi-synchronous replication.
 public sealed partial class MySqlDialect
 {
-    internal override SettingsSql SessionSettings => MySqlSettings.Instance;
+    SettingsSql ISessionDialect.SessionSettings => MySqlSettings.Instance;
 
-    internal override string ShortLockWaits => "SET SESSION lock_wait_timeout = 2";
-
-    internal override string ApplicationTableQuery => """
+    string ISessionDialect.ApplicationTableQuery => """
         SELECT 1 FROM information_schema.tables
         WHERE table_schema = DATABASE() AND table_type <> 'VIEW'
             AND table_name NOT IN ('ccr_slots', 'ccr_log', 'ccr_decisions')

@@ -6,10 +6,10 @@ namespace Ccr.Resources.Xa;
 public sealed partial class MySqlDialect
 {
     /// <summary>The limits of the server, of every user, and of this account.</summary>
-    internal override bool IsTooManyConnections(DbException error) =>
+    bool ISessionDialect.IsTooManyConnections(DbException error) =>
         DriverTraits.NumberOf(error) is 1040 or 1203 or 1226;
 
-    internal override async Task<ILockViews?> OpenLockViewsAsync(DriverPool pool)
+    async Task<ILockViews?> ISessionDialect.OpenLockViewsAsync(DriverPool pool)
     {
         DbConnection connection = await pool.OpenUnpooledAsync(default).ConfigureAwait(false);
         return new MySqlLockViews(connection, pool, IsMariaDb(connection));

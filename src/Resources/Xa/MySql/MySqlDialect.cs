@@ -13,7 +13,7 @@ namespace Ccr.Resources.Xa;
 /// does not say; only a branch that was begun as read-only drops out.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class MySqlDialect : XaDialect
+public sealed partial class MySqlDialect : XaDialect, ISessionDialect
 {
     private const string UnknownXid = "XAE04";
     private const string DuplicateXid = "XAE08";
@@ -34,7 +34,7 @@ public sealed partial class MySqlDialect : XaDialect
     /// <inheritdoc/>
     public override string Product => "MySQL or MariaDB";
 
-    internal override char Quote => '`';
+    char ISessionDialect.Quote => '`';
 
     /// <inheritdoc/>
     public override bool EndsOwnersFirst => true;

@@ -1,5 +1,7 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
 
@@ -8,7 +10,7 @@ namespace Ccr.Resources.Xa;
 /// durable commits and primary keys. Ccr's own statements are standard SQL without parameters. One instance serves many
 /// threads.
 /// </summary>
-public abstract class DecisionDialect
+public abstract class DecisionDialect : ISessionDialect
 {
     /// <summary>The engine's name, for messages.</summary>
     public abstract string Product { get; }
@@ -26,9 +28,6 @@ public abstract class DecisionDialect
 
     /// <summary>True if the engine allows one writing transaction at a time. They then wait in a queue.</summary>
     internal virtual bool HasOneWriter => false;
-
-    /// <inheritdoc cref="XaDialect.ApplicationTableQuery"/>
-    internal virtual string? ApplicationTableQuery => null;
 
     /// <summary>Returns the statement that creates a table. Override it for other types or table options.</summary>
     /// <param name="table">The table's name.</param>
@@ -67,6 +66,17 @@ public abstract class DecisionDialect
         ArgumentNullException.ThrowIfNull(connection);
         return connection.BeginTransactionAsync(isolation, cancellation);
     }
+
+    Refusal ISessionDialect.Translate(Exception exception) => new(
+        TransientErrors.IsConflict(exception) ? RefusalCode.Deadlock
+        : TransientErrors.IsTransient(exception) ? RefusalCode.RetryLater
+        : RefusalCode.Resource,
+        exception.Message);
+
+    /// <summary>A pooled connection may be broken, so this needs a round trip.</summary>
+    async Task ISessionDialect.RequirePrimaryAsync(DbConnection connection, CancellationToken cancel) =>
+        await (await BeginAsync(connection, IsolationLevel.ReadCommitted, BranchMode.ReadOnly, cancel)
+            .ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
 
     /// <inheritdoc cref="XaDatabase.SessionKey"/>
     internal virtual string? SessionKeyOf(XaDatabase database) => null;

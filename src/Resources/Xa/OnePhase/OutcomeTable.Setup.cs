@@ -113,7 +113,7 @@ internal sealed partial class OutcomeTable
         async Task<DeciderState> ObjectAsync(DbException error, string advice)
         {
             // This throws if the cause is a broken connection, which says nothing about the next one.
-            await database.Dialect.RequirePrimaryAsync(connection, cancel).ConfigureAwait(false);
+            await database.Engine.RequirePrimaryAsync(connection, cancel).ConfigureAwait(false);
             return new(0, error.Message + advice, error.IsTransient);
         }
 

@@ -29,7 +29,7 @@ internal sealed class DriverPool
         _database = database;
 
         // An unknown driver may enlist by default without showing it in its settings, as Firebird's does.
-        _enlists = database.Dialect.Local is { } local && local.GetType().Assembly != typeof(DriverPool).Assembly;
+        _enlists = database.Local is { } local && local.GetType().Assembly != typeof(DriverPool).Assembly;
         IsWriteLock = isWriteLock;
         Size = isWriteLock ? 1
             : settings.IsOn("Pooling")
@@ -127,7 +127,7 @@ internal sealed class DriverPool
         }
     }
 
-    public bool IsServerFull(DbException error) => _database.Dialect.IsTooManyConnections(error);
+    public bool IsServerFull(DbException error) => _database.Engine.IsTooManyConnections(error);
 
     /// <summary>Closes the idle connections now, and the others when they are returned.</summary>
     public void Clear()

@@ -4,7 +4,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.Resources.Xa;
 
 /// <summary>Decisions in <see cref="DecisionTable"/>.</summary>
-internal sealed class PostgreSqlDecisions(XaDialect dialect) : IDecisionStore
+internal sealed class PostgreSqlDecisions(
+    Func<DbConnection, Guid, DriverUse, CancellationToken, Task<OnePhaseResult>> decide) : IDecisionStore
 {
     private const string NoTable = "42P01", NoSchema = "3F000", NoRight = "42501", ReadOnly = "25006";
 
@@ -16,7 +17,7 @@ internal sealed class PostgreSqlDecisions(XaDialect dialect) : IDecisionStore
 
     public Task<OnePhaseResult> DecideAsync(
         DbConnection connection, string branch, Guid action, DriverUse use, CancellationToken cancel) =>
-        dialect.DecideOrDeclineAsync(connection, action, use, cancel);
+        decide(connection, action, use, cancel);
 
     public Task RecordIdentityAsync(DbConnection connection, string name, LogIdentity? slot, ulong number) =>
         FormerIdentities.RecordAsync(connection, name, slot, number);

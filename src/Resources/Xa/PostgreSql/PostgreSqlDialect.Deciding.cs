@@ -15,7 +15,11 @@ public sealed partial class PostgreSqlDialect
         DbConnection connection, Guid action, DriverUse use = default, CancellationToken cancel = default) =>
         DecideAsync(connection, action, use, mayDecline: false, cancel);
 
-    internal override Task<OnePhaseResult> DecideOrDeclineAsync(
+    internal override IDecisionStore DecisionsOf(Func<DbConnection> make) =>
+        new PostgreSqlDecisions(DecideOrDeclineAsync);
+
+    /// <summary>See <see cref="OnePhaseResult.IsDeclined"/>.</summary>
+    private Task<OnePhaseResult> DecideOrDeclineAsync(
         DbConnection connection, Guid action, DriverUse use, CancellationToken cancel) =>
         DecideAsync(connection, action, use, mayDecline: true, cancel);
 

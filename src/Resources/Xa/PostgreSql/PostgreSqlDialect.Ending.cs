@@ -5,7 +5,7 @@ namespace Ccr.Resources.Xa;
 /// <content>Only a top-level statement can end a transaction block. Errors and procedures cannot.</content>
 public sealed partial class PostgreSqlDialect
 {
-    internal override bool EndsTransaction(string sql) =>
+    bool ISessionDialect.EndsTransaction(string sql) =>
         EndingWord().IsMatch(sql) && EndingStatement().IsMatch(Nested().Replace(sql, " "));
 
     [GeneratedRegex("COMMIT|ROLLBACK|ABORT|END|PREPARE", RegexOptions.IgnoreCase)]

@@ -46,7 +46,7 @@ public sealed partial class PostgreSqlDialect
     internal override Task AwaitStandbysAsync(DbConnection connection, CancellationToken cancel) =>
         PostgreSqlStandbys.AwaitIfAnyAsync(connection, cancel);
 
-    internal override async ValueTask<bool> NeedsPinningAsync(DbConnection connection, CancellationToken cancel) =>
+    async ValueTask<bool> ISessionDialect.NeedsPinningAsync(DbConnection connection, CancellationToken cancel) =>
         connection.CanCreateBatch && !await KeepsStatementsAsync(connection, cancel).ConfigureAwait(false);
 
     /// <summary>

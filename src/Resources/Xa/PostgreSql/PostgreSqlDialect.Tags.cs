@@ -28,7 +28,7 @@ public sealed partial class PostgreSqlDialect
     }
 
     /// <summary>The lock waits for a statement that fixes the snapshot anyway, unlike SET and LOCK.</summary>
-    internal override bool TagTransaction(DbConnection connection, string tag, string statement) =>
+    bool ISessionDialect.TagTransaction(DbConnection connection, string tag, string statement) =>
         !NeedsLock(connection, tag)
         || (Query().IsMatch(statement) && DriverTraits.TrySendWithNext(connection, Locking("xact_lock", tag)));
 

@@ -6,11 +6,9 @@ namespace Ccr.Resources.Xa;
 // What PostgreSQL has that other kinds do not.
 public sealed partial class PostgreSqlDialect
 {
-    internal override SettingsSql SessionSettings => PostgreSqlSettings.Instance;
+    SettingsSql ISessionDialect.SessionSettings => PostgreSqlSettings.Instance;
 
-    internal override string ShortLockWaits => "SET lock_timeout = '2s'";
-
-    internal override string ApplicationTableQuery => """
+    string ISessionDialect.ApplicationTableQuery => """
         SELECT 1 FROM pg_catalog.pg_class c
         WHERE relkind IN ('r', 'p', 'v', 'm', 'f')
             AND relnamespace::regnamespace::text NOT IN ('pg_catalog', 'information_schema')

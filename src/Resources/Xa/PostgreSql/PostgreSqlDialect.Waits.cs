@@ -5,12 +5,12 @@ namespace Ccr.Resources.Xa;
 // Waits for locks and for connections.
 public sealed partial class PostgreSqlDialect
 {
-    internal override string DeadlockState => "40P01";
+    string ISessionDialect.DeadlockState => "40P01";
 
     /// <summary>PgBouncer has one SQLSTATE for all its errors.</summary>
-    internal override bool IsTooManyConnections(DbException error) => error.SqlState == "53300"
+    bool ISessionDialect.IsTooManyConnections(DbException error) => error.SqlState == "53300"
         || (error.SqlState == "08P01" && error.Data["MessageText"] is "no more connections allowed (max_client_conn)");
 
-    internal override async Task<ILockViews?> OpenLockViewsAsync(DriverPool pool) =>
+    async Task<ILockViews?> ISessionDialect.OpenLockViewsAsync(DriverPool pool) =>
         new PostgreSqlLockViews(await pool.OpenUnpooledAsync(default).ConfigureAwait(false));
 }

@@ -12,7 +12,7 @@ namespace Ccr.Resources.Xa;
 /// transaction, and a number proves that the block still stands; only then PREPARE's success means "prepared".
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class PostgreSqlDialect : XaDialect
+public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
 {
     private const string XidQuestion = "SELECT pg_catalog.pg_current_xact_id_if_assigned()";
     private const string Life = "pg_catalog.pg_postmaster_start_time()"; // read from memory, so it is cheap

@@ -5,7 +5,7 @@ using System.Data.Common;
 namespace Ccr.Resources.Xa;
 
 /// <summary>SQL Server 2016 and later, through Microsoft.Data.SqlClient (docs/SQL-SERVER.md).</summary>
-internal sealed class SqlServerDialect : DecisionDialect
+internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
 {
     /// <summary>By name, because in Azure SQL Database DB_ID() can differ from sys.databases.database_id.</summary>
     private const string SafetyQuery = """
@@ -42,7 +42,7 @@ internal sealed class SqlServerDialect : DecisionDialect
     public override string TablePrefix => "dbo.ccr_";
 
     /// <inheritdoc/>
-    internal override string ApplicationTableQuery =>
+    string ISessionDialect.ApplicationTableQuery =>
         "SELECT TOP 1 1 FROM sys.tables WHERE is_ms_shipped = 0 AND name NOT IN ('ccr_deciders', 'ccr_outcomes')";
 
     /// <inheritdoc/>

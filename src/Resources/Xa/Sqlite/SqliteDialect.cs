@@ -5,7 +5,7 @@ using Ccr.Os;
 namespace Ccr.Resources.Xa;
 
 /// <summary>SQLite through Microsoft.Data.Sqlite.</summary>
-internal sealed class SqliteDialect : DecisionDialect
+internal sealed class SqliteDialect : DecisionDialect, ISessionDialect
 {
     public override string Product => "SQLite";
 
@@ -13,7 +13,7 @@ internal sealed class SqliteDialect : DecisionDialect
 
     internal override bool HasOneWriter => true;
 
-    internal override string ApplicationTableQuery =>
+    string ISessionDialect.ApplicationTableQuery =>
         "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT IN ('ccr_deciders', 'ccr_outcomes')";
 
     public override string CreateTable(string table, string columns) =>

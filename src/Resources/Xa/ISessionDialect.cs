@@ -1,0 +1,50 @@
+using System.Data.Common;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// What every kind of database can do: run the application's statements in a session. <see cref="XaDialect"/> adds
+/// prepared branches, and <see cref="DecisionDialect"/> a local transaction that decides (ADR 0035). A subclass of
+/// these must list this interface again to replace a default.
+/// </summary>
+internal interface ISessionDialect
+{
+    /// <summary>The engine's name, for messages.</summary>
+    string Product { get; }
+
+    /// <summary>What names are quoted with, where they need it.</summary>
+    char Quote => '"';
+
+    /// <summary>Null if connections that share a session share its settings too.</summary>
+    SettingsSql? SessionSettings => null;
+
+    /// <summary>Returns a row if the database has a table or view that is not Ccr's. Null if unknown.</summary>
+    string? ApplicationTableQuery => null;
+
+    /// <summary>The SQLSTATE that the server gives to the victim of a deadlock.</summary>
+    string DeadlockState => "40001";
+
+    /// <summary>True if the SQL would end the session's transaction. False if that cannot be told.</summary>
+    bool EndsTransaction(string sql) => false;
+
+    /// <summary>True where a pooler may give the session away between the two phases.</summary>
+    ValueTask<bool> NeedsPinningAsync(DbConnection connection, CancellationToken cancel) => new(false);
+
+    /// <summary>
+    /// Behind a pooler only the transaction can have the tag. It is called before each statement, until it is true.
+    /// </summary>
+    bool TagTransaction(DbConnection connection, string tag, string statement) => true;
+
+    /// <summary>True if the server has rejected a connection only because it has too many.</summary>
+    bool IsTooManyConnections(DbException error) => false;
+
+    /// <summary>Connects the deadlock detector. Null if the product's lock waits cannot be read.</summary>
+    Task<ILockViews?> OpenLockViewsAsync(DriverPool pool) => Task.FromResult<ILockViews?>(null);
+
+    /// <inheritdoc cref="XaDialect.Translate"/>
+    Refusal Translate(Exception exception);
+
+    /// <inheritdoc cref="XaDialect.RequirePrimaryAsync"/>
+    Task RequirePrimaryAsync(DbConnection connection, CancellationToken cancel = default);
+}

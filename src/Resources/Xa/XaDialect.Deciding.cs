@@ -1,0 +1,26 @@
+using System.Data.Common;
+
+namespace Ccr.Resources.Xa;
+
+/// <content>
+/// Deciding is a separate capability, <see cref="IDecisionStore"/>. A program's own dialect gets it through the two
+/// public members here.
+/// </content>
+public abstract partial class XaDialect
+{
+    /// <summary>True where <see cref="DecisionTable"/> works: it can decide for others (ADR 0012).</summary>
+    public virtual bool CanDecide => false;
+
+    /// <summary>
+    /// Commits the transaction of a connection together with its row in <see cref="DecisionTable"/>, in one round trip.
+    /// </summary>
+    /// <exception cref="NotSupportedException">It cannot decide (<see cref="CanDecide"/>).</exception>
+    public virtual Task<OnePhaseResult> DecideAsync(
+        DbConnection connection, Guid action, DriverUse use = default, CancellationToken cancel = default) =>
+        throw new NotSupportedException($"{Product} cannot decide for other databases.");
+
+    /// <summary>Where a database of this kind keeps decisions; null: nowhere.</summary>
+    /// <param name="make">Makes a connection to it that is not open.</param>
+    internal virtual IDecisionStore? DecisionsOf(Func<DbConnection> make) =>
+        CanDecide ? new PostgreSqlDecisions(DecideAsync) : null;
+}
