@@ -121,9 +121,11 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
         owner?.GetType().GetProperty(name, BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(owner);
 
     /// <summary>After a deadlock the driver sees no transaction, and would repeat the command outside it.</summary>
-    private static void RejectRetries(object? statement)
+    private void RejectRetries(object? statement)
     {
-        if (DriverTraits.Property((statement as XaCommand)?.Inner, "RetryLogicProvider") is { } provider
+        // A SqlBatch runs a private command, which has the configured default.
+        using DbCommand? plain = statement is DbBatch ? Connection.CreateCommand() : null;
+        if (DriverTraits.Property(plain ?? (statement as XaCommand)?.Inner, "RetryLogicProvider") is { } provider
             && DriverTraits.Property(DriverTraits.Property(provider, "RetryLogic"), "NumberOfTries") is not 1)
         {
             throw new InvalidOperationException(

@@ -6,6 +6,7 @@ namespace Ccr.Engines.Tests.StandIn;
 internal sealed class TdsConnection(Stream stream, Session session)
 {
     private const byte SqlBatch = 1, Rpc = 3, Attention = 6, Login = 0x10, PreLogin = 0x12, Smp = 0x53, SmpData = 8;
+    private const byte BulkRows = 7, NextRpc = 0xFF;
 
     private static readonly IsolationLevel[] Levels =
     [
@@ -14,6 +15,7 @@ internal sealed class TdsConnection(Stream stream, Session session)
     ];
 
     private readonly Dictionary<ushort, int> _framesSent = [];
+    private readonly BulkLoad _bulk = new(session);
     private ushort? _channel;
     private string _home = "";
 
@@ -89,6 +91,11 @@ internal sealed class TdsConnection(Stream stream, Session session)
             session.Use(_home);
             session.Reply.LoggedIn();
         }
+        else if (kind == BulkRows)
+        {
+            using BinaryReader reader = new(new MemoryStream(body));
+            Execute(kind, reader, session.Transaction); // these packets have no descriptor
+        }
         else if (kind != Attention)
         {
             using BinaryReader reader = new(new MemoryStream(body[BitConverter.ToInt32(body)..]));
@@ -109,11 +116,24 @@ internal sealed class TdsConnection(Stream stream, Session session)
 
             if (kind == SqlBatch)
             {
-                new Batch(session, []).Run(Record(Text(reader, (int)reader.BaseStream.Length)));
+                string sql = Record(Text(reader, (int)reader.BaseStream.Length));
+                if (!_bulk.TryAnswer(sql))
+                {
+                    new Batch(session, []).Run(sql);
+                }
+            }
+            else if (kind == BulkRows)
+            {
+                Record("(rows)");
+                _bulk.Insert(reader);
             }
             else if (kind == Rpc)
             {
-                ExecuteSql(reader);
+                while (reader.BaseStream.Position < reader.BaseStream.Length)
+                {
+                    ExecuteSql(reader);
+                    session.Reply.ProcedureDone();
+                }
             }
             else
             {
@@ -140,9 +160,9 @@ internal sealed class TdsConnection(Stream stream, Session session)
     {
         reader.ReadBytes(6);
         Dictionary<string, object?> parameters = [];
-        while (reader.BaseStream.Position < reader.BaseStream.Length)
+        while (reader.BaseStream.Position < reader.BaseStream.Length && reader.ReadByte() is not NextRpc and var length)
         {
-            string name = Text(reader, 2 * reader.ReadByte());
+            string name = Text(reader, 2 * length);
             reader.ReadByte();
             parameters.TryAdd(name, ReadValue(reader));
         }

@@ -64,6 +64,8 @@ internal sealed class TdsReply
     public void Done(byte status = 0, byte command = 0, long rows = 0) =>
         Add([0xFD, status, 0, command, 0, .. BitConverter.GetBytes(rows)]);
 
+    public void ProcedureDone() => Add([0xFE, 1, 0, 0xE0, 0, .. new byte[8]]);
+
     private static byte[] Value(object? value) => value switch
     {
         null => [0],
