@@ -27,6 +27,9 @@ if (settings["FirstRow"] is not null)
 await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr =>
 {
     ccr.UseConfiguration(settings);
+#if ONE_PHASE
+    _ = settings["OnePhase"] is { } hosted ? ccr.AddOnePhasePostgreSql(hosted) : ccr;
+#endif
 #if MESSAGES
     _ = settings["Outbox"] is { } outbox ? ccr.AddOutbox(outbox, new StuckSender()) : ccr;
 #endif

@@ -109,11 +109,11 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     public StandaloneDatabase Add(CcrDatabase database) => _used.GetOrAdd(database, static (one, recovery) =>
         recovery.WatchOf(recovery.DefinitionOf(one)).Database, this);
 
-    /// <summary>The database that branch names call by this number, or null.</summary>
-    public async Task<StandaloneDatabase?> FindDeciderAsync(ulong number, CancellationToken cancel)
+    /// <summary>The database that a branch's name refers to, or null.</summary>
+    public async Task<StandaloneDatabase?> FindDeciderAsync(DecisionPlace place, CancellationToken cancel)
     {
         StandaloneDatabase[] all = All;
-        StandaloneDatabase? found = Array.Find(all, one => one.Number == number);
+        StandaloneDatabase? found = Array.Find(all, one => place.MayBe(one.Number));
         using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         await Parallel.ForEachAsync(
             found is null ? all : [], new ParallelOptions { MaxDegreeOfParallelism = DatabaseLimits.QuestionsAtOnce },
@@ -121,7 +121,7 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
             {
                 Task<ulong> asking = database.ReadNumberAsync(enough.Token);
                 await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (asking.IsCompletedSuccessfully && await asking.ConfigureAwait(false) == number)
+                if (asking.IsCompletedSuccessfully && place.MayBe(await asking.ConfigureAwait(false)))
                 {
                     found = database;
                     await enough.CancelAsync().ConfigureAwait(false); // the store's database may never answer

@@ -142,7 +142,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
             return (commits, $"Its outcome is unknown: {whyNot}");
         }
 
-        if (await recovery.FindDeciderAsync(name.DecidedBy, cancel).ConfigureAwait(false) is not { } decider)
+        if (await recovery.FindDeciderAsync(branch.DecidedAt!, cancel).ConfigureAwait(false) is not { } decider)
         {
             return (null, "Its deciding database does not answer, or is not one of this program's.");
         }

@@ -19,7 +19,7 @@ public sealed partial class XaBranch : IRegisteredBranch
 
     /// <inheritdoc/>
     public bool DecidesFor(IApplicationBranch other) => other is XaBranch { _promised.DecidedBy: not 0 } its
-        && its._promised.DecidedBy == (LocalDecider?.Number ?? _database.Decider.KnownId)
+        && its._promised.DecidedBy == _database.Decider.InNames(LocalDecider?.Number ?? _database.Decider.KnownId)
         && _database.TwoPhase?.MayLoseOnePhase(_inner) != true;
 
     /// <inheritdoc/>

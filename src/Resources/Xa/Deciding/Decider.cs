@@ -63,6 +63,10 @@ internal sealed class Decider(XaDatabase database)
         }
     }
 
+    /// <summary>Its number as the names of the branches that it decides must have it.</summary>
+    public ulong InNames(ulong number) =>
+        database is { IsOnePhase: true, Local: null } ? DecisionPlace.OnePhaseAlias(number) : number;
+
     /// <summary>Waits until it is known, so that a replica's first transaction does not need the log store.</summary>
     public Task WaitAsync(AtomicAction action, CancellationToken cancellation)
     {

@@ -14,5 +14,12 @@ public sealed record DecisionPlace(Guid Action, ulong Decider, bool IsShort)
     /// <summary>
     /// True when a database may be meant that <see cref="DecisionTable.OpenAsync"/> gives this number.
     /// </summary>
-    public bool MayBe(ulong decider) => Decider == (IsShort ? AssistedName.ShortOf(decider) : decider);
+    public bool MayBe(ulong decider) =>
+        IsShort ? Decider == AssistedName.ShortOf(decider) : Decider == decider || Decider == OnePhaseAlias(decider);
+
+    /// <summary>
+    /// Stands for a one-phase PostgreSQL database in branch names. Earlier releases find no database with this number,
+    /// and leave those branches alone (ADR 0035).
+    /// </summary>
+    internal static ulong OnePhaseAlias(ulong decider) => decider == 0 ? 0 : ~decider;
 }

@@ -174,7 +174,7 @@ internal sealed class OnePhaseChoice(AtomicAction action, XaDatabase database) :
             ulong? origin = action.AtManager.Standalone is not { } standalone ? null : await standalone
                 .ListAsync(database.Registration?.Definition, number, other.Registration!.Definition, cancellation)
                 .ConfigureAwait(false);
-            return name with { DecidedBy = number, DeciderOrigin = origin };
+            return name with { DecidedBy = database.Decider.InNames(number), DeciderOrigin = origin };
         }
         catch (IOException e)
         {

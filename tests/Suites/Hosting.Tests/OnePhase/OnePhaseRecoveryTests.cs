@@ -86,22 +86,42 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
+    public async Task One_phase_postgresql_is_asked_while_the_store_is_down()
+    {
+        Db logs = await DatabaseAsync("logs"), orders = await DatabaseAsync("orders");
+        Db stock = await DatabaseAsync("stock", isMariaDb: true), cart = await DatabaseAsync("cart");
+        string[] settings = [.. SettingsOf(logs, orders, stock, cart), "Ccr:LogDatabase=logs"];
+        logs.Gate.Shut();
+        await using Worker killed = await StartProcessAsync([.. settings, "OnePhase=cart"]);
+        await CrashAsync(killed, isDecided: true, orders, stock);
+
+        await StartReplicaAsync(settings, ccr => ccr.AddOnePhasePostgreSql("cart"));
+
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(1, isThere: true, orders, stock, cart);
+    }
+
+    [Theory]
     [Needs("git")]
-    public async Task The_last_release_leaves_the_branches_alone()
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_last_release_leaves_the_branches_alone(bool isPostgreSql)
     {
         string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        string[] settings = [$"Ccr:LogFolder={Folder}", "Ccr:RecoveryTimeoutMs=2000", .. DefaultsOf(orders, stock)];
-        await using Worker killed = await StartProcessAsync([.. settings, .. CartIn(Cart)]);
+        Db[] known = isPostgreSql ? [orders, stock, await DatabaseAsync("cart")] : [orders, stock];
+        string[] settings = [$"Ccr:LogFolder={Folder}", "Ccr:RecoveryTimeoutMs=2000", .. DefaultsOf(known)];
+        string[] current = [.. settings, .. isPostgreSql ? ["OnePhase=cart"] : CartIn(Cart)];
+        await using Worker killed = await StartProcessAsync(current);
         await CrashAsync(killed, isDecided: true, orders, stock);
 
         await using Worker old = await Worker.RunAsync([.. released, .. settings, "Replica=managed"]);
         await GoesOnAsync(old, 2, orders, stock);
         await old.KillAsync();
 
-        Assert.Contains("prepared", await old.Errors, StringComparison.Ordinal);
         Assert.True(await orders.HasPreparedAsync() && await stock.HasPreparedAsync());
-        await StartReplicaAsync([.. settings, .. CartIn(Cart)]);
+        Assert.Contains("prepared", await old.Errors, StringComparison.Ordinal);
+        await StartReplicaAsync(current);
         await RecoveredAsync(orders, stock);
         await AssertEndedAsync(1, isThere: true, orders, stock);
     }
