@@ -58,8 +58,9 @@ public sealed class OnePhaseCommitTests(Servers servers, ITestOutputHelper outpu
     [Fact]
     public async Task What_cannot_be_atomic_is_rejected_when_it_joins()
     {
-        Db orders = await DatabaseAsync("orders");
+        Db orders = await DatabaseAsync("orders"), north = await DatabaseAsync("north");
         CcrRuntime ccr = await StartWithCartAsync([orders], more => more
+            .AddPostgreSqlTenants((name, _) => Task.FromResult(name == "north" ? north.Text : null))
             .AddSqlite("audit", CreateFile("audit")).AddSqlite("prices", CreateFile("prices"), readOnly: true));
         XaDatabase source = ccr.Database("orders");
         XaDatabase named = new("named", source.Source, source.Dialect) { DecidedBy = source };
@@ -67,6 +68,7 @@ public sealed class OnePhaseCommitTests(Servers servers, ITestOutputHelper outpu
         await BothOrdersAsync(async () => await ccr.OpenAsync("audit"), "audit", "read-only");
         await BothOrdersAsync(async () => await ccr.AssistAsync(["orders"]), "orders", "Assist");
         await BothOrdersAsync(async () => await named.OpenAsync(), "named", "DecidedBy");
+        await BothOrdersAsync(async () => await ccr.OpenAsync("north"), "north", "tenant", "two transactions");
         await InOrderAsync(WriteCartAsync, () => CcrAmbient.Action!.RequestContextAsync("billing"), "billing");
         await RejectedAsync(() => SaveAsync(ccr, 1, "cart", "prices"), "prices", "read-only");
         await ccr.RunAsync(async cancel =>

@@ -1,3 +1,5 @@
+using Ccr.Client;
+using Ccr.Resources.Files;
 using Ccr.Resources.Xa;
 using Dapper;
 using Microsoft.AspNetCore.Builder;
@@ -9,7 +11,7 @@ using Xunit.Abstractions;
 
 namespace Ccr.Hosting.Tests;
 
-/// <summary>In a transaction with a service, both sides may only read a one-phase database.</summary>
+/// <summary>In a transaction with a service or a file Server, a one-phase database may only be read.</summary>
 [Trait("Category", "Long")]
 public sealed class OnePhaseServiceTests(Servers servers, ITestOutputHelper output) : OnePhaseTest(servers, output)
 {
@@ -37,7 +39,7 @@ public sealed class OnePhaseServiceTests(Servers servers, ITestOutputHelper outp
             () => RunAsync(() => CallAsync("read/2"), () => OpenAsync(BranchMode.ReadWrite)), "cart", "depot");
         await RejectedAsync(() => RunAsync(() => CallAsync("write"), () => Task.CompletedTask), "cart", "one-phase");
 
-        Assert.IsType<Client.CcrRefusedException>(_rejection);
+        Assert.IsType<CcrRefusedException>(_rejection);
         await AssertEndedAsync(1, isThere: true, stock);
         await AssertEndedAsync(2, isThere: false, stock);
         await Task.WhenAll(shop.StopAsync(), depot.StopAsync());
@@ -51,6 +53,50 @@ public sealed class OnePhaseServiceTests(Servers servers, ITestOutputHelper outp
             await first();
             await second();
         });
+    }
+
+    [Fact]
+    public async Task A_file_Server_is_rejected_in_either_order_unless_the_database_is_only_read()
+    {
+        string root = Directory.CreateDirectory(Path.Combine(Folder, "documents")).FullName;
+        using IHost host = HostOf(
+            services => services.AddCcr().AddCcrFiles(server => (server.Node, server.Data, server.Name, server.Root) =
+                ("shop-1", Path.Combine(UsualRoot, "shop-1"), "documents", root)),
+            ["Ccr:Application=shop", .. CartIn(Cart)]);
+        await host.StartAsync();
+        CcrRuntime ccr = CcrOf(host);
+        await using CcrFiles files = new();
+
+        await ccr.RunAsync(async cancel =>
+        {
+            await ccr.OpenAsync("cart", BranchMode.ReadOnly, cancel);
+            await WriteFileAsync("kept");
+        });
+        await BothAsync(WriteCartAsync, () => WriteFileAsync("lost"));
+        await BothAsync(() => WriteFileAsync("lost"), WriteCartAsync);
+        await using (AtomicAction action = await ccr.Client.TransOpenAsync(["documents"]))
+        {
+            await RejectedAsync(async () => await action.OpenAsync(ccr.Database("cart")), "cart", "documents");
+        }
+
+        await host.StopAsync();
+        Assert.Equal("kept", await File.ReadAllTextAsync(Path.Combine(root, "receipt")));
+        Assert.Null(RowsOf(Cart));
+
+        async Task WriteCartAsync() => await InsertAsync(await ccr.OpenAsync("cart"), 1);
+
+        async Task WriteFileAsync(string text)
+        {
+            await CcrAmbient.Action!.TransOpenSubAsync("documents");
+            await files.ReplaceTextAsync(CcrAmbient.Action, "documents", "receipt", text);
+        }
+
+        Task BothAsync(Func<Task> first, Func<Task> second) => Assert.ThrowsAsync<CcrRolledBackException>(
+            () => ccr.RunAsync(async _ =>
+            {
+                await first();
+                await RejectedAsync(second, "cart", "documents", "after the commit");
+            }));
     }
 
     private async Task<WebApplication> ServeAsync(Db stock)
