@@ -27,6 +27,8 @@ public sealed partial class XaBranch
         ? new(RefusalCode.WrongState,
             "The transaction has ended early, perhaps by a COMMIT of the application. Such a commit cannot be undone, "
             + "so check the data before you retry. Let Ccr commit and roll back.")
+        : Local!.HasRefusedCommit ? new(RefusalCode.WrongState,
+            "The application's SQL would have committed, so the transaction was rolled back. Let Ccr commit it.")
         : new(!IsConnected ? RefusalCode.AssociationLost
             : _lastError is null ? RefusalCode.WrongState : Engine.Translate(_lastError).Code,
             "The database has rolled the transaction back, so it cannot be continued. "

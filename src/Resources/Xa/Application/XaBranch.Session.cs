@@ -45,6 +45,8 @@ public sealed partial class XaBranch
             : _stage == Stage.Active && !IsConnected && error is not DbException { IsTransient: true }
                 && Fenced(error) is { } fenced ? fenced
             : EndedBecause is { } why ? new XaSessionEndedException(why, error)
+            : Local is { HasRefusedCommit: true } && error is not XaSessionEndedException
+                ? new XaSessionEndedException(Of(WhyEnded).Text, error)
             : null);
     }
 

@@ -318,6 +318,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     private void Cancel()
     {
+        branch?.Local?.Interrupt();
         switch (_atWork)
         {
             case DbCommand command:

@@ -29,6 +29,9 @@ public abstract class DecisionDialect : ISessionDialect
     /// <summary>True if the engine allows one writing transaction at a time. They then wait in a queue.</summary>
     internal virtual bool HasOneWriter => false;
 
+    /// <summary>Returns no row only if the database surely lacks Ccr's tables. Null if that cannot be told.</summary>
+    internal virtual string? OwnTableQuery => null;
+
     /// <summary>Returns the statement that creates a table. Override it for other types or table options.</summary>
     /// <param name="table">The table's name.</param>
     /// <param name="columns">The column definitions, with the types CHAR, SMALLINT and BIGINT.</param>

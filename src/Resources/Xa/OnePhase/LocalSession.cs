@@ -30,6 +30,9 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
     /// <summary>The state of a transaction that is found to have ended.</summary>
     public virtual LocalState Ended => MayHaveCommitted ? LocalState.Unknown : LocalState.RolledBack;
 
+    /// <summary>True once a commit of the application was turned into a rollback.</summary>
+    public bool HasRefusedCommit { get; protected set; }
+
     /// <summary>Set by the branch.</summary>
     public Func<bool> HasOpenReaders { get; set; } = null!;
 
@@ -65,6 +68,11 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
     /// <summary>Called in the turn of each statement, after the check. It may throw to reject the statement.</summary>
     public virtual ValueTask BeforeStatementAsync(
         object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancel) => default;
+
+    /// <summary>Stops the running statement, if the driver's Cancel does not. Any thread may call it.</summary>
+    public virtual void Interrupt()
+    {
+    }
 
     /// <summary>Inserts the decision row. After an exception the transaction is rolled back.</summary>
     public virtual async ValueTask WriteDecisionAsync(string insert, CancellationToken cancel) =>

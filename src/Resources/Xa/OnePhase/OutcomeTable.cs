@@ -74,7 +74,7 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
 
         async Task<(bool, bool?)> ReadAsync(DbConnection connection, CancellationToken late)
         {
-            if (await QueryAsync(connection, Statements.ReadOrigin(number), late).ConfigureAwait(false)
+            if (await QueryIfSetUpAsync(connection, Statements.ReadOrigin(number), late).ConfigureAwait(false)
                 is not [string origin])
             {
                 return (false, null);
@@ -116,7 +116,7 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         string query = Statements.ReadOld(logHash, UnixSeconds - (long)DecisionTable.Kept.TotalSeconds);
         return _state is not { Number: not 0 } ? [] :
         [
-            .. (await UseAsync(BranchMode.ReadOnly, (c, late) => QueryAsync(c, query, late), cancel)
+            .. (await UseAsync(BranchMode.ReadOnly, (c, late) => QueryIfSetUpAsync(c, query, late), cancel)
                 .ConfigureAwait(false)).Select(Guid.Parse),
         ];
     }
@@ -166,6 +166,12 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
             }
         }
     }
+
+    /// <summary>A new database gets its tables only at its first transaction. Until then it has no rows.</summary>
+    private async Task<List<string>> QueryIfSetUpAsync(DbConnection connection, string sql, CancellationToken cancel) =>
+        dialect.OwnTableQuery is { } tables && await QueryAsync(connection, tables, cancel).ConfigureAwait(false) is []
+            ? []
+            : await QueryAsync(connection, sql, cancel).ConfigureAwait(false);
 
     private Task<List<string>> QueryAsync(DbConnection connection, string sql, CancellationToken cancel) =>
         ExecuteAsync(connection, sql, BranchMode.ReadOnly, cancel);

@@ -13,6 +13,8 @@ internal sealed class SqliteDialect : DecisionDialect, ISessionDialect
 
     internal override bool HasOneWriter => true;
 
+    internal override string OwnTableQuery => "SELECT name FROM sqlite_master WHERE name = 'ccr_deciders'";
+
     string ISessionDialect.ApplicationTableQuery =>
         "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT IN ('ccr_deciders', 'ccr_outcomes')";
 

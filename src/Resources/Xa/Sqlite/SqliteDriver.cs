@@ -13,11 +13,12 @@ namespace Ccr.Resources.Xa;
 internal sealed class SqliteDriver
 {
     private const string Checked = "A missing member gives an error that names the assemblies to keep.";
+    private const int InstructionsPerCheck = 10_000;
 
     private static readonly ConcurrentDictionary<Type, SqliteDriver> Known = new();
 
-    private readonly MethodInvoker _begin, _handle, _autocommit, _commitHook;
-    private readonly Delegate _callHook;
+    private readonly MethodInvoker _begin, _handle, _autocommit, _commitHook, _progress;
+    private readonly Delegate _callHook, _callProgress;
 
     private SqliteDriver(Type connection)
     {
@@ -29,6 +30,9 @@ internal sealed class SqliteDriver
         _begin = MethodInvoker.Create(
             Required(connection.GetMethod("BeginTransaction", [typeof(IsolationLevel), typeof(bool)])));
         _callHook = new Func<object, int>(CallHook).Method.CreateDelegate(commitHook.GetParameters()[1].ParameterType);
+        MethodInfo progress = Required(raw?.GetMethod("sqlite3_progress_handler"));
+        _progress = MethodInvoker.Create(progress);
+        _callProgress = _callHook.Method.CreateDelegate(progress.GetParameters()[2].ParameterType);
     }
 
     /// <exception cref="DriverException">The driver lacks a member.</exception>
@@ -40,11 +44,15 @@ internal sealed class SqliteDriver
 
     public bool IsInTransaction(DbConnection connection) => _autocommit.Invoke(null, _handle.Invoke(connection)) is 0;
 
-    /// <summary>SQLite rolls back instead of committing if the hook returns false.</summary>
-    public void SetCommitHook(DbConnection connection, Func<bool>? mayCommit) =>
-        _commitHook.Invoke(null, _handle.Invoke(connection), mayCommit is null ? null : _callHook, mayCommit);
+    /// <summary>If a hook returns false, SQLite rolls back instead of committing, or stops the statement.</summary>
+    public void SetHooks(DbConnection connection, Func<bool>? mayCommit, Func<bool>? mayContinue)
+    {
+        object? handle = _handle.Invoke(connection);
+        _commitHook.Invoke(null, handle, mayCommit is null ? null : _callHook, mayCommit);
+        _progress.Invoke(null, handle, InstructionsPerCheck, mayContinue is null ? null : _callProgress, mayContinue);
+    }
 
-    private static int CallHook(object mayCommit) => ((Func<bool>)mayCommit)() ? 0 : 1;
+    private static int CallHook(object hook) => ((Func<bool>)hook)() ? 0 : 1;
 
     private static MethodInfo Required(MethodInfo? method) => method ?? throw new DriverException(
         "AddSqlite needs Microsoft.Data.Sqlite 6 or later. A trimmed program must list it and SQLitePCLRaw.core as "

@@ -12,7 +12,7 @@ internal sealed class SqliteSession(
     : LocalSession(dialect, connection, transaction)
 {
     private readonly SqliteDriver _driver = SqliteDriver.Of(connection);
-    private volatile bool _mayCommit;
+    private volatile bool _mayCommit, _isInterrupted;
 
     public override LocalState Ended => LocalState.RolledBack;
 
@@ -21,9 +21,9 @@ internal sealed class SqliteSession(
 
     public override async ValueTask StartAsync(CancellationToken cancel)
     {
-        // If the application closes the driver's connection, the hook stays with the pooled handle.
+        // If the application closes the driver's connection, the hooks stay with the pooled handle.
         Connection.StateChange += (_, _) => _mayCommit = true;
-        _driver.SetCommitHook(Connection, () => _mayCommit);
+        _driver.SetHooks(Connection, MayCommit, mayContinue: () => !_isInterrupted || _mayCommit);
         if (isReadOnly)
         {
             await ExecuteAsync("PRAGMA query_only = 1", blocks: true, cancel).ConfigureAwait(false);
@@ -32,6 +32,9 @@ internal sealed class SqliteSession(
 
     public override ValueTask<LocalState> CheckAsync(bool isInDoubt, bool blocks, CancellationToken cancel) =>
         new(IsOpen ? LocalState.Active : Ended);
+
+    /// <summary>Unlike sqlite3_interrupt, the flag also stops a statement that is only about to start.</summary>
+    public override void Interrupt() => _isInterrupted = true;
 
     public override Task CommitAsync()
     {
@@ -55,10 +58,16 @@ internal sealed class SqliteSession(
                 // The driver does not know of a transaction that the application has begun by SQL.
                 string reset = (_driver.IsInTransaction(Connection) ? "ROLLBACK;" : "")
                     + (isReadOnly ? "PRAGMA query_only = 0" : "");
-                _driver.SetCommitHook(Connection, null);
+                _driver.SetHooks(Connection, null, null);
                 await (reset.Length == 0 ? Task.CompletedTask : Sql.ExecuteAsync(Connection, reset, default))
                     .ConfigureAwait(false);
             }
         }
+    }
+
+    private bool MayCommit()
+    {
+        HasRefusedCommit |= !_mayCommit;
+        return _mayCommit;
     }
 }

@@ -1,7 +1,9 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using System.Transactions;
+using Ccr.Resources.Xa;
 using Dapper;
+using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 using Xunit.Abstractions;
 
@@ -78,6 +80,56 @@ public sealed class OnePhaseSqliteTests(Servers servers, ITestOutputHelper outpu
             cart.Execute("INSERT INTO t VALUES (3)");
             scope.Complete();
         }
+    }
+
+    [Theory]
+    [InlineData("INSERT INTO t SELECT max(n) FROM slow")]
+    [InlineData("SELECT n FROM slow WHERE n = 1")] // the reader searches for a second row
+    public async Task A_rollback_stops_the_running_statement(string sql)
+    {
+        CcrRuntime ccr = await StartWithCartAsync([]);
+        long reached = 0;
+        using CancellationTokenSource late = new(TimeSpan.FromSeconds(20));
+        using (Scope())
+        {
+            XaConnection cart = await ccr.OpenAsync("cart");
+            ((SqliteConnection)cart.Inner)
+                .CreateFunction("next", (long n) => late.IsCancellationRequested ? 0 : reached = n + 1);
+            Task running = Task.Run(() => cart.QueryAsync(
+                $"WITH RECURSIVE slow(n) AS (SELECT 1 UNION ALL SELECT next(n) FROM slow WHERE n > 0) {sql}"));
+            await Until.TrueAsync(() => reached > 10, "it runs");
+
+            Transaction.Current!.Rollback();
+
+            await Assert.ThrowsAnyAsync<Exception>(() => running);
+        }
+
+        await SaveAsync(ccr, 2, "cart");
+        Assert.False(late.IsCancellationRequested);
+        Assert.Equal("2", RowsOf(Cart));
+    }
+
+    [Fact]
+    public async Task The_applications_commit_is_named_as_the_cause()
+    {
+        CcrRuntime ccr = await StartWithCartAsync([]);
+
+        await RejectedAsync(
+            () => ccr.RunAsync(async cancel => await ExecuteAsync(await ccr.OpenAsync("cart", cancel), "COMMIT")),
+            "cart", "Let Ccr commit");
+    }
+
+    [Fact]
+    public async Task A_file_without_tables_answers_that_it_has_decided_nothing()
+    {
+        CcrRuntime ccr = await StartWithCartAsync([await DatabaseAsync("orders")]);
+        await SaveAsync(ccr, 1, "cart", "orders");
+        OutcomeTable table = ccr.Database("cart").Outcomes!;
+
+        Ask(Cart, "DROP TABLE ccr_deciders; DROP TABLE ccr_outcomes");
+
+        Assert.Null(await table.SettleAsync(Guid.Empty, 1, default));
+        Assert.Empty(await table.ReadOldAsync(1, default));
     }
 
     [Fact]
