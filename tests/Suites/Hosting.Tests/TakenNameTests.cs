@@ -75,11 +75,18 @@ public sealed class TakenNameTests(Servers servers, ITestOutputHelper output) : 
         await AssertEndedAsync(1, isThere: false, orders, stock);
     }
 
-    [Fact]
-    public async Task A_deferred_constraint_of_the_application_is_reported_as_what_it_is()
+    [Theory]
+    [InlineData("CREATE TABLE once (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)")]
+    [InlineData("""
+        CREATE TABLE once (id int);
+        CREATE FUNCTION twice() RETURNS trigger LANGUAGE plpgsql
+            AS $$ BEGIN RAISE unique_violation USING MESSAGE = 'once_id_key'; END $$;
+        CREATE CONSTRAINT TRIGGER late AFTER INSERT ON once INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION twice()
+        """)]
+    public async Task A_deferred_constraint_of_the_application_is_reported_as_what_it_is(string schema)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        await orders.AskAsync("CREATE TABLE once (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)");
+        await orders.AskAsync(schema);
         await using CcrRuntime ccr = await StartAsync([orders, stock]);
         await WarmUpAsync(ccr, orders, stock);
         await using AtomicAction action = await ccr.Client.BeginAsync();

@@ -52,7 +52,8 @@ public sealed partial class PostgreSqlDialect
             string? state = (e as DbException)?.SqlState;
             Refusal why = state switch
             {
-                KeyIsTaken when e.Data["SchemaName"] is null or "ccr" => DecisionTable.Fenced,
+                // A deferred trigger can raise that error without a schema. It then has the trigger's context.
+                KeyIsTaken when (e.Data["SchemaName"] ?? e.Data["Where"]) is null or "ccr" => DecisionTable.Fenced,
                 NoTransaction => OverBefore,
                 _ => Translate(e),
             };
