@@ -12,7 +12,7 @@ namespace Ccr.Client.Watching;
 /// </summary>
 internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionId? id, string? route)
 {
-    private const string FailedSession = "FailedSession";
+    private const string FailedSession = "FailedSession", IdleTimeout = "57P05";
 
     /// <summary>A cancellation is the program's own rollback, unless it has given up on a slow transaction.</summary>
     private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(5);
@@ -110,8 +110,8 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
         };
 
         // An error that was not seen may be a conflict too.
-        if (IsRetried && failure is not null && nameof(RefusalCode.Deadlock) is var conflict
-            && (failure.Code == conflict || failure.Code == FailedSession || _error?.Code == conflict))
+        if (IsRetried && failure is not null && (failure.Code is nameof(RefusalCode.Deadlock) or FailedSession
+            || _error?.Code is nameof(RefusalCode.Deadlock) or IdleTimeout))
         {
             (_conflict, failure) = (failure, null);
         }

@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using Ccr.Protocol;
 using Ccr.Resources.Databases;
@@ -43,7 +44,7 @@ internal static class ConnectionProbe
     {
         try
         {
-            await ConnectAsync().WaitAsync(enough).ConfigureAwait(false);
+            await ConnectAsync(open, mayRetry: true).WaitAsync(enough).ConfigureAwait(false);
             return null;
         }
         catch (Exception e)
@@ -53,13 +54,21 @@ internal static class ConnectionProbe
                 : DatabaseHealth.NoAnswer(database.Name, $"{Printable.Clause(e.Message)}.");
         }
 
-        async Task ConnectAsync()
+        async Task ConnectAsync(Func<CancellationToken, ValueTask<DbConnection>> connect, bool mayRetry)
         {
             using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-            DbConnection connection = await open(enough).ConfigureAwait(false);
+            DbConnection connection = await connect(enough).ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
-                await database.Engine.RequirePrimaryAsync(connection, enough).ConfigureAwait(false);
+                try
+                {
+                    await database.Engine.RequirePrimaryAsync(connection, enough).ConfigureAwait(false);
+                }
+                catch (DbException) when (mayRetry && connection.State != ConnectionState.Open)
+                {
+                    // The server or a firewall has closed it while it was idle in the pool.
+                    await ConnectAsync(database.Pool.Driver.OpenUnpooledAsync, mayRetry: false).ConfigureAwait(false);
+                }
             }
         }
     }

@@ -157,6 +157,30 @@ public sealed class FailedTransactionTests(Servers servers, ITestOutputHelper ou
         Assert.Single(ccr.Parts.Health.Journal.Failures);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_idle_connection_that_the_server_has_closed_is_no_problem(bool isChecked)
+    {
+        Db stock = await DatabaseAsync("stock");
+        await using CcrRuntime ccr = await StartAsync([stock]);
+        await WriteAsync(ccr, 1, stock);
+        await using (DbConnection pooled = await ccr.Database("stock").Source.OpenConnectionAsync())
+        {
+            string session = $"SELECT 1 FROM pg_stat_activity WHERE pid = {((NpgsqlConnection)pooled).ProcessID}";
+            await ExecuteAsync(pooled, "SET idle_session_timeout = 50");
+            await Until.TrueAsync(async () => await stock.AskAsync(session) == "", "the server has closed it");
+        }
+
+        for (int row = 2; row < 6; row++) // the pool may have other connections
+        {
+            Assert.Null(isChecked ? await ConnectionProbe.WhyNotAsync(ccr.Database("stock"), Wait.Token()) : null);
+            await ccr.RunAsync(async cancel => await InsertAsync(await ccr.OpenAsync("stock", cancel), row));
+        }
+
+        Assert.Empty(ccr.Parts.Health.Journal.Failures);
+    }
+
     [Fact]
     [Trait("Category", "Long")]
     public async Task The_log_and_the_metrics_show_failing_transactions()
