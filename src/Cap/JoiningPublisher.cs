@@ -64,10 +64,12 @@ internal sealed class JoiningPublisher(ICapPublisher usual, ICapPublisher joined
 
         // A scope may be bound to this thread, so it is used before the first wait.
         BranchTransaction branch = new(ServiceProvider.GetRequiredService<IDispatcher>());
-        ccr.AfterCommit(() => branch.CommitAsync(CancellationToken.None));
-        branch.Use(await ccr.OpenAsync(_database, cancellation).ConfigureAwait(false));
+        Func<bool> isUndone = () => false;
+        ccr.AfterCommit(() => isUndone() ? Task.CompletedTask : branch.CommitAsync(CancellationToken.None));
+        XaConnection connection = await ccr.OpenAsync(_database, cancellation).ConfigureAwait(false);
+        branch.Use(connection);
         joined.Transaction = branch; // an AsyncLocal, which this method's end discards
-        await publish(joined).ConfigureAwait(false);
+        isUndone = await connection.Statements.TrackAsync(() => publish(joined)).ConfigureAwait(false);
     }
 
     private void Join(Action<ICapPublisher> publish) => Blocking.Run(JoinAsync(

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Data.Common;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.DependencyInjection;
 using Wolverine;
 using Wolverine.RDBMS;
@@ -10,18 +12,23 @@ namespace Ccr.Messaging;
 /// <summary>Wolverine's inbox and outbox tables, written in the current Ccr transaction.</summary>
 internal sealed class EnvelopeTables(MessageBus bus, string database)
 {
+    private readonly ConcurrentDictionary<Envelope, Func<bool>> _isUndone = new(ReferenceEqualityComparer.Instance);
+
     public CcrRuntime Ccr { get; } = bus.Runtime.Services.GetRequiredService<CcrRuntime>();
 
     private IMessageDatabase Store => bus.Storage as IMessageDatabase ?? throw new InvalidOperationException(
         $"UseCcrTransactions needs Wolverine's message store in the database {database} alone, but it is a "
         + $"{bus.Storage.GetType().Name}.");
 
+    /// <summary>True if the message was stored in a savepoint that was rolled back.</summary>
+    public bool IsUndone(Envelope envelope) => _isUndone.TryGetValue(envelope, out Func<bool>? isUndone) && isUndone();
+
     public Task AddIncomingAsync(Envelope envelope) =>
-        ExecuteAsync(DatabasePersistence.BuildIncomingStorageCommand([envelope], Store));
+        StoreAsync(envelope, DatabasePersistence.BuildIncomingStorageCommand([envelope], Store));
 
     public async Task AddOutgoingAsync(Envelope envelope)
     {
-        await ExecuteAsync(DatabasePersistence.BuildOutgoingStorageCommand(envelope, envelope.OwnerId, Store))
+        await StoreAsync(envelope, DatabasePersistence.BuildOutgoingStorageCommand(envelope, envelope.OwnerId, Store))
             .ConfigureAwait(false);
         envelope.WasPersistedInOutbox = true;
     }
@@ -75,17 +82,18 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
     }
 
     /// <summary>Wolverine builds a command of the driver, which accepts no managed connection.</summary>
-    private async Task ExecuteAsync(DbCommand built)
+    private async Task StoreAsync(Envelope envelope, DbCommand built)
     {
         await using (built.ConfigureAwait(false))
         {
             DbParameter[] parameters = [.. built.Parameters.Cast<DbParameter>()];
             built.Parameters.Clear();
-            await RunAsync(built.CommandText, [], one =>
-            {
-                one.Parameters.AddRange(parameters);
-                return one.ExecuteNonQueryAsync();
-            }).ConfigureAwait(false);
+            XaConnection connection = await Ccr.OpenAsync(database).ConfigureAwait(false);
+            using DbCommand command = connection.CreateCommand();
+            command.CommandText = built.CommandText;
+            command.Parameters.AddRange(parameters);
+            _isUndone[envelope] =
+                await connection.Statements.TrackAsync(command.ExecuteNonQueryAsync).ConfigureAwait(false);
         }
     }
 

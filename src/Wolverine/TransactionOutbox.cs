@@ -52,7 +52,8 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
 
     /// <summary>Leaves the reply to a request to <see cref="ReturnReply"/>.</summary>
     public void KeepReply(Envelope request) => _reply = _envelopes.Find(
-        one => one.MessageType == request.ReplyRequested && one.Destination == request.ReplyUri);
+        one => one.MessageType == request.ReplyRequested && one.Destination == request.ReplyUri
+            && !_tables.IsUndone(one));
 
     /// <summary>After the commit. Wolverine reports a failure unless it finds the reply in the context.</summary>
     public void ReturnReply(MessageContext context) => Fill(context, _reply is null ? [] : [_reply]);
@@ -96,7 +97,7 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
     {
         Detach();
         MessageContext sender = new(_bus.Runtime);
-        Fill(sender, [.. _envelopes.Where(one => !ReferenceEquals(one, _reply))]);
+        Fill(sender, [.. _envelopes.Where(one => !ReferenceEquals(one, _reply) && !_tables.IsUndone(one))]);
         return sender.FlushOutgoingMessagesAsync();
     }
 

@@ -46,6 +46,15 @@ public sealed class CapTests(CapShop shop) : IClassFixture<CapShop>
     }
 
     [Fact]
+    public async Task A_rollback_to_a_savepoint_undoes_its_messages()
+    {
+        (int[] kept, int undone) = await shop.PublishInSavepointsAsync(id => PublishAsync("async", id));
+
+        await Task.WhenAll(kept.Select(id => shop.UntilArrivedAsync(id, 1)));
+        Assert.Empty(shop.Arrived(undone));
+    }
+
+    [Fact]
     public async Task Outside_a_transaction_a_message_is_sent_at_once()
     {
         int id = shop.NextId();

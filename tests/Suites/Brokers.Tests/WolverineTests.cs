@@ -47,6 +47,18 @@ public sealed class WolverineTests(WolverineShop shop) : IClassFixture<Wolverine
     }
 
     [Fact]
+    public async Task A_rollback_to_a_savepoint_undoes_its_messages()
+    {
+        IMessageBus bus = Bus;
+
+        (int[] kept, int undone) = await shop.PublishInSavepointsAsync(id => bus.SendAsync(new Shipped(id)).AsTask());
+
+        await Task.WhenAll(kept.Select(id => shop.UntilArrivedAsync(id, 1)));
+        await DrainAsync();
+        Assert.Empty(shop.Arrived(undone));
+    }
+
+    [Fact]
     public async Task A_message_that_is_recovered_again_has_no_second_effect()
     {
         int id = shop.NextId();

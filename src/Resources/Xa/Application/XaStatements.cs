@@ -31,6 +31,8 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     public SavepointStack Savepoints { get; } = new(database);
 
+    public UndoneStatements Undone => field ??= new();
+
     public SharedSettings? Settings { get; } =
         branch?.Where.Engine.SessionSettings is { } sql ? new(branch, sql) : null;
 
@@ -46,6 +48,15 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     /// <summary>True if the reader of a statement before the current one is still open.</summary>
     public bool HasEarlierReader() => _openReaders?.Exists(static one => !one.IsClosed) == true;
+
+    /// <summary>Does the work. After the commit, the result tells whether a savepoint has undone it.</summary>
+    public async Task<Func<bool>> TrackAsync(Func<Task> work)
+    {
+        int before = Count;
+        await work().ConfigureAwait(false);
+        int after = Count;
+        return () => Undone.Covers(before, after);
+    }
 
     /// <summary>A library gets a driver's connection on the session. Its statements take no turns.</summary>
     public void Lend(DbConnection lent)

@@ -43,6 +43,8 @@ internal sealed class XaTransaction : DbTransaction
 
     private SavepointStack Stack => _connection.Statements.Savepoints;
 
+    private UndoneStatements Undone => _connection.Statements.Undone;
+
     private bool IsOpen => !_isOver && _connection.State == ConnectionState.Open;
 
     public static XaTransaction Begin(XaConnection connection, IStatementOwner owner, IsolationLevel isolation)
@@ -76,11 +78,11 @@ internal sealed class XaTransaction : DbTransaction
     public override Task RollbackAsync(CancellationToken cancellationToken = default) => UndoAsync(Over(RollingBack));
 
     /// <inheritdoc/>
-    public override void Save(string savepointName) => Say(() => Named("SAVEPOINT", savepointName));
+    public override void Save(string savepointName) => Say(() => Saving(savepointName));
 
     /// <inheritdoc/>
     public override Task SaveAsync(string savepointName, CancellationToken cancellationToken = default) =>
-        SayAsync(() => Named("SAVEPOINT", savepointName), cancellationToken);
+        SayAsync(() => Saving(savepointName), cancellationToken);
 
     /// <inheritdoc/>
     public override void Rollback(string savepointName) => Undo(() => RollingBackTo(savepointName));
@@ -90,11 +92,11 @@ internal sealed class XaTransaction : DbTransaction
         UndoAsync(() => RollingBackTo(savepointName));
 
     /// <inheritdoc/>
-    public override void Release(string savepointName) => Say(() => Named("RELEASE SAVEPOINT", savepointName));
+    public override void Release(string savepointName) => Say(() => Releasing(savepointName));
 
     /// <inheritdoc/>
     public override Task ReleaseAsync(string savepointName, CancellationToken cancellationToken = default) =>
-        SayAsync(() => Named("RELEASE SAVEPOINT", savepointName), cancellationToken);
+        SayAsync(() => Releasing(savepointName), cancellationToken);
 
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
@@ -140,10 +142,33 @@ internal sealed class XaTransaction : DbTransaction
     private string? Beginning()
     {
         Stack.Push(this);
+        Undone.Save(_name, _connection.Statements.Count);
         return _connection.Savepoint("SAVEPOINT", _name);
     }
 
-    private string? Committing() => Stack.Commit(this) ? _connection.Savepoint("RELEASE SAVEPOINT", _name) : null;
+    private string? Committing()
+    {
+        if (!Stack.Commit(this))
+        {
+            return null;
+        }
+
+        Undone.Release(_name);
+        return _connection.Savepoint("RELEASE SAVEPOINT", _name);
+    }
+
+    private string? Saving(string savepoint)
+    {
+        string? text = Named("SAVEPOINT", savepoint);
+        Undone.Save(savepoint, _connection.Statements.Count);
+        return text;
+    }
+
+    private string? Releasing(string savepoint)
+    {
+        Undone.Release(savepoint);
+        return Named("RELEASE SAVEPOINT", savepoint);
+    }
 
     private string? RollingBack()
     {
@@ -155,6 +180,7 @@ internal sealed class XaTransaction : DbTransaction
     private string? RollingBackTo(string savepoint)
     {
         Stack.ThrowIfRollbackHitsOthers(this);
+        Undone.RollBack(savepoint, _connection.Statements.Count);
         return Named("ROLLBACK TO SAVEPOINT", savepoint);
     }
 

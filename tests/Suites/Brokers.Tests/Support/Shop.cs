@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Data.Common;
 using Ccr.Hosting.Tests;
 using Dapper;
 using Microsoft.Extensions.DependencyInjection;
@@ -68,6 +69,32 @@ public abstract class Shop : IAsyncLifetime
     public async Task SellAsync(string database, int id, bool commitFails = false) =>
         await (await Ccr.OpenAsync(database)).ExecuteAsync(
             $"INSERT INTO sales VALUES ({id})" + (commitFails ? FailsAtCommit : ""));
+
+    /// <summary>Publishes in one transaction, partly in savepoints that are rolled back.</summary>
+    public async Task<(int[] Kept, int Undone)> PublishInSavepointsAsync(Func<int, Task> publish)
+    {
+        int before = NextId(), inside = NextId(), after = NextId(), undone = NextId();
+        await Ccr.RunAsync(async cancel =>
+        {
+            DbConnection orders = await Ccr.OpenAsync("orders", cancel);
+            await publish(before);
+            await using (await orders.BeginTransactionAsync(cancel))
+            {
+                await publish(undone);
+            }
+
+            await using DbTransaction part = await orders.BeginTransactionAsync(cancel);
+            await publish(inside);
+            await part.SaveAsync("a", cancel);
+            await publish(undone);
+            await part.SaveAsync("a", cancel);
+            await part.ReleaseAsync("a", cancel);
+            await part.RollbackAsync("a", cancel);
+            await publish(after);
+            await part.CommitAsync(cancel);
+        });
+        return ([before, inside, after], undone);
+    }
 
     /// <summary>The number of rows in orders and in stock: "1 1".</summary>
     public async Task<string> RowsAsync(int id)
