@@ -28,6 +28,9 @@ public static class WolverineWorker
             options.OnException<DeclinedException>().Discard();
             options.OnAnyException().ScheduleRetryIndefinitely(TimeSpan.FromSeconds(1));
             options.Durability.Mode = DurabilityMode.Solo;
+
+            // This mode otherwise looks only at its start, and misses a reply that Ccr's recovery commits later.
+            options.Durability.OutboxStaleTime = TimeSpan.FromSeconds(10);
         });
         using IHost host = builder.Build();
         await host.StartAsync();
