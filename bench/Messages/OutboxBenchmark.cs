@@ -57,8 +57,7 @@ internal sealed class OutboxBenchmark : IBenchmark
 
         report.Add(await DelayAsync("median time from the commit to the consumer", load, cancellation));
         load.HasKeys = true;
-        Figure keyed = await DelayAsync("the same for a message with a key", load, cancellation);
-        report.Add(keyed with { Reach = null, Holds = true });
+        report.Add(await DelayAsync("the same for a message with a key", load, cancellation));
     }
 
     private static async Task<Figure> DelayAsync(string name, MessageLoad load, CancellationToken cancellation)

@@ -43,14 +43,16 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
         IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(messages);
-        IChannel channel = await OpenAsync(cancellationToken).ConfigureAwait(false);
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        IChannel? channel = null;
         try
         {
+            channel = await OpenAsync(cancellationToken).ConfigureAwait(false);
             RejectedMessage?[] results = await Task.WhenAll(
                 messages.Select(message => PublishAsync(channel, message, cancellationToken))).ConfigureAwait(false);
             return [.. results.OfType<RejectedMessage>()];
         }
-        catch (Exception) when (channel.CloseReason is { ReplyCode: Constants.PreconditionFailed } reason)
+        catch (Exception) when (channel?.CloseReason is { ReplyCode: Constants.PreconditionFailed } reason)
         {
             // One message has closed the channel, for example by its size. The broker does not say which.
             if (messages is [{ } only])
@@ -65,10 +67,11 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
                 .. await SendAsync([.. messages.Skip(half)], cancellationToken).ConfigureAwait(false),
             ];
         }
-        catch (Exception)
+        catch (Exception e)
         {
             await CloseAsync().ConfigureAwait(false);
-            throw;
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new IOException(e.Message, e); // an outage, which counts against no message
         }
     }
 
@@ -119,7 +122,6 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
 
     private async Task<IChannel> OpenAsync(CancellationToken cancellation)
     {
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
         if (_channel is { IsOpen: true } open)
         {
             return open;

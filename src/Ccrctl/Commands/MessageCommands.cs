@@ -163,7 +163,7 @@ internal sealed class MessageCommands(CommandContext context)
         else
         {
             string messages = count == 1 ? "1 message" : $"{count} messages";
-            context.Terminal.Line(discards ? $"Discarded {messages}." : $"A running replica now sends {messages}.");
+            context.Terminal.Line(discards ? $"Discarded {messages}." : $"Released {messages} for a replica to send.");
         }
 
         return ExitCodes.Done;

@@ -147,7 +147,7 @@ internal sealed class StoredOutbox
     private async Task<OutboxCounts> CountAsync(DbConnection connection, CancellationToken cancel)
     {
         await _sql.OutboxTables.CheckVersionAsync(connection, cancel);
-        string identity = Fingerprint.IdentityOf(await _servers.ReadOriginAsync(connection, "", cancel));
+        string identity = Fingerprint.IdentityOf(await _servers.ReadOriginAsync(connection, [], cancel));
         _known = await _servers.ListAsync(connection, cancel);
         _origin = _known.Where(one => Fingerprint.AreSame(one.Origin, identity) && OutboxTable.IsPlain(one.Origin))
             .MaxBy(one => one.Beat)?.Origin ?? identity;

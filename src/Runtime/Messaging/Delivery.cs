@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
@@ -64,7 +65,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender)
     {
         try
         {
-            await CallAsync(batch, result, stop).ConfigureAwait(false);
+            await CallOrRejectAsync(batch, result, stop).ConfigureAwait(false);
         }
         catch (Exception e) when (batch.Count > 1 && MayBeOfMessage(e, stop))
         {
@@ -73,25 +74,25 @@ internal sealed class Delivery(Func<IMessageSender> createSender)
     }
 
     /// <summary>
-    /// A sender may throw because of one message. If it takes others, that message counts as rejected. The order is
-    /// random, so that a few such messages at the front cannot look like an outage for ever.
+    /// Even a connection error may be due to one message. If the sender takes others, that one counts as rejected. The
+    /// order is random, so that a few such messages at the front cannot look like an outage for ever.
     /// </summary>
     private async Task SendSinglyAsync(OutboxRow[] batch, Delivered result, CancellationToken stop)
     {
-        List<(OutboxRow, string)> failed = [];
+        List<Rejection> failed = [];
         long start = Stopwatch.GetTimestamp();
         foreach (OutboxRow row in batch.TakeWhile(_ => Stopwatch.GetElapsedTime(start) < CallTimeout / 3))
         {
             try
             {
-                await CallAsync([row], result, stop).ConfigureAwait(false);
+                await CallOrRejectAsync([row], result, stop).ConfigureAwait(false);
                 result.Rejected.AddRange(failed);
                 failed.Clear();
             }
             catch (Exception e) when (MayBeOfMessage(e, stop) && failed.Count + 1 < FailuresOfOutage
                 && failed.Count + 1 < batch.Length && Stopwatch.GetElapsedTime(start) < CallTimeout / 6)
             {
-                failed.Add((row, e.Message));
+                failed.Add(new Rejection(row, e.Message, e));
             }
         }
 
@@ -100,6 +101,26 @@ internal sealed class Delivery(Func<IMessageSender> createSender)
 
     private static bool MayBeOfMessage(Exception e, CancellationToken stop) =>
         e is not TimeoutException && !stop.IsCancellationRequested;
+
+    private static bool IsOutage(Exception? error) => error switch
+    {
+        null => false,
+        IOException or SocketException or TimeoutException or OperationCanceledException => true,
+        HttpRequestException http => (int?)http.StatusCode is null or 401 or 408 or 429 or (>= 502 and <= 504),
+        _ => IsOutage(error.InnerException),
+    };
+
+    private async Task CallOrRejectAsync(List<OutboxRow> rows, Delivered result, CancellationToken stop)
+    {
+        try
+        {
+            await CallAsync(rows, result, stop).ConfigureAwait(false);
+        }
+        catch (Exception e) when (rows is [var only] && _sender is not null && MayBeOfMessage(e, stop) && !IsOutage(e))
+        {
+            result.Rejected.Add(new Rejection(only, e.Message, e));
+        }
+    }
 
     private async Task CallAsync(List<OutboxRow> rows, Delivered result, CancellationToken stop)
     {
@@ -134,7 +155,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender)
         {
             if (reasons.Contains(row.Id) || message is null)
             {
-                result.Rejected.Add((row, reasons[row.Id].FirstOrDefault("Its headers are not a JSON object.")));
+                result.Rejected.Add(new(row, reasons[row.Id].FirstOrDefault("Its headers are not a JSON object.")));
             }
             else
             {
@@ -153,7 +174,7 @@ internal sealed class Delivered
 {
     public HashSet<long> Confirmed { get; } = [];
 
-    public List<(OutboxRow Row, string Why)> Rejected { get; } = [];
+    public List<Rejection> Rejected { get; } = [];
 
     /// <summary>Why the broker counts as down, or null.</summary>
     public Exception? Failure { get; set; }

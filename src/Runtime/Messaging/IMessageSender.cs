@@ -4,8 +4,9 @@ namespace Ccr.Messaging;
 public interface IMessageSender
 {
     /// <summary>
-    /// Sends a batch, and returns when the broker has stored each message durably or has rejected it. Throw if the
-    /// broker is unavailable: the batch is then sent again, and no message counts as failed.
+    /// Sends a batch, and returns when the broker has stored each message durably or has rejected it. If the broker
+    /// is unavailable, throw an <see cref="IOException"/>: the batch is then sent again, and no message counts as
+    /// failed. Socket errors and timeouts mean the same. Other exceptions count against the messages that cause them.
     /// </summary>
     /// <remarks>
     /// A batch has at most one message of each key, so its order does not matter. An outbox makes one call at a time,

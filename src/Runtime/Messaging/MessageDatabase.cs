@@ -24,7 +24,7 @@ internal sealed class MessageDatabase : IAsyncDisposable
         DatabaseOptions options = setup.Recovery.Databases[Name];
         Kind = setup.Recovery.Kinds.Find(options.Kind)!;
         DatabaseDefinition definition = new(Name, Kind.Name, options.Connection, "", "");
-        Address = string.Join('/', ProgramDatabases.AddressOf(definition, setup.Recovery.Drivers[Kind.Name]));
+        Address = ProgramDatabases.AddressOf(definition, setup.Recovery.Drivers[Kind.Name]);
         (_drivers, _tag) = (new DatabaseDrivers(setup.Recovery, TimeProvider.System), setup.Recovery.SessionTag);
         _pool = new ConnectionPool(
             () => _drivers.Connector(definition, SessionName, null)(), AdmitAsync, TimeProvider.System);
@@ -42,8 +42,8 @@ internal sealed class MessageDatabase : IAsyncDisposable
 
     public MessageSql Statements => Kind.Messages!;
 
-    /// <summary>The third part of a <see cref="Fingerprint"/>.</summary>
-    public string Address { get; }
+    /// <summary>The host, port and database of the connection string.</summary>
+    public string[] Address { get; }
 
     /// <summary>Counts the connections that were opened. Each may lead to another server.</summary>
     public int Opened => Volatile.Read(ref _opened);

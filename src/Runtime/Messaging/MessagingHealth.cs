@@ -130,8 +130,7 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, InboxKeeper? inbox) :
         {
             Add(
                 ProblemKinds.DeadLetters, counts.Dead,
-                $"The outbox in {name} has {Count(counts.Dead, "dead letter")}, which the broker kept rejecting."
-                + blocked);
+                $"The outbox in {name} has {Count(counts.Dead, "dead letter")}, after repeated failures.{blocked}");
         }
 
         if (counts.Held > 0)

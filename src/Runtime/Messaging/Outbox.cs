@@ -57,17 +57,18 @@ public sealed class Outbox
             bool isFirst = written.First is null;
             written.CheckStatements(connection.Statements.Count);
             byte[] body = message.Body.ToArray();
+            long? hash = message.Key is null ? null : relay.Table.HashOf(message.Key);
             Parameter[] values =
             [
                 new("application", relay.Table.Application), new("id", message.Id),
                 new("destination", message.Destination), new("headers", headers), new("body", body),
-                new("action", written.Action), new("origin", origin), .. OrderOf(message.Key, relay.Table, written),
+                new("action", written.Action), new("origin", origin), .. OrderOf(message.Key, hash, written),
             ];
             (long number, bool isFinal) = (await MessageSql.RowsAsync(
                 connection, database.Statements.AddMessage(database.NameOnServer, message.Key is not null), values,
                 static row => (row.Number(0), row.FieldCount > 1 && row.Number(1) == 0), cancellationToken)
                 .ConfigureAwait(false))[^1];
-            written.Add(number, isFinal, message, headers, body);
+            written.Add(number, isFinal, message, hash, headers, body);
             if (isFirst)
             {
                 _runtime.AfterCommit(() =>
@@ -88,8 +89,8 @@ public sealed class Outbox
         }
     }
 
-    private static Parameter[] OrderOf(string? key, OutboxTable table, WrittenMessages written) =>
-        key is not null && table.HashOf(key) is var hash
+    private static Parameter[] OrderOf(string? key, long? keyHash, WrittenMessages written) =>
+        keyHash is { } hash
             ? [new("first", written.First), new("key", key), new("hash", hash), new("lock", (int)(hash & int.MaxValue))]
             : [];
 

@@ -138,7 +138,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
 
     private async Task MoveAsync(DbConnection connection, string origin, CancellationToken cancel)
     {
-        if (_beat is (string old, long last) && !Fingerprint.AreSame(old, origin)
+        if (_beat is (string old, long last)
             && await _servers.ListAsync(connection, cancel).ConfigureAwait(false) is var servers
             && servers.Exists(one => one.Origin == old && one.Beat >= last))
         {
@@ -147,7 +147,10 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
                 await _servers.SetSuccessorAsync(connection, server.Origin, origin, cancel).ConfigureAwait(false);
             }
 
-            MessagingLog.OutboxMoved(logger, database.Name);
+            if (!Fingerprint.AreSame(old, origin))
+            {
+                MessagingLog.OutboxMoved(logger, database.Name);
+            }
         }
 
         await _servers.AddAsync(connection, origin, cancel).ConfigureAwait(false);

@@ -267,7 +267,7 @@ internal sealed class OutboxRelay
             return null;
         }
 
-        Func<OutboxRow, bool> isReady = row => row.IsDue && pass.IsOfCommitted(row);
+        Func<OutboxRow, bool> isReady = row => (row.IsDue || row.Attempts == 0) && pass.IsOfCommitted(row);
         if (pass.IsSweep)
         {
             HashSet<string> held =
@@ -282,6 +282,7 @@ internal sealed class OutboxRelay
             pass.FirstPredecessorOf(page), pass.After, stop).ConfigureAwait(false);
         List<OutboxRow> chosen = pass.Choose(page, blocked, isReady), fitting = OutboxPass.Fitting(chosen);
         await Table.ReadBodiesAsync(connection, fitting, stop).ConfigureAwait(false);
+        fitting.RemoveAll(row => row.Body is null); // discarded or sent since the page was read
         Delivered result = await _delivery.SendAsync(fitting, stop).ConfigureAwait(false);
         await MarkAsync(connection, page.Where(row => isReady(row) && !result.Confirmed.Contains(row.Seq)), stop)
             .ConfigureAwait(false);
@@ -294,7 +295,9 @@ internal sealed class OutboxRelay
 
     private void Log(Delivered result)
     {
-        if (result.Failure is { } failure)
+        bool hasAnswered = result.Confirmed.Count > 0 || result.Rejected.Exists(one => one.Thrown is null);
+        Exception? thrown = hasAnswered ? null : result.Rejected.Find(one => one.Row.Attempts == 0)?.Thrown;
+        if ((result.Failure ?? thrown) is { } failure)
         {
             bool isNew = SenderFailure is null;
             SenderFailure = Printable.Clause(failure.Message);
@@ -303,7 +306,7 @@ internal sealed class OutboxRelay
                 MessagingLog.SenderFailing(_logger, SenderFailure, failure);
             }
         }
-        else if (SenderFailure is not null && result.Confirmed.Count + result.Rejected.Count > 0)
+        else if (SenderFailure is not null && hasAnswered)
         {
             SenderFailure = null;
             MessagingLog.SenderWorks(_logger);
@@ -314,7 +317,7 @@ internal sealed class OutboxRelay
             MessagingLog.MessagesRejected(_logger, rejected.Count, Printable.Of(first.Row.Id), Printable.Of(first.Why));
         }
 
-        if (result.Rejected.FindAll(one => one.Row.Attempts + 1 >= OutboxTable.AttemptsMax) is [var one, ..] dead)
+        if (result.Rejected.FindAll(one => one.Row.Attempts + 1 == OutboxTable.AttemptsMax) is [var one, ..] dead)
         {
             MessagingLog.DeadLetters(_logger, dead.Count, Printable.Of(one.Row.Id), Printable.Of(one.Why));
         }

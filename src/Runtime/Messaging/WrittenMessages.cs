@@ -6,9 +6,7 @@ namespace Ccr.Messaging;
 /// <summary>The range of numbers that one transaction's messages have. A savepoint may have undone some.</summary>
 internal sealed record WrittenMessages(string Action)
 {
-    /// <summary>A sweep leaves a younger message without a key to the process that has written it.</summary>
-    private const int ReservedMs = 1_000;
-
+    private const int ReservedMs = OutboxTable.ReservedSeconds * 1_000;
     private const int KeptBytesMax = 16 * 1024, BytesOfRow = 512;
 
     private readonly long _began = Stopwatch.GetTimestamp();
@@ -25,6 +23,7 @@ internal sealed record WrittenMessages(string Action)
     /// <summary>All its messages, if they may now be sent without a read and without the sender's lock.</summary>
     public List<OutboxRow>? Kept => Stopwatch.GetElapsedTime(_began).TotalMilliseconds < ReservedMs / 2 ? _kept : null;
 
+    /// <summary>A message with a key is reserved by its time of retry instead.</summary>
     public static bool IsReserved(OutboxRow row) => row is { KeyHash: null, AgeMs: >= 0 and < ReservedMs };
 
     /// <summary>Takes the connection's count of statements. One after a message may have undone that.</summary>
@@ -34,17 +33,19 @@ internal sealed record WrittenMessages(string Action)
         _statements = count + 1;
     }
 
-    /// <summary>A message is final if no rollback to a savepoint can undo it.</summary>
-    public void Add(long number, bool isFinal, OutboxMessage message, string headers, byte[] body)
+    /// <summary>A message is final if no savepoint can undo it, and it waits for no other of its key.</summary>
+    public void Add(long number, bool isFinal, OutboxMessage message, long? keyHash, string headers, byte[] body)
     {
         (First, Last) = (First ?? number, number);
         _bytes += BytesOfRow + headers.Length + body.Length;
-        _kept = isFinal && message.Key is null && _bytes <= KeptBytesMax ? _kept : null;
+        _kept = isFinal && _bytes <= KeptBytesMax ? _kept : null;
         _kept?.Add(new OutboxRow
         {
             Seq = number,
             Id = message.Id,
             Destination = message.Destination,
+            Key = message.Key,
+            KeyHash = keyHash,
             Headers = headers,
             Body = body,
             Action = Action,

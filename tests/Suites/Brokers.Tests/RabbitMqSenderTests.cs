@@ -65,7 +65,7 @@ public sealed class RabbitMqSenderTests(SharedBroker shared)
         await Queues.CreateAsync(broker.Address, "bound");
         await using RabbitMqSender sender = new(broker.Address) { Exchange = "sales" };
         OutboxMessage[] batch = [new("sold", new byte[1])];
-        await Assert.ThrowsAnyAsync<Exception>(() => sender.SendAsync(batch, CancellationToken.None));
+        await Assert.ThrowsAnyAsync<IOException>(() => sender.SendAsync(batch, CancellationToken.None));
 
         await using IConnection connection = await Queues.ConnectAsync(broker.Address);
         await using IChannel channel = await connection.CreateChannelAsync();

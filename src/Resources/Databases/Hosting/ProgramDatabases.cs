@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Net;
 
 namespace Ccr.Resources.Databases;
 
@@ -42,6 +43,10 @@ internal static class ProgramDatabases
         string[] address = [.. Address.Select(word => $"{settings[word]}")];
         return address[^1].Length > 0 ? address : [.. address, $"{settings["Username"]}"]; // it may name one
     }
+
+    /// <summary>True for a loopback address or a Unix socket, which means another server on each machine.</summary>
+    public static bool IsLocal(string host) => host.ToUpperInvariant() is "" or "." or "LOCALHOST" or ['/' or '@', ..]
+        || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
     public static bool HaveOneAddress(DatabaseDefinition one, DatabaseDefinition other, DbProviderFactory driver)
     {

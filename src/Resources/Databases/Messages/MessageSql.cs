@@ -36,6 +36,9 @@ internal abstract class MessageSql
     /// <summary>The same in milliseconds since 1970.</summary>
     public abstract string NowMs { get; }
 
+    /// <summary>Returns the time of the server's start, and its data directory if the user may see that.</summary>
+    public abstract string ServerStart { get; }
+
     /// <summary>Begins a read-committed transaction that may write.</summary>
     public abstract string Begin { get; }
 
@@ -62,7 +65,7 @@ internal abstract class MessageSql
 
     /// <summary>
     /// Adds a message, after it has locked @lock if there is a key. The last row has its number. A second column is 0
-    /// if no rollback to a savepoint can undo it.
+    /// if no rollback to a savepoint can undo it, and no earlier message of its key is unsent.
     /// </summary>
     /// <param name="database">That of the connection string: a program may have said USE since.</param>
     /// <param name="hasKey">The lock lasts until the commit, so a key's numbers are in commit order.</param>
@@ -82,12 +85,12 @@ internal abstract class MessageSql
     public virtual Task SetUpSessionAsync(DbConnection connection, string? tag, CancellationToken cancel) =>
         Task.CompletedTask;
 
-    /// <summary>The columns and values of a new message.</summary>
-    protected string NewMessage(bool hasKey) =>
+    /// <summary>The columns and values of a new message. No sweep sends one with a key before the time.</summary>
+    protected string NewMessage(bool hasKey, string reservedUntil = "NULL") =>
         "(application, id, destination, headers, body, action, origin, created_at"
-        + (hasKey ? ", first_seq, message_key, key_hash" : "")
+        + (hasKey ? ", first_seq, message_key, key_hash, retry_at" : "")
         + $") VALUES (@application, @id, @destination, @headers, @body, @action, @origin, {Now}"
-        + (hasKey ? ", @first, @key, @hash)" : ")");
+        + (hasKey ? $", @first, @key, @hash, {reservedUntil})" : ")");
 
     public static bool IsMissingTable(Exception error) =>
         error is DbException { SqlState: "42P01" or "3F000" or "42S02" };

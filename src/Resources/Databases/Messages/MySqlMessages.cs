@@ -56,6 +56,13 @@ internal sealed class MySqlMessages : MessageSql
 
     public override string NowMs => AgeMs("'1970-01-01'");
 
+    /// <summary>Both terms use the time at which the statement began. Each product runs one of the comments.</summary>
+    public override string ServerStart => """
+        SELECT CAST(UNIX_TIMESTAMP() - variable_value AS SIGNED), @@datadir
+        FROM /*!50700 performance_schema.global_status */ /*M! information_schema.global_status */
+        WHERE variable_name = 'Uptime'
+        """;
+
     public override string Begin => "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; START TRANSACTION READ WRITE";
 
     public override string DeleteExpired =>

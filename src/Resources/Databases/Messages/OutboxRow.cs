@@ -51,13 +51,13 @@ internal sealed class OutboxRow
     /// <summary>How often the broker has rejected it.</summary>
     public int Attempts { get; init; }
 
-    /// <summary>False for a dead letter, and during the pause after a rejection.</summary>
+    /// <summary>False until its time of retry, and for a dead letter that has none.</summary>
     public bool IsDue { get; init; }
 
     public static string Columns(MessageSql sql) =>
         "seq, COALESCE(first_seq, seq), id, destination, message_key, key_hash, headers, octet_length(body), "
         + $"CASE WHEN octet_length(body) <= {InlineBytes} THEN body END, action, origin, {sql.AgeMs("created_at")}, "
-        + $"attempts, NOT dead AND (retry_at IS NULL OR retry_at <= {sql.Now})";
+        + $"attempts, COALESCE(retry_at <= {sql.Now}, NOT dead)";
 
     public static OutboxRow Read(DbDataReader row) => new()
     {
@@ -77,6 +77,12 @@ internal sealed class OutboxRow
         IsDue = row.Number(13) != 0,
     };
 }
+
+/// <summary>A failed attempt to send a message.</summary>
+/// <param name="Row">The message.</param>
+/// <param name="Why">What operators see.</param>
+/// <param name="Thrown">The sender's exception. It may stand for an outage, so even a dead letter is retried.</param>
+internal sealed record Rejection(OutboxRow Row, string Why, Exception? Thrown = null);
 
 /// <summary>The rows of an application that have one origin, and are all dead letters or all not.</summary>
 internal sealed record OutboxGroup(string Origin, bool IsDead, long Count, long OldestAgeMs);

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Net;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -11,12 +12,23 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
 {
     private readonly MessageSql _sql = outbox.Statements;
 
-    /// <summary>Returns the <see cref="Fingerprint"/> of the connection's database.</summary>
-    public async Task<string> ReadOriginAsync(DbConnection connection, string address, CancellationToken cancel) =>
-        (await Sql.RowsAsync(
+    /// <summary>
+    /// Returns the <see cref="Fingerprint"/> of the connection's database. A copy of the server's files looks like a
+    /// restart. So the server's start takes the place of the machine, and all that locates it is in the address. Two
+    /// origins are then the same if the server has kept running, or has restarted in the same place.
+    /// </summary>
+    public async Task<string> ReadOriginAsync(DbConnection connection, string[] address, CancellationToken cancel)
+    {
+        (string identity, string machine) = (await Sql.RowsAsync(
             connection,
             await store.OriginQueryAsync(connection, _sql.Outbox, _sql.Servers, cancel).ConfigureAwait(false),
-            row => Fingerprint.Of(row.Text(0), row.Text(1), address), cancel).ConfigureAwait(false))[0];
+            row => (row.Text(0), row.Text(1)), cancel).ConfigureAwait(false))[0];
+        (long start, string directory) = (await Sql.RowsAsync(
+            connection, _sql.ServerStart, row => (row.Number(0), row.Text(1)), cancel).ConfigureAwait(false))[0];
+        bool isHere = machine.Length == 0 && address is [var host, ..] && ProgramDatabases.IsLocal(host);
+        return Fingerprint.Of(
+            identity, $"{start}", string.Join('/', [isHere ? Dns.GetHostName() : machine, directory, .. address]));
+    }
 
     public Task<List<OutboxServer>> ListAsync(DbConnection connection, CancellationToken cancel) => Sql.RowsAsync(
         connection, $"SELECT origin, beat, successor FROM {_sql.Servers} WHERE {outbox.Own} AND origin <> ''",

@@ -16,6 +16,9 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     /// <summary>The pause after a rejection doubles from one second, so the last attempt is after a minute.</summary>
     public const int AttemptsMax = 7;
 
+    /// <summary>A sweep leaves a new message this long to its writer, if that may send it from memory.</summary>
+    public const int ReservedSeconds = 1;
+
     private const int ErrorCharsMax = 500;
 
     public MessageSql Statements => sql;
@@ -97,20 +100,21 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     /// <summary>Deletes the confirmed messages, counts an attempt for the rejected ones, and commits.</summary>
     /// <remarks>For rows that were not read, it also begins the transaction.</remarks>
     public Task EndPageAsync(
-        DbConnection connection, IReadOnlyCollection<long> confirmed, IEnumerable<(OutboxRow Row, string Why)> rejected,
-        bool wasRead, CancellationToken cancel)
+        DbConnection connection, IReadOnlyCollection<long> confirmed, IEnumerable<Rejection> rejected, bool wasRead,
+        CancellationToken cancel)
     {
         List<string> statements = wasRead ? [] : [sql.BeginSending];
         statements.AddRange(confirmed.Count == 0 ? [] : [sql.DeleteMessages(Numbered(confirmed))]);
         List<Parameter> reasons = [];
-        foreach (IGrouping<(int Attempts, string Why), long> alike in
-            rejected.GroupBy(one => (one.Row.Attempts + 1, Storable(one.Why)), one => one.Row.Seq))
+        foreach (IGrouping<(int, string, bool), long> alike in
+            rejected.GroupBy(one => (one.Row.Attempts + 1, Storable(one.Why), one.Thrown is null), one => one.Row.Seq))
         {
-            (int attempts, string why) = alike.Key;
+            (int attempts, string why, bool isByBroker) = alike.Key;
+            string retry = attempts >= AttemptsMax && isByBroker ? "NULL"
+                : sql.InSeconds($"{1 << Math.Clamp(attempts - 1, 0, AttemptsMax - 1)}");
             statements.Add(
                 $"UPDATE {sql.OutboxByNumber} SET attempts = {attempts}, dead = {attempts >= AttemptsMax}, "
-                + $"retry_at = {sql.InSeconds($"{1 << Math.Clamp(attempts - 1, 0, AttemptsMax)}")}, "
-                + $"error = @why{reasons.Count} WHERE {Numbered(alike)}");
+                + $"retry_at = {retry}, error = @why{reasons.Count} WHERE {Numbered(alike)}");
             reasons.Add(new Parameter($"why{reasons.Count}", why));
         }
 

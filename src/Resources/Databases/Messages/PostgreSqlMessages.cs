@@ -3,8 +3,8 @@ using System.Data.Common;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// The inbox and the outbox in PostgreSQL. An application's transaction only inserts, so a serializable one gets no new
-/// conflicts. No statement leaves anything in its session, so all work behind PgBouncer.
+/// The inbox and the outbox in PostgreSQL. A serializable transaction only inserts, so it gets no new conflicts.
+/// No statement leaves anything in its session, so all work behind PgBouncer.
 /// </summary>
 internal sealed class PostgreSqlMessages : MessageSql
 {
@@ -43,6 +43,11 @@ internal sealed class PostgreSqlMessages : MessageSql
 
     public override string NowMs => $"(extract(epoch FROM {Now}) * 1000)::bigint";
 
+    public override string ServerStart => """
+        SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())::bigint,
+            (SELECT setting FROM pg_catalog.pg_settings WHERE name = 'data_directory')
+        """;
+
     public override string Begin => "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE";
 
     // A deletion that a crash undoes only repeats a message. The statistics of a queue are always out of date, so the
@@ -58,6 +63,13 @@ internal sealed class PostgreSqlMessages : MessageSql
             SELECT ctid FROM ccr.inbox WHERE expires_at < now() ORDER BY expires_at LIMIT @limit
             FOR UPDATE SKIP LOCKED)) RETURNING 1)
         SELECT count(*) FROM gone
+        """;
+
+    /// <summary>Only at this level is the snapshot newer than the key's lock, and has all earlier messages.</summary>
+    private string ReservedIfFirst => $"""
+        CASE WHEN pg_catalog.current_setting('transaction_isolation') <> 'read committed' THEN NULL
+            WHEN (SELECT seq FROM ccr.outbox WHERE key_hash = @hash ORDER BY seq DESC LIMIT 1) IS NULL
+            THEN {InSeconds($"{OutboxTable.ReservedSeconds}")} END
         """;
 
     public override string InSeconds(string seconds) => $"{Now} + {seconds} * interval '1 second'";
@@ -80,9 +92,11 @@ internal sealed class PostgreSqlMessages : MessageSql
 
     /// <summary>Unlike an update of a row, an advisory lock fails no serializable transaction that waited.</summary>
     /// <remarks>Within a savepoint a row gets the ID of a subtransaction, so its age is negative.</remarks>
-    public override string AddMessage(string database, bool hasKey) =>
-        (hasKey ? "SELECT 0 FROM pg_catalog.pg_advisory_xact_lock(1128486450, @lock); " : "")
-        + $"INSERT INTO ccr.outbox {NewMessage(hasKey)} RETURNING seq, pg_catalog.age(xmin)";
+    public override string AddMessage(string database, bool hasKey) => hasKey
+        ? "SELECT 0 FROM pg_catalog.pg_advisory_xact_lock(1128486450, @lock); "
+            + $"INSERT INTO ccr.outbox {NewMessage(hasKey, ReservedIfFirst)} "
+            + "RETURNING seq, CASE WHEN retry_at IS NULL THEN 1 ELSE pg_catalog.age(xmin) END"
+        : $"INSERT INTO ccr.outbox {NewMessage(hasKey)} RETURNING seq, pg_catalog.age(xmin)";
 
     public override string KeysBetween(IEnumerable<long> hashes, long first, long last) =>
         $"SELECT k FROM unnest(ARRAY[{OutboxTable.ListOf(hashes)}]::bigint[]) k WHERE (SELECT seq FROM ccr.outbox "

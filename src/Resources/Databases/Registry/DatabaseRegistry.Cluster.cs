@@ -92,8 +92,7 @@ internal sealed partial class DatabaseRegistry
             string[] parts = ProgramDatabases.AddressOf(
                 database with { Connection = ConnectionUrl.ToConnectionString(database.Connection, database.Kind) },
                 options.Drivers[database.Kind]);
-            bool isLocal = parts[0].ToUpperInvariant() is "" or "." or "LOCALHOST" or ['/' or '@', ..]
-                || (IPAddress.TryParse(parts[0], out IPAddress? host) && IPAddress.IsLoopback(host));
+            bool isLocal = ProgramDatabases.IsLocal(parts[0]);
             return string.Join('/', parts) + (isLocal && file is not null ? $" on {Dns.GetHostName()}" : "");
         }
         catch (Exception e) when (e is ArgumentException or KeyNotFoundException)

@@ -55,6 +55,47 @@ public abstract partial class MessageContract
         Assert.Equal(resent, Broker.Messages.Single(one => Broker.TextOf(one) == "bad a").Id);
     }
 
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task A_lone_message_for_which_the_sender_throws_is_a_dead_letter_until_the_sender_takes_it()
+    {
+        Db orders = await NewAsync("orders");
+        CcrRuntime ccr = await StartShopAsync(Broker, orders);
+        string outbox = Table(orders, "outbox");
+        Broker.Before = _ => throw new InvalidOperationException("Bad");
+        await CommitAsync(ccr, "lone", "k");
+        await Until.TrueAsync(
+            async () =>
+            {
+                await orders.AskAsync($"UPDATE {outbox} SET attempts = 6, retry_at = NULL WHERE NOT dead");
+                return await ReadingAsync(ccr, ReadingNames.OutboxDeadLetters) == 1;
+            },
+            "it is a dead letter", 30_000);
+        Assert.Equal("Bad", (string?)(await CcrctlAsync(0, orders, "list"))!["messages"]![0]!["error"]);
+
+        Broker.Before = _ => Task.CompletedTask;
+        await CommitAsync(ccr, "later", "k");
+        await orders.AskAsync($"UPDATE {outbox} SET retry_at = created_at WHERE retry_at IS NOT NULL");
+
+        await Broker.HasAsync(2);
+        Assert.Equal(["lone", "later"], Broker.Bodies);
+    }
+
+    [Fact]
+    public async Task Replicas_with_different_addresses_of_one_server_send_each_others_messages()
+    {
+        Db orders = await NewAsync("orders");
+        using Gate proxy = new(orders.Gate.Port);
+        await using (CcrRuntime other = await StartAloneAsync(new() { IsDown = true }, orders with { Gate = proxy }))
+        {
+            await CommitAsync(other, "pending", "k");
+        }
+
+        await StartShopAsync(Broker, orders);
+
+        await Broker.HasAsync("pending");
+    }
+
     [Theory]
     [InlineData("resend")]
     [InlineData("discard")]

@@ -109,22 +109,26 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         Assert.Single(Seen.Values(1600, "Reason"));
     }
 
-    [Fact]
-    public async Task A_sender_that_throws_for_one_message_sends_the_others()
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(501, false)]
+    public async Task A_sender_that_throws_for_some_messages_sends_the_others(int count, bool looksLikeOutage)
     {
         Db orders = await DatabaseAsync("orders");
         CcrRuntime ccr = await StartShopAsync(Broker, orders);
-        Broker.Before = bodies => bodies.Contains("poison") ? throw new FormatException("Bad") : Task.CompletedTask;
+        Broker.Before = bodies => !bodies.Contains("poison") ? Task.CompletedTask
+            : throw (looksLikeOutage ? new IOException("Bad") : new FormatException("Bad"));
 
         await ccr.RunAsync(async _ =>
         {
-            foreach (string body in (string[])["a", "poison", "b", "c"])
+            foreach (string body in (string[])["a", .. Enumerable.Repeat("poison", count), "b", "c"])
             {
                 await SendAsync(ccr, body);
             }
         });
 
-        await HasRowsAsync(orders, "outbox", 1, "attempts = 1 AND error = 'Bad'");
+        await HasRowsAsync(orders, "outbox", count, "attempts > 0 AND error = 'Bad'");
+        await Broker.HasAsync(3);
         Assert.Equal(["a", "b", "c"], Broker.Bodies.Order());
     }
 
@@ -144,7 +148,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         stock.Gate.Open();
     }
 
-    /// <summary>Small messages without a key are sent from memory, so no read would show that one is gone.</summary>
+    /// <summary>Small messages are sent from memory, so no read would show that one is gone.</summary>
     [Theory]
     [InlineData("SAVEPOINT a", "ROLLBACK TO a", true)]
     [InlineData("SELECT age('3'::xid); SAVEPOINT a", "ROLLBACK TO a", true)]
@@ -168,8 +172,10 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         Assert.Equal(["first", "last"], Broker.Bodies.Order());
     }
 
-    [Fact]
-    public async Task A_message_without_a_key_does_not_wait_for_another_replica_that_is_sending()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_new_message_does_not_wait_for_another_replica_that_is_sending(bool hasKey)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         CcrRuntime ccr = await StartShopAsync(Broker, orders, stock);
@@ -186,11 +192,71 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
                 await ccr.RunAsync(async cancel =>
                 {
                     await InsertAsync(await ccr.OpenAsync("stock", cancel), 1);
-                    await SendAsync(ccr, "direct");
+                    await SendAsync(ccr, "direct", hasKey ? $"{Guid.NewGuid()}" : null);
                 });
                 return Broker.Bodies.Contains("direct");
             },
             "a message is sent", 60_000);
+    }
+
+    /// <summary>The earlier message commits after the later one's transaction has taken its snapshot.</summary>
+    [Theory]
+    [InlineData(IsolationLevel.ReadCommitted)]
+    [InlineData(IsolationLevel.RepeatableRead)]
+    public async Task A_new_message_does_not_overtake_an_unsent_one_of_its_key(IsolationLevel level)
+    {
+        Db orders = await DatabaseAsync("orders");
+        CcrRuntime ccr = await StartShopAsync(Broker, orders);
+        Broker.Rejects = body => body == "earlier";
+        TransactionOptions options = new() { IsolationLevel = level };
+        using (TransactionScope scope = new(default, options, TransactionScopeAsyncFlowOption.Enabled))
+        {
+            await InsertAsync(await ccr.OpenAsync("orders"), 1);
+            using (new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled))
+            {
+                await CommitAsync(ccr, "earlier", "k");
+                await HasRowsAsync(orders, "outbox", 1, "attempts > 0");
+            }
+
+            await SendAsync(ccr, "later", "k");
+            scope.Complete();
+        }
+
+        await CommitAsync(ccr, "other", "j");
+        await Broker.HasAsync("other");
+        Assert.Equal(["other"], Broker.Bodies);
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task A_file_copy_at_the_same_address_holds_the_messages_and_the_restarted_original_sends_them()
+    {
+        await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
+        Db orders = await DatabaseAsync("orders", cluster: server);
+        await using (CcrRuntime production = await StartAloneAsync(new Broker { IsDown = true }, orders))
+        {
+            await CommitAsync(production, "pending");
+        }
+
+        await using PostgreSqlCluster copy = await server.CopyAsync();
+        await server.StopAsync();
+        await File.AppendAllTextAsync($"{copy.DataFolder}/postgresql.conf", $"data_directory = '{copy.DataFolder}'\n");
+        Directory.Move(server.DataFolder, $"{server.DataFolder}.original");
+        Directory.CreateSymbolicLink(server.DataFolder, copy.DataFolder);
+        await server.StartAsync();
+        await using (CcrRuntime staging = await StartAloneAsync(Broker, orders))
+        {
+            Assert.Equal(1, await ReadingAsync(staging, ReadingNames.OutboxHeld));
+            Assert.Equal(1, (int)(await CcrctlAsync(0, orders, "discard", "--held", "--yes", "--i-know"))!["count"]!);
+        }
+
+        Assert.Empty(Broker.Bodies);
+        await server.StopAsync();
+        Directory.Delete(server.DataFolder);
+        Directory.Move($"{server.DataFolder}.original", server.DataFolder);
+        await server.StartAsync();
+        await using CcrRuntime restarted = await StartAloneAsync(Broker, orders);
+        await Broker.HasAsync("pending");
     }
 
     [Fact]
