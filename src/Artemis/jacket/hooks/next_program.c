@@ -101,8 +101,20 @@ static enum fit fit_of(long fd)
 /* glibc's own static programs. Python and ldd run them to find libraries. */
 static bool is_library_tool(const char *name)
 {
-    const char *base = strrchr(name, '/') ? strrchr(name, '/') + 1 : name;
-    return text_starts(base, "ldconfig") || text_starts(base, "ld-linux");
+    return text_starts(basename(name), "ldconfig") || text_starts(basename(name), "ld-linux");
+}
+
+/*
+ * These execute a command as another user or in another root directory, where it cannot load the jacket. An inherited
+ * filter would kill that command, if it is static or written in Go.
+ */
+static bool switches_user(const char *name)
+{
+    static const char tools[][12] = {"gosu", "su-exec", "setpriv", "setuidgid", "chpst", "chroot", "runuser", "su"};
+    for (unsigned i = 0; i < sizeof tools / sizeof *tools; i++)
+        if (text_equal(basename(name), tools[i]))
+            return true;
+    return false;
 }
 
 static void tell_denial(const char *name, enum fit fit)
@@ -154,10 +166,12 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
     directory = directory == IN_PATH ? AT_FDCWD : directory;
     long fd = follow_scripts(searches ? search(name, path) : open_program(directory, name));
     enum fit fit = fit_of(fd);
+    bool is_go = fit != WEARS_IT && is_go_program(fd);
     RAW(SYS_close, fd);
     if (fit == WEARS_IT)
         return true;
-    bool may_be_untracked = is_library_tool(name) || is_allowed(environment, "untracked");
+    bool may_be_untracked = is_library_tool(name) || is_allowed(environment, "untracked") ||
+                            (switches_user(name) && !COMMON->has_own_network && !replaces_command);
     in_group_folder(stub, COMMON_FOLDER STUB_FILE);
     /* An inherited filter would kill a Go or static program that has no jacket. */
     bool needs_traps = fit >= IS_GO && (calls_are_trapped || !may_be_untracked);
@@ -177,7 +191,7 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
         return false;
     }
     keep_unseen();
-    if (fit == IS_GO || fit == IS_FOREIGN)
+    if (is_go || fit == IS_FOREIGN)
         next->room = 0;
     return true;
 }
