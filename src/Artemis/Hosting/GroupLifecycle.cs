@@ -6,7 +6,7 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed class GroupLifecycle(
     CheckpointServerOptions options, FinalCheckpoint final, CheckpointScheduler scheduler, BackupBranch? backup,
-    DoorSupervisor? doors)
+    DoorSupervisor? doors, GroupHome? home)
 {
     private const int SigTerm = 15, SigCont = 18;
     private const int Aborted = 128 + 6, Terminated = 128 + SigTerm;
@@ -18,6 +18,7 @@ internal sealed class GroupLifecycle(
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private Task _requests = Task.CompletedTask;
+    private volatile Task _partsEnded = Task.CompletedTask;
     private volatile bool _hasTerminatedSeveral;
     private int _exitCode;
 
@@ -38,7 +39,7 @@ internal sealed class GroupLifecycle(
         _exitCode = code;
 
         // A start script dies of SIGTERM at once, and the launcher does not wait for the server behind it.
-        while (_hasTerminatedSeveral && options.Folder.AnyMember is not null)
+        while ((_hasTerminatedSeveral && options.Folder.AnyMember is not null) || !_partsEnded.IsCompleted)
         {
             await Task.Delay(PollInterval, options.Time).ConfigureAwait(false);
         }
@@ -139,6 +140,7 @@ internal sealed class GroupLifecycle(
 
         if (how == ProgramEnd.Exited)
         {
+            _partsEnded = home?.TerminatePartsAsync() ?? Task.CompletedTask;
             TerminateAll();
         }
         else
@@ -154,14 +156,16 @@ internal sealed class GroupLifecycle(
         {
             Planned = how == ProgramEnd.Exited ? null : how;
             options.Folder.NoteCrashCodes(options.Settings.CrashExitCodes);
-            throw new CheckpointFailedException(
-                $"The program, process {Processes().FirstOrDefault(pid)}, has not ended within "
-                + $"{ExitTimeout.TotalSeconds:F0} s.");
+            string late = _partsEnded.IsCompleted
+                ? $"The program, process {Processes().FirstOrDefault(pid)},"
+                : "A part on another node";
+            _partsEnded = Task.CompletedTask;
+            throw new CheckpointFailedException($"{late} has not ended within {ExitTimeout.TotalSeconds:F0} s.");
         }
     }
 
     /// <summary>Parents come first, so that none replaces a child that has just ended.</summary>
-    private void TerminateAll()
+    internal void TerminateAll()
     {
         options.Folder.NoteCrashCodes(null);
         int[] processes = [.. Processes()];

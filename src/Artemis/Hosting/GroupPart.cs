@@ -185,6 +185,9 @@ public sealed class GroupPart
                     await UseBackupAsync(backup, isWaiting: false).ConfigureAwait(false);
                     await RestartAsync(welcome.Life, cut, cancellation).ConfigureAwait(false);
                     break;
+                case PartOrder { Verb: PartVerb.Terminate }:
+                    _program = _program is null ? null : TerminateAsync(_program);
+                    break;
                 case PartOrder when _home.State.Condition == PartCondition.Ended:
                     return _exitCode;
                 case PartOrder { Verb: PartVerb.Halt } halt when _program is not null:
@@ -198,6 +201,14 @@ public sealed class GroupPart
                     throw new IOException(refusal.Reason);
             }
         }
+    }
+
+    private async Task<int> TerminateAsync(Task<int> program)
+    {
+        _server.Lifecycle.TerminateAll();
+        int exitCode = await program.ConfigureAwait(false);
+        await _server.Lifecycle.ExitOfAsync(exitCode).ConfigureAwait(false); // waits for the other processes
+        return exitCode;
     }
 
     /// <summary>Most programs end by themselves when those that they talk to have.</summary>

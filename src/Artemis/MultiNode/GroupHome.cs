@@ -197,6 +197,26 @@ internal sealed class GroupHome : ICheckpointParticipant, IRemoteParts, IAsyncDi
         }
     }
 
+    /// <summary>
+    /// Has the other nodes send SIGTERM to their parts, and waits until those have ended or are unreachable. An earlier
+    /// release does not know the order. It reconnects, and is then told that the group has ended.
+    /// </summary>
+    internal async Task TerminatePartsAsync()
+    {
+        PartConnection[] parts =
+            [.. _membership.Parts().OfType<PartConnection>().Where(one => PartHistory.AdoptedPartOf(one.Node) is null)];
+        Array.ForEach(parts, part => part.Link.Say(new PartOrder(PartVerb.Terminate, "")));
+        while (!Array.TrueForAll(parts, part => part.IsGone))
+        {
+            await Task.Delay(PartLimits.PollInterval, _options.Time).ConfigureAwait(false);
+        }
+
+        if (_membership.Parts().Contains(null))
+        {
+            await Task.Delay(PartLimits.TellAfter, _options.Time).ConfigureAwait(false);
+        }
+    }
+
     public async Task ProgramEndedAsync(ProgramExit exit)
     {
         if (PartLimits.IsKilled(exit.Code))

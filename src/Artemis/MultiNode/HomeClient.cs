@@ -169,7 +169,7 @@ internal sealed class HomeClient(NodeLayout node, string server, PartState state
             case PartPacket packet:
                 Forwarder?.Deliver(packet.Content.Span);
                 break;
-            case PartWelcome or PartOrder { Verb: PartVerb.Go }:
+            case PartWelcome or PartOrder { Verb: PartVerb.Go or PartVerb.Terminate }:
                 _orders.Writer.TryWrite(message);
                 break;
             case PartOrder last:

@@ -94,6 +94,21 @@ public sealed class PartsTests : IAsyncLifetime, IDisposable
         await KillHomeAsync();
     }
 
+    [Fact]
+    public async Task Terminate_signals_the_processes_of_every_part_and_waits_for_them()
+    {
+        _work.Write("part", "trap 'sleep 1; echo saved > far; exit' TERM; sleep 600 & echo up > far; wait");
+        _tokyo.Begin("run", "--group", "p", "--listen", "127.0.0.1:0", "--", "sleep", "600");
+        await HoldsAsync(() => _tokyo.Group.Member is not null, "the group runs");
+        _osaka.Begin("join", "p", "--at", "tokyo", "--", "sh", "-c", "sh part; true");
+        await HoldsAsync(() => TextOf("far") == "up\n", "the part runs");
+
+        (int code, string said) = await _tokyo.AskAsync("stop", "p", "--terminate");
+
+        Assert.True((code, TextOf("far")) == (0, "saved\n"), said + Said);
+        Assert.Equal(143, await _osaka.EndAsync());
+    }
+
     public async Task InitializeAsync()
     {
         await _tokyo.StartAsync(null);

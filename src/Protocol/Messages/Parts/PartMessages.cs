@@ -40,6 +40,9 @@ public enum PartVerb
 
     /// <summary>It is no part of this life of the group: kill it.</summary>
     Refuse,
+
+    /// <summary>Send SIGTERM to all its processes.</summary>
+    Terminate,
 }
 
 /// <summary>
@@ -115,7 +118,7 @@ public sealed record PartOrder(PartVerb Verb, string Reason) : PartsMessage
     }
 
     internal static PartOrder Read(ref BerReader reader) => new(
-        (PartVerb)reader.ReadEnum(C0, (int)PartVerb.Refuse), reader.ReadText(C1));
+        (PartVerb)reader.ReadEnum(C0, (int)PartVerb.Terminate), reader.ReadText(C1));
 }
 
 /// <summary>An IPv4 packet of the group's network. Octets compare by place, not one by one.</summary>
