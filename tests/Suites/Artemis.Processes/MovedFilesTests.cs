@@ -81,11 +81,53 @@ public sealed class MovedFilesTests
 
         await script.AskAsync("sh('truncate -s 300M large; mkdir many; cd many; touch $(seq 1100)')");
         await script.Program.TakeAsync();
-        Assert.Matches("/large', '.*/many'", Assert.Single(Uncovered(script).Problems).Text);
+        Assert.Matches("/large', '.*/many/", Assert.Single(Uncovered(script).Problems).Text);
         Assert.Empty(Uncovered(script, "large", "many/").Problems);
-        await script.AskAsync("sh('rm -r large many')");
+        await script.AskAsync("sh('rm large many/*')");
         await script.Program.TakeAsync();
         Assert.Empty(Uncovered(script).Problems);
+    }
+
+    [Fact]
+    public async Task A_path_outside_may_become_another_kind_of_file()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await ShellAsync(script, "mkdir -p state/dir; cd state; touch dir/a file pipe target; ln -s target link");
+        await ShellAsync(script, "cp -a state backup");
+        await script.StartAsync(Tools);
+        await script.AskAsync(
+            "sh('cd state; rm -r dir file link pipe; mkdir file; mkfifo pipe; echo x | tee dir link file/a')");
+        const string Look = "sh('stat -c \"%n %F\" state/*; grep -r . state | sort')";
+        string before = await script.AskAsync(Look);
+
+        await MoveAsync(script, "mv state first; mv backup state");
+
+        Assert.Equal(before, await script.AskAsync(Look));
+    }
+
+    [Fact]
+    public async Task Metadata_changes_and_numbered_system_calls_outside_are_replicated()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await ShellAsync(
+            script, "mkdir -p state/dir; cd state; touch mode time label open raw old dir/inner; cp -a . ../backup");
+        await script.StartAsync(Tools + """
+            import ctypes
+            def change(call=ctypes.CDLL(None).syscall, CHMOD=90, RENAME=82, CREAT=85):
+                os.chmod("state/mode", 0o600); os.chmod("state/dir", 0o700); os.utime("state/time", (5, 5))
+                os.setxattr("state/label", "user.type", b"text")
+                with open("state/open") as file: os.fchmod(file.fileno(), 0o640)
+                call(CHMOD, b"state/raw", 0o604); call(RENAME, b"state/old", b"state/new")
+                os.close(call(CREAT, b"state/made", 0o600)); os.mknod("state/node")
+            """);
+        const string Look = "sh('stat -c \"%n %A %y\" state/*'), os.listxattr('state/label')";
+        await script.AskAsync("change()");
+        string before = await script.AskAsync(Look);
+
+        await MoveAsync(script, "echo other >backup/dir/inner; mv state first; mv backup state");
+
+        Assert.Equal(before, await script.AskAsync(Look));
+        Assert.Equal("other\n", await script.AskAsync("sh('cat state/dir/inner')"));
     }
 
     private static UncoveredWrites Uncovered(Scripted script, params string[] ignored) => new(

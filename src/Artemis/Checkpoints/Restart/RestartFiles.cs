@@ -14,15 +14,15 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
 
         List<ProcessResources> processes = ProcessResources.AllOf(head);
         OutsideRestore outside = new(options.Folder, OutsideList.Of(whole, store.Segments));
-        HashSet<string> skipped =
-            outside.Prepare([.. new NamedResources(processes).Files.Values.Select(one => one.Path)], displaced, tell);
-        CheckpointImage image = Without(whole, skipped);
         FileMetadata? metadata = FileMetadata.Of(whole, store.Segments);
+        HashSet<string> skipped = outside.Prepare(
+            FileMetadata.NamesOf(whole).Concat(metadata?.Names ?? []),
+            [.. new NamedResources(processes).Files.Values.Select(one => one.Path)], displaced, tell);
+        CheckpointImage image = Without(whole, skipped);
         DirectoryCapture.MoveOthers(options.Settings.Files, options.Folder.GroupRoot, image, displaced, metadata);
         DirectoryStructure.Make(image, displaced);
-        TellMoved(whole.Number, displaced.Moved);
         KeepAppended(image, processes, outside, displaced);
-        TellCut(whole.Number, displaced.Cut);
+        TellDisplaced(whole.Number, displaced, outside.HasMoved);
         if (manifest is not null)
         {
             ManifestRestore.MakeDirectories(manifest, options.Settings.Files, tell);
@@ -108,6 +108,22 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
             {
                 displaced.KeepEnd(file.Version.Path, file.Version.Size);
             }
+        }
+    }
+
+    /// <summary>After a move, they are usually what an earlier stay of the program has left here.</summary>
+    private void TellDisplaced(long number, DisplacedFiles displaced, bool hasMoved)
+    {
+        if (!hasMoved)
+        {
+            TellMoved(number, displaced.Moved);
+            TellCut(number, displaced.Cut);
+        }
+        else if (displaced.Moved.Concat(displaced.Cut).Select(one => one.From).ToArray() is [_, ..] paths)
+        {
+            tell(
+                $"This machine's copies of {UncoveredPaths.Quoted(paths)} differed from checkpoint {number}. What "
+                + $"was replaced is in '{options.Folder.Undone}'.");
         }
     }
 

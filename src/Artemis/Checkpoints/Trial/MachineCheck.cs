@@ -11,6 +11,7 @@ internal sealed class MachineCheck
     private const int Fifo = 0x1000, Folder = 0x4000, Plain = 0x8000, Socket = 0xC000;
 
     private readonly List<Need> _needs;
+    private readonly HashSet<string> _closed; // a restart moves aside whatever else has these paths
     private readonly string[] _required;
     private readonly FileManifest _manifest;
     private readonly IReadOnlyList<string> _directories;
@@ -41,6 +42,7 @@ internal sealed class MachineCheck
             .. named.Sockets.Select(path => new Need(path, Socket)),
         ];
 
+        _closed = [.. image.Files.Values.Where(file => file.Version.Capture == 0).Select(file => file.Version.Path)];
         HashSet<FileStamp> packed = [.. manifest.Files.Select(file => file.Stamp)];
         _required =
         [
@@ -114,6 +116,8 @@ internal sealed class MachineCheck
     private string? OfExisting(Need need, FileState there) => need.Kind switch
     {
         _ when there.Kind != need.Kind && IsInFiles(need.Path) => null, // a restart moves it aside
+        _ when there.Kind != need.Kind && _closed.Contains(need.Path) =>
+            OfMissing(need.Path, SystemPaths.ParentOf(need.Path)),
         _ when there.Kind != need.Kind => $"A restart needs the path '{need.Path}', where another kind of file is.",
         Folder when _directories.Contains(need.Path) && !FileRestore.IsOwnAndReadOnly(need.Path) =>
             Denied(need.Path, MayRead | Libc.MayWrite | Libc.MayExecute, $"write in '{need.Path}'"),
@@ -126,7 +130,8 @@ internal sealed class MachineCheck
     private string? OfMissing(string path, string above) =>
         FileState.Behind(above) is { IsFolder: true }
             ? Denied(above, Libc.MayWrite | Libc.MayExecute, $"create '{path}'")
-            : IsInFiles(above) ? null : $"A restart could not create '{path}', because '{above}' is not a directory.";
+            : IsInFiles(above) || _closed.Contains(above) ? null
+            : $"A restart could not create '{path}', because '{above}' is not a directory.";
 
     private sealed record Need(string Path, int Kind, long Bytes = 0);
 }

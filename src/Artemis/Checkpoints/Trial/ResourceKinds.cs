@@ -17,7 +17,7 @@ internal static class ResourceKinds
             $"processes {Math.Min(processes.Count, 3)}",
             .. named.Parents.Select(path => "writes in " + path),
             .. checkpoint.Files.Where(file => !file.Flags.HasFlag(CaptureFlags.Unlinked))
-                .Select(file => "writes in " + SystemPaths.ParentOf(file.Path)),
+                .Select(OfFile),
             .. named.Existing.Concat(named.Sockets).Concat(named.Fifos),
         ];
         foreach ((FileStamp stamp, UsedFile file) in named.Files)
@@ -30,6 +30,8 @@ internal static class ResourceKinds
         processes.ForEach(process => Add(kinds, process));
         return kinds;
     }
+
+    internal static string OfFile(FileVersion file) => "writes in " + SystemPaths.ParentOf(file.Path);
 
     private static void Add(HashSet<string> kinds, ProcessResources process)
     {

@@ -30,6 +30,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     private TrialRestore? _last;
     private ResourceUsage? _usage; // of the checkpoint that was examined last
     private bool _isUntried; // a checkpoint since the last trial has had new or more resources
+    private bool _isUnwritable; // one of them is a file that this machine could not write, which cannot wait
     private long _examined;
     private TimeSpan _endedAt;
     private TimeSpan _restedAt;
@@ -120,7 +121,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
         }
 
         Examine();
-        return HasMachineChanged() || (isRested && (_isUntried || rest >= RepeatInterval))
+        return _isUnwritable || HasMachineChanged() || (isRested && (_isUntried || rest >= RepeatInterval))
             || (rest >= RetryInterval && _usage is not null && _last?.IsInQuestion(_usage) == true);
     }
 
@@ -149,6 +150,9 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
 
             (_examined, _usage) = (newest.Number, _last?.Usage);
             _isUntried = _isUntried || !_tried.IsSupersetOf(ResourceKinds.Of(checkpoint));
+            _isUnwritable = _isUntried && checkpoint.Files.Any(
+                file => !file.Flags.HasFlag(CaptureFlags.Unlinked) && !_tried.Contains(ResourceKinds.OfFile(file))
+                    && !OutsideRestore.CanWrite(file.Path));
             if (_last is { Usage: { } tried, Limit: var limit })
             {
                 _usage = ResourceUsage.Of(checkpoint, newest.Figures);
@@ -167,7 +171,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
         TimeSpan began = Now;
         TrialRestore trial = new(_options.Folder, _options.Time);
         TrialReport result = await trial.RunAsync(_stopping.Token).ConfigureAwait(false);
-        (_last, _usage, _isUntried, _endedAt) = (trial, trial.Usage, false, Now);
+        (_last, _usage, _isUntried, _isUnwritable, _endedAt) = (trial, trial.Usage, false, false, Now);
         _restedAt = (_restedAt > began ? _restedAt : began) + ((_endedAt - began) * RestFactor);
         if (result.State != before.State || _tried.Count > TriedMax)
         {

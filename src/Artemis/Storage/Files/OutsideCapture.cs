@@ -9,6 +9,9 @@ internal sealed class OutsideCapture(GroupFolder folder, GroupSettings settings)
     internal const int PathsMax = 1000;
     internal const long BytesMax = 256L << 20;
 
+    /// <summary>So many paths beyond the limit are remembered, so that their removal restores the protection.</summary>
+    private const int ExcessMax = 10_000;
+
     private const int MayRead = 4;
 
     private readonly UncoveredPaths _uncovered = new(folder, settings);
@@ -63,7 +66,8 @@ internal sealed class OutsideCapture(GroupFolder folder, GroupSettings settings)
         List<(string Path, FileState State)> selected = [];
         OrderedDictionary<string, (bool IsNew, OutsideState State)> next = [];
         (int pathsLeft, long bytesLeft) = (PathsMax, BytesMax);
-        foreach ((string path, (bool isNew, _)) in list.Paths.Where(one => _uncovered.Contains(one.Key)))
+        foreach ((string path, (bool isNew, OutsideState state))
+            in list.Paths.Where(one => _uncovered.Contains(one.Key)))
         {
             if (held.Contains(path))
             {
@@ -71,15 +75,20 @@ internal sealed class OutsideCapture(GroupFolder folder, GroupSettings settings)
                 continue;
             }
 
-            FileState? found = FileState.Under(path);
-            if (found is null && isNew)
+            bool isExcess = pathsLeft < 0 && state == OutsideState.Skipped; // it gets no time of the pause
+            FileState? found = isExcess ? null : FileState.Under(path);
+            if (found is null && isNew && !isExcess)
             {
                 continue;
             }
 
-            if (--pathsLeft < 0)
+            if (--pathsLeft < -ExcessMax)
             {
                 list.Overflow.Add(NamedFiles.ExistingAbove(path));
+            }
+            else if (pathsLeft < 0)
+            {
+                next[path] = (isNew, OutsideState.Skipped);
             }
             else if (found is { } file
                 && (!file.IsPlain || (file.Size <= bytesLeft && NamedFiles.Permits(path, MayRead))))

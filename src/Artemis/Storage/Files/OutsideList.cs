@@ -74,7 +74,14 @@ internal sealed class OutsideList
                 AddTree(target, record.Path, isNew: false);
             }
 
-            AddTree(record.Path, record.Path, record.Kind == UndoKind.Nothing);
+            if (record.Kind != UndoKind.Metadata)
+            {
+                AddTree(record.Path, record.Path, record.Kind == UndoKind.Nothing);
+            }
+            else if (uncovered.Contains(record.Path))
+            {
+                Paths.TryAdd(record.Path, default);
+            }
         }
 
         return records.Count > 0 ? records[0].AtNs : sinceNs;

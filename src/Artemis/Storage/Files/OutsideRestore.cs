@@ -9,16 +9,18 @@ internal sealed class OutsideRestore(GroupFolder folder, OutsideList? saved)
 {
     private readonly OutsideList? _local = OutsideList.Of(folder);
 
-    private bool HasMoved => saved is not null && (saved.History != _local?.History || !saved.IsOfThisBoot);
+    internal bool HasMoved => saved is not null && (saved.History != _local?.History || !saved.IsOfThisBoot);
 
     /// <summary>Whether the checkpoint has this path as a closed file outside --files.</summary>
     internal bool Has(string path) => saved?.Paths.GetValueOrDefault(path).State == OutsideState.Stored;
 
     /// <summary>Removes what the program has removed, and returns the paths that must not be restored.</summary>
+    /// <param name="names">Those of the checkpoint.</param>
     /// <param name="read">The files that the program has open for reading.</param>
     /// <param name="displaced">Takes what is removed.</param>
     /// <param name="tell">Told what cannot be restored. That does not stop a failover.</param>
-    internal HashSet<string> Prepare(HashSet<string> read, DisplacedFiles displaced, Action<string> tell)
+    internal HashSet<string> Prepare(
+        IEnumerable<FileMetadata.Name> names, HashSet<string> read, DisplacedFiles displaced, Action<string> tell)
     {
         IEnumerable<string> stored = saved?.Paths.Keys.Where(Has) ?? [];
         if (!HasMoved)
@@ -28,6 +30,8 @@ internal sealed class OutsideRestore(GroupFolder folder, OutsideList? saved)
 
         HashSet<string> failed = [.. Removed(saved!).OrderByDescending(path => path.Length)
             .Where(path => !TryRemove(path, displaced))];
+        failed.UnionWith(names.OrderBy(one => one.Path.Length).Where(IsObstructed).Select(one => one.Path)
+            .Where(path => !TryRemove(path, displaced, anyKind: true)));
         failed.UnionWith(stored.Where(path => !CanWrite(path)));
         if (failed.Count > 0)
         {
@@ -49,7 +53,7 @@ internal sealed class OutsideRestore(GroupFolder folder, OutsideList? saved)
         (saved ?? _local)?.Save(folder);
     }
 
-    private static bool CanWrite(string path) => FileState.Under(path) switch
+    internal static bool CanWrite(string path) => FileState.Under(path) switch
     {
         { IsFolder: true } => true,
         { IsPlain: true } => NamedFiles.Permits(path, Libc.MayWrite) || FileRestore.IsOwnAndReadOnly(path),
@@ -57,11 +61,12 @@ internal sealed class OutsideRestore(GroupFolder folder, OutsideList? saved)
     };
 
     /// <summary>A socket, and a directory that still has entries, may belong to another program.</summary>
-    private static bool TryRemove(string path, DisplacedFiles displaced)
+    private static bool TryRemove(string path, DisplacedFiles displaced, bool anyKind = false)
     {
         try
         {
-            if (FileState.Under(path) is { IsFolder: false, Kind: not FileState.Socket } there)
+            if (FileState.Under(path) is { } there
+                && (anyKind || there is { IsFolder: false, Kind: not FileState.Socket }))
             {
                 displaced.Take(path, there);
             }
@@ -74,6 +79,15 @@ internal sealed class OutsideRestore(GroupFolder folder, OutsideList? saved)
             return false;
         }
     }
+
+    /// <summary>Whether another kind of file has the path. A link to a directory may be this machine's own.</summary>
+    private bool IsObstructed(FileMetadata.Name name) => saved!.Paths.GetValueOrDefault(name.Path).State switch
+    {
+        OutsideState.Stored when name.Kind != FileState.Socket => FileState.Under(name.Path) is { } there
+            && name.Kind != (name.Kind == FileState.Folder ? FileState.Behind(name.Path) : there)?.Kind,
+        OutsideState.Open => FileState.Behind(name.Path) is { IsFolder: true },
+        _ => false,
+    };
 
     /// <summary>A former primary also has what the program created there after its last checkpoint.</summary>
     private IEnumerable<string> Removed(OutsideList list)

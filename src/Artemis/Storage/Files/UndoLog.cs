@@ -109,7 +109,7 @@ internal sealed class UndoLog(string folder)
         }
 
         Dictionary<FileId, (UndoKind Kind, int After)> last = [];
-        foreach (UndoRecord note in notes.Reverse())
+        foreach (UndoRecord note in notes.Reverse().Where(one => one.Kind != UndoKind.Metadata))
         {
             int after = timesNs.Count(time => time < note.AtNs);
             bool isRepeated = note.Kind == UndoKind.Content

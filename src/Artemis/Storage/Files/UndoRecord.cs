@@ -28,6 +28,9 @@ internal enum UndoKind
 
     /// <summary>The file held what was copied.</summary>
     Content,
+
+    /// <summary>It had other permissions, times or extended attributes. They are replicated, but not undone.</summary>
+    Metadata,
 }
 
 /// <summary>

@@ -29,6 +29,13 @@ bool keep_is_recording(void)
     return KEEPER->is_on || KEEPER->notes_names;
 }
 
+static bool group_has(const char *name)
+{
+    char path[GROUP_PATH_BYTES];
+    in_group_folder(path, name);
+    return RAW(SYS_access, path, 0) == 0;
+}
+
 /* What stands under a name goes on existing; where another file system is in the way, a copy does, if one is needed. */
 static bool keep_file(const struct found *there)
 {
@@ -129,6 +136,27 @@ void keep_cut(int descriptor)
     keeper_unlock();
 }
 
+/* The record undoes nothing. It only names the file for the backup. */
+void keep_metadata(int descriptor, const char *path, int flags)
+{
+    char own[48];
+    struct found file;
+    if (!keep_is_recording() || find(descriptor, path ?: "", AT_EMPTY_PATH | (flags & AT_SYMLINK_NOFOLLOW), &file) < 0)
+        return;
+    if (!file.links || !(S_ISREG(file.mode) || S_ISDIR(file.mode)))
+        return;
+    numbered_path(own, sizeof own, "/proc/thread-self/fd/", (uint64_t)descriptor, "");
+    uint64_t key = known_name(file.device, "/"); /* no entry of a directory has this name */
+    keeper_lock();
+    if (!known_of(file.inode, file.device) && !known_of(file.inode, key) &&
+        (group_has("has-backup") || group_has("outside-files")) && find_path(descriptor, path && *path ? path : own)) {
+        begin_note();
+        note("-metadata-", &file, 0);
+        known_add(file.inode, key, KNOWN_WHOLE);
+    }
+    keeper_unlock();
+}
+
 /* An open with O_CREAT has followed a dangling symbolic link, so the new name is known only now. */
 static void keep_link_target(int descriptor)
 {
@@ -191,8 +219,7 @@ void keep_held(uint64_t inode, uint64_t device)
 static void note_names_for_backup(void)
 {
     char path[GROUP_PATH_BYTES];
-    in_group_folder(path, "has-backup");
-    if (RAW(SYS_access, path, 0) < 0 || !make_folder())
+    if (!group_has("has-backup") || !make_folder())
         return;
     KEEPER->notes_names = 1;
     in_group_folder(path, "before/complete");

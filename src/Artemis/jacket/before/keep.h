@@ -21,6 +21,9 @@ bool keep_opened(struct change *change, int folder, const char *path, int flags)
 /* Before an open file is cut. */
 void keep_cut(int descriptor);
 
+/* After permissions, times or extended attributes have changed. Without a path, it is the descriptor's own file. */
+void keep_metadata(int descriptor, const char *path, int flags);
+
 /* What was made a moment ago, by its name, or "" and a descriptor: nothing of it has to be kept. */
 void keep_made(int folder, const char *path);
 

@@ -94,6 +94,16 @@ HOOK int mkfifoat(int folder, const char *path, mode_t mode)
     CHANGING(keep_name(&change, folder, path, NAME_GIVEN); outside_created(path), mkfifoat(folder, path, mode));
 }
 
+HOOK int mknodat(int folder, const char *path, mode_t mode, dev_t device)
+{
+    CHANGING(keep_name(&change, folder, path, NAME_GIVEN); outside_created(path), mknodat(folder, path, mode, device));
+}
+
+HOOK int mknod(const char *path, mode_t mode, dev_t device)
+{
+    return mknodat(AT_FDCWD, path, mode, device);
+}
+
 /* What is made in a new folder goes with it. */
 static int made(struct change *change, int folder, const char *path, int result)
 {

@@ -33,9 +33,12 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/time.h>
 #include <sys/uio.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
+#include <utime.h>
 
 #define HOOK __attribute__((visibility("default")))
 
@@ -58,7 +61,9 @@ int __openat_2(int folder, const char *path, int flags);
     X(shmget) X(shmat) X(semget) X(msgget) X(msgrcv) X(msgsnd) X(semctl) X(semtimedop) \
     X(open) X(openat) X(__open_2) X(__openat_2) X(fopen) X(freopen) X(mkostemps) X(mkdtemp) X(truncate) X(ftruncate) \
     X(unlink) X(unlinkat) X(remove) X(rmdir) X(rename) X(renameat) X(renameat2) X(link) X(linkat) X(symlink) \
-    X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(bind) \
+    X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(mknodat) X(bind) \
+    X(chmod) X(lchmod) X(fchmod) X(fchmodat) X(utime) X(utimensat) X(futimens) X(futimesat) X(utimes) \
+    X(lutimes) X(futimes) X(setxattr) X(lsetxattr) X(fsetxattr) X(removexattr) X(lremovexattr) X(fremovexattr) \
     X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(readdir64) X(readdir64_r) X(scandirat64)
 
 #pragma GCC diagnostic push

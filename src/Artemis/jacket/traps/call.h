@@ -8,6 +8,10 @@
 #include <stdbool.h>
 #include "syscalls.h"
 
+#ifndef SYS_fchmodat2
+#define SYS_fchmodat2 452 /* Linux 6.6 */
+#endif
+
 struct call {
     long number;
     long argument[6];

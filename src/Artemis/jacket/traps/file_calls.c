@@ -1,4 +1,4 @@
-/* Calls on files and names: the counterpart of hooks/openings.c, hooks/names.c and hooks/identities.c. */
+/* Calls on files and names: the counterpart of openings.c, names.c, metadata.c and identities.c in hooks/. */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdio.h>
@@ -135,6 +135,32 @@ static long bind_socket(struct call *call)
     return *path ? change_name(call, (struct name){AT_FDCWD, path}, NAME_GIVEN) : perform(call);
 }
 
+static void keep_metadata_of(const struct call *call)
+{
+    const long *a = call->argument;
+    switch (call->number) {
+    case SYS_fchmod: case SYS_fsetxattr: case SYS_fremovexattr:
+        return keep_metadata((int)a[0], 0, 0);
+    case SYS_fchmodat: case SYS_futimesat:
+        return keep_metadata((int)a[0], (const char *)a[1], 0);
+    case SYS_fchmodat2: case SYS_utimensat:
+        return keep_metadata((int)a[0], (const char *)a[1], (int)a[3]);
+    case SYS_lsetxattr: case SYS_lremovexattr:
+        return keep_metadata(AT_FDCWD, (const char *)a[0], AT_SYMLINK_NOFOLLOW);
+    default:
+        return keep_metadata(AT_FDCWD, (const char *)a[0], 0);
+    }
+}
+
+static long set_metadata(struct call *call)
+{
+    struct change change = change_begin();
+    long result = perform(call);
+    if (result == 0 && change.is_held)
+        keep_metadata_of(call);
+    return finish(&change, result);
+}
+
 static long watch_file(struct call *call)
 {
     struct change change = change_begin();
@@ -157,6 +183,10 @@ const struct rule file_rules[] = {
     TRAP(rename, move_name), TRAP(renameat, move_name), TRAP(renameat2, move_name),
     TRAP(link, create_name), TRAP(linkat, create_name), TRAP(symlink, create_name), TRAP(symlinkat, create_name),
     TRAP(mkdir, create_name), TRAP(mkdirat, create_name), TRAP(mknod, create_name), TRAP(mknodat, create_name),
+    TRAP(chmod, set_metadata), TRAP(fchmod, set_metadata), TRAP(fchmodat, set_metadata), TRAP(fchmodat2, set_metadata),
+    TRAP(utime, set_metadata), TRAP(utimes, set_metadata), TRAP(futimesat, set_metadata), TRAP(utimensat, set_metadata),
+    TRAP(setxattr, set_metadata), TRAP(lsetxattr, set_metadata), TRAP(fsetxattr, set_metadata),
+    TRAP(removexattr, set_metadata), TRAP(lremovexattr, set_metadata), TRAP(fremovexattr, set_metadata),
     TRAP(bind, bind_socket), TRAP(inotify_add_watch, watch_file),
     TRAP_IF(stat, identify, IF_FILES_MOVED), TRAP_IF(lstat, identify, IF_FILES_MOVED),
     TRAP_IF(fstat, identify, IF_FILES_MOVED), TRAP_IF(newfstatat, identify, IF_FILES_MOVED),

@@ -30,7 +30,7 @@ static const struct rule *const lists[] = {
     wait_rules, socket_rules, file_rules, signal_rules, descriptor_rules, process_rules, 0,
 };
 
-static long dispatch(struct call *call)
+long filter_dispatch(struct call *call)
 {
     for (const struct rule *const *list = lists; *list; list++)
         for (const struct rule *rule = *list; rule->handler; rule++)
@@ -50,7 +50,7 @@ static void handle(int signal, siginfo_t *info, void *context)
     greg_t *r = caller->uc_mcontext.gregs;
     struct call call = {.number = info->si_syscall, .mask = (uint64_t *)&caller->uc_sigmask,
                         .argument = {r[REG_RDI], r[REG_RSI], r[REG_RDX], r[REG_R10], r[REG_R8], r[REG_R9]}};
-    r[REG_RAX] = dispatch(&call);
+    r[REG_RAX] = filter_dispatch(&call);
 }
 
 bool filter_covers(uint64_t address)

@@ -12,4 +12,8 @@ void filter_adopt(void);
 /* While the process has one thread. Returns 0 or -errno. */
 long filter_install(void);
 
+/* Makes a call through the handler of its rule. */
+struct call;
+long filter_dispatch(struct call *call);
+
 #endif

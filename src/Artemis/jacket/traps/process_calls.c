@@ -57,7 +57,7 @@ static long hide_rseq(struct call *call)
     return -ENOSYS;
 }
 
-/* As in hooks/numbered_calls.c. */
+/* As in numbered_calls.c. */
 static long hide_keys(struct call *call)
 {
     return jacket_is_on() ? -ENOSPC : perform(call);

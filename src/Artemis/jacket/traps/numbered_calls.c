@@ -1,0 +1,48 @@
+/*
+ * syscall(), through which libuv and others work on files. Such a call gets the handler of its trap, without a filter.
+ * And pkey_alloc: a checkpoint cannot save protection keys, so a group has none to give out. Programs such as Node then
+ * work as on a processor without them.
+ */
+#define _GNU_SOURCE
+#include "real.h"
+#include "call.h"
+#include "filter.h"
+
+#define TEXT(number) #number
+#define PASS(number) "cmp $" TEXT(number) ", %edi\n je 1f\n"
+#define DIVERT(number) "cmp $" TEXT(number) ", %edi\n je diverted_call\n"
+
+static __attribute__((used)) long failed_call(long result)
+{
+    errno = (int)-result;
+    return -1;
+}
+
+static __attribute__((used)) long diverted_call(int number, long a, long b, long c, long d, long e)
+{
+    long result = filter_dispatch(&(struct call){.number = number, .argument = {a, b, c, d, e}});
+    return result < 0 ? failed_call(result) : result;
+}
+
+HOOK int pkey_alloc(unsigned flags, unsigned rights)
+{
+    return (int)diverted_call(SYS_pkey_alloc, flags, rights, 0, 0, 0);
+}
+
+/* It has no stack frame, which clone would not survive. It needs no dlsym, because allocators call it very early. */
+__asm__(".pushsection .text\n .globl syscall\n .type syscall, @function\n syscall:\n .cfi_startproc\n"
+        PASS(SYS_futex) /* the most frequent by far */
+        DIVERT(SYS_statx) DIVERT(SYS_stat) DIVERT(SYS_lstat) DIVERT(SYS_fstat) DIVERT(SYS_newfstatat)
+        DIVERT(SYS_getdents64) DIVERT(SYS_pkey_alloc) DIVERT(SYS_bind) DIVERT(SYS_listen) DIVERT(SYS_connect)
+        DIVERT(SYS_open) DIVERT(SYS_openat) DIVERT(SYS_openat2) DIVERT(SYS_creat) DIVERT(SYS_truncate)
+        DIVERT(SYS_ftruncate) DIVERT(SYS_unlink) DIVERT(SYS_unlinkat) DIVERT(SYS_rmdir) DIVERT(SYS_rename)
+        DIVERT(SYS_renameat) DIVERT(SYS_renameat2) DIVERT(SYS_link) DIVERT(SYS_linkat) DIVERT(SYS_symlink)
+        DIVERT(SYS_symlinkat) DIVERT(SYS_mkdir) DIVERT(SYS_mkdirat) DIVERT(SYS_mknod) DIVERT(SYS_mknodat)
+        DIVERT(SYS_chmod) DIVERT(SYS_fchmod) DIVERT(SYS_fchmodat) DIVERT(SYS_fchmodat2) DIVERT(SYS_utime)
+        DIVERT(SYS_utimes) DIVERT(SYS_futimesat) DIVERT(SYS_utimensat) DIVERT(SYS_setxattr) DIVERT(SYS_lsetxattr)
+        DIVERT(SYS_fsetxattr) DIVERT(SYS_removexattr) DIVERT(SYS_lremovexattr) DIVERT(SYS_fremovexattr)
+        "1: mov %rdi, %rax\n mov %rsi, %rdi\n mov %rdx, %rsi\n mov %rcx, %rdx\n"
+        "mov %r8, %r10\n mov %r9, %r8\n mov 8(%rsp), %r9\n"
+        "syscall\n"
+        "mov %rax, %rdi\n cmp $-4095, %rax\n jae failed_call\n ret\n"
+        ".cfi_endproc\n .size syscall, . - syscall\n .popsection");
