@@ -21,6 +21,9 @@ internal interface ICheckpointParticipant
     /// <summary>Whether it needs <see cref="PausedAsync"/>, which a single process can offer too.</summary>
     bool ObservesPause => false;
 
+    /// <summary>How many clients had a response waiting at the last pause.</summary>
+    long WaitingClients => 0;
+
     /// <summary>
     /// Whether the next scheduled checkpoint may commit without the managers (ADR 38). It then has
     /// <see cref="ReplicateAsync"/> in place of all steps that concern a transaction.

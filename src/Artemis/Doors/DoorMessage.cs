@@ -23,7 +23,7 @@ internal enum DoorMessageKind
     /// <summary>It is restored from this checkpoint, and does not run yet.</summary>
     Built,
 
-    /// <summary>It is paused for this checkpoint.</summary>
+    /// <summary>It is paused for this checkpoint. The answer counts the connections with held output.</summary>
     Mark,
 
     /// <summary>This checkpoint is committed everywhere. Not answered.</summary>

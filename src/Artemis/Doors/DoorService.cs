@@ -71,6 +71,7 @@ public sealed class DoorService : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        ResetAll(); // no reset can be sent once the service address is gone
         _listeners.Dispose();
         _network.Dispose();
         _control.Dispose();
@@ -126,8 +127,12 @@ public sealed class DoorService : IDisposable
             Do(message);
             if (message.Kind != DoorMessageKind.Commit)
             {
-                _control.Tell(new DoorMessage(
-                    DoorMessageKind.Done, message.Kind == DoorMessageKind.Holds && _network.HoldsAnswers() ? 1 : 0));
+                _control.Tell(new DoorMessage(DoorMessageKind.Done, message.Kind switch
+                {
+                    DoorMessageKind.Holds => _network.HoldsAnswers() ? 1 : 0,
+                    DoorMessageKind.Mark => _connections.All.Count(one => one.Stream.Holds),
+                    _ => 0,
+                }));
             }
         }
         catch (Exception failed) when (failed is IOException or InvalidDataException)
@@ -200,6 +205,11 @@ public sealed class DoorService : IDisposable
         }
 
         _network.Dispose();
+        ResetAll();
+    }
+
+    private void ResetAll()
+    {
         foreach (DoorConnection connection in _connections.All.ToArray())
         {
             _connections.Do(connection, connection.Reset);

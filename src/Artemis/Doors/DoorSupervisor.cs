@@ -20,11 +20,11 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
 
     internal ClientEndpoints Clients { get; } = new();
 
-    /// <summary>A single process resumes before the door knows, which would reset its first outbound calls.</summary>
-    public bool JoinsPause => options.Settings.Doors.Any(door => !door.LeadsIn);
-
     /// <inheritdoc/>
     public bool ObservesPause => true;
+
+    /// <inheritdoc/>
+    public long WaitingClients { get; private set; }
 
     /// <inheritdoc/>
     public bool AllowsDirectCommit => true;
@@ -63,8 +63,11 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     }
 
     /// <inheritdoc/>
-    public Task PausedAsync(long number, CancellationToken cancellation) =>
-        AskAsync(new DoorMessage(DoorMessageKind.Mark, number), cancellation);
+    public async Task PausedAsync(long number, CancellationToken cancellation)
+    {
+        DoorMessage? done = await AskAsync(new(DoorMessageKind.Mark, number), cancellation).ConfigureAwait(false);
+        WaitingClients = done?.Number ?? 0;
+    }
 
     /// <inheritdoc/>
     public async Task RestoringAsync(long number, bool isChosen, CancellationToken cancellation)

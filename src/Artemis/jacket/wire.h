@@ -60,6 +60,8 @@
 #define RESTORER_OF_SEVERAL "restore-several"
 /* In the flags of a plan: this is a trial restore, and the program must not run. */
 #define PLAN_TRIAL 0x100u
+/* There too: a single process waits for RESUME after RESTORED, as process 1 does. */
+#define PLAN_WAITS 0x200u
 
 /* What a command that has joined the group was given as 0, 1 and 2. */
 struct joined_streams {

@@ -29,6 +29,13 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
 
     private bool IsObserved => options.Participants.Any(one => one.ObservesPause);
 
+    /// <summary>
+    /// An earlier release lets a restored single process run before its outbound door is ready. Such a node gets no
+    /// direct commit.
+    /// </summary>
+    private bool NeedsCut =>
+        options.Participants.Any(one => one.JoinsPause) || (options.HasOutboundDoor && !store.BuffersSegments);
+
     /// <summary>How long the program was paused for nothing at the last checkpoint that failed.</summary>
     internal TimeSpan WastedPause { get; private set; }
 
@@ -42,8 +49,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         {
             JacketConnection? first = await jackets.MemberAsync(cancellation).ConfigureAwait(false);
             _hasSeveral = _hasSeveral || (first is not null && ProcessFreezer.IsStoppedAmongOthers(first.Pid));
-            JacketConnection? alone =
-                _cutsLeft-- > 0 || _hasSeveral || options.Participants.Any(one => one.JoinsPause) ? null : first;
+            JacketConnection? alone = _cutsLeft-- > 0 || _hasSeveral || NeedsCut ? null : first;
             try
             {
                 return await WithParticipantsAsync(TakeOnceAsync(jackets, alone, timeout, cancellation), cancellation)

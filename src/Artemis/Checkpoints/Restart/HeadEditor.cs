@@ -6,12 +6,15 @@ namespace Ccr.Artemis;
 /// <param name="isTrial">Whether the process must stop before the program's own code.</param>
 internal sealed class HeadEditor(bool isTrial)
 {
-    private const PrepareFlags PlanTrial = (PrepareFlags)0x100;
+    private const PrepareFlags PlanTrial = (PrepareFlags)0x100, PlanWaits = (PrepareFlags)0x200;
 
     private static readonly string[] SandboxDevices =
         ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom"];
 
     private readonly Dictionary<FileStamp, Target> _targets = [];
+
+    /// <summary>Whether a single process runs only when the participants know that it is restored.</summary>
+    internal bool Waits { get; init; }
 
     /// <summary>Names the path of a file. The jacket compares that file's size and time when it maps it.</summary>
     /// <param name="file">What the checkpoint calls it.</param>
@@ -54,7 +57,7 @@ internal sealed class HeadEditor(bool isTrial)
 
         head.Sections[(int)Section.Strings] = new() { Offset = (ulong)bytes.Length, Length = (ulong)strings.Length };
         head.HeadLength = (ulong)(bytes.Length + strings.Length);
-        head.Flags |= isTrial ? PlanTrial : PrepareFlags.None;
+        head.Flags |= isTrial ? PlanTrial : Waits ? PlanWaits : PrepareFlags.None;
         MemoryMarshal.Write(bytes, head);
         return [.. bytes, .. strings.ToArray()];
     }

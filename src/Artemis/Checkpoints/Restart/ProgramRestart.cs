@@ -76,7 +76,7 @@ internal sealed class ProgramRestart(
             Check(number, image, pages, cancellation);
             ProcessorCheck.Run(head, image, store.Segments, request.Processor);
             PinnedJacket? library = LibraryRestore.PutBack(options.Folder, number, image, store.Segments, head);
-            HeadEditor editor = new(isTrial: false);
+            HeadEditor editor = new(isTrial: false) { Waits = options.HasOutboundDoor };
             FileManifest? manifest = FileManifest.Of(image, store.Segments);
             Dictionary<int, string> files =
                 request.RestoresFiles ? new RestartFiles(options, store, request.Tell).Run(image, head, manifest) : [];

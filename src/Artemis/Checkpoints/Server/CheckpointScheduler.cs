@@ -23,6 +23,8 @@ internal sealed class CheckpointScheduler(
     private const int DirectCommitsMax = 127;
 
     private const int WastedPauseRatio = 50; // a program is paused for nothing at most for one part in so many
+    private const int ManyClients = 8;
+    private static readonly TimeSpan BatchDelayMax = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LastPause = TimeSpan.FromMilliseconds(640);
@@ -33,6 +35,7 @@ internal sealed class CheckpointScheduler(
     private (AtomicActionId Action, StoredCheckpoint Taken, long AtStamp)? _last;
     private string? _told;
     private (AtomicActionId AgreedIn, int Left)? _series;
+    private long _releasedAt;
     private long _tryingSince; // 0 after a commit
 
     /// <summary>Why the last scheduled checkpoint did not commit, or null.</summary>
@@ -88,7 +91,24 @@ internal sealed class CheckpointScheduler(
         }
     }
 
-    /// <summary>The program runs for at least as long as it was paused, however many wait.</summary>
+    /// <summary>
+    /// The program runs for at least as long as it was paused, however many wait. Many clients that were just released
+    /// get that time for their next requests. They then share one checkpoint, instead of taking turns in two.
+    /// </summary>
+    private TimeSpan Rest()
+    {
+        if (_last is not var (_, taken, at))
+        {
+            return TimeSpan.Zero;
+        }
+
+        TimeSpan pause = TimeSpan.FromMicroseconds(taken.Figures.PauseNs / 1000.0);
+        bool isBusy = options.Participants.Any(one => one.WaitingClients >= ManyClients)
+            && options.Time.GetElapsedTime(_releasedAt) < BatchDelayMax;
+        long batchTicks = isBusy ? Math.Min(pause.Ticks, BatchDelayMax.Ticks) : 0;
+        return TimeSpan.FromTicks(Math.Max(batchTicks, (pause - options.Time.GetElapsedTime(at)).Ticks));
+    }
+
     private async Task TakeUntilCommittedAsync(CheckpointPipeline pipeline, CancellationToken cancellation)
     {
         Backoff backoff = new(FirstPause, LastPause, options.Time);
@@ -99,9 +119,7 @@ internal sealed class CheckpointScheduler(
                 await Task.Delay(wait, options.Time, cancellation).ConfigureAwait(false);
             }
 
-            TimeSpan rest = _last is var (_, taken, at)
-                ? TimeSpan.FromMicroseconds(taken.Figures.PauseNs / 1000.0) - options.Time.GetElapsedTime(at)
-                : TimeSpan.Zero;
+            TimeSpan rest = Rest();
             await Task.Delay(rest > Soon ? rest : TimeSpan.Zero, options.Time, cancellation).ConfigureAwait(false);
             wanted.Reset();
             if (await TakeOneAsync(pipeline, cancellation).ConfigureAwait(false))
@@ -183,7 +201,7 @@ internal sealed class CheckpointScheduler(
             options.Participants[i].Committed(committed.Number);
         }
 
-        (_told, _tryingSince) = (null, 0);
+        (_told, _tryingSince, _releasedAt) = (null, 0, options.Time.GetTimestamp());
     }
 
     private async Task<bool> CloseAsync(AtomicAction action, CancellationToken cancellation)

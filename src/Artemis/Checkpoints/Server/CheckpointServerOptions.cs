@@ -50,6 +50,9 @@ public sealed record CheckpointServerOptions
     /// <summary>Whether the group uses direct commits: responses wait for it, and it runs on one node.</summary>
     internal bool WantsDirectCommits => Settings is { Doors.Count: > 0, Listen: null, Home: null, Part: null };
 
+    /// <summary>Such a door resets new connections until it knows that the program is restored.</summary>
+    internal bool HasOutboundDoor => Settings.Doors.Any(door => !door.LeadsIn);
+
     /// <summary>What takes part in each checkpoint beside the local processes.</summary>
     internal IReadOnlyList<ICheckpointParticipant> Participants { get; init; } = [];
 

@@ -238,8 +238,9 @@ internal sealed class JacketListener : IAsyncDisposable
             All.Add(built);
         }
 
-        await (restore.BySlot.GetValueOrDefault(MemberHead.InitSlot)?.ResumeAsync(0) ?? Task.CompletedTask)
-            .ConfigureAwait(false);
+        JacketConnection? waiting =
+            restore.BySlot.GetValueOrDefault(MemberHead.InitSlot) ?? (_options.HasOutboundDoor ? first : null);
+        await (waiting?.ResumeAsync(0) ?? Task.CompletedTask).ConfigureAwait(false);
         if (first is not null)
         {
             Present(first);

@@ -112,7 +112,8 @@ static void rebuild(void)
     traps_restore();
     restore_make_threads(state);
     ARENA->on = 1;
-    if (!conversation_progress(FRAME_RESTORED, 0, 0))
+    bool waits = !state->in_group && (((const struct slab_head *)PLAN_BASE)->flags & PLAN_WAITS);
+    if (!conversation_progress(FRAME_RESTORED, 0, 0) || (waits && !conversation_wait_resume(0)))
         end_restart("the checkpoint server has exited", 0);
     if (state->in_group) {
         common_meet(STAGE_BUILT);

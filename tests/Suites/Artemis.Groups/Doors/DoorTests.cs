@@ -52,11 +52,14 @@ public sealed class DoorTests
     public async Task A_single_process_keeps_its_connections_without_a_cut()
     {
         await using Doored doored = new();
-        await doored.StartAsync();
+        using TcpListener outside = new(IPAddress.Loopback, 0);
+        outside.Start();
+        await doored.StartAsync("--door", $"p:81=localhost:{((IPEndPoint)outside.LocalEndpoint).Port}");
         using CancellationTokenSource enough = new();
         int turns = 0;
         Task talks = Task.WhenAll(
-            ThrowDiceAsync(doored, () => turns++, enough.Token), UploadAsync(doored, enough.Token));
+            ThrowDiceAsync(doored, () => turns++, enough.Token), UploadAsync(doored, enough.Token),
+            RelayAsync(doored, outside, static () => { }, enough.Token));
         for (int kill = 0; kill < 2; kill++)
         {
             await AwaitDirectCommitsAsync();
