@@ -12,9 +12,7 @@ public sealed class MixedReleaseTransactionTests
     /// </summary>
     [Theory]
     [InlineData(Release.First, true)]
-    [InlineData(Release.First, false)]
-    [InlineData(Release.Second, true)]
-    [InlineData(Release.Second, false)]
+    [InlineData(Release.Third, false)]
     public async Task Old_and_new_nodes_commit_roll_back_and_recover_together(string commit, bool superiorIsOld)
     {
         Release release = await Release.OfAsync(commit);
@@ -50,6 +48,15 @@ public sealed class MixedReleaseTransactionTests
                 $"nothing is open at {node.Name}", limitMs: 120_000);
         }
     }
+
+    [Theory]
+    [InlineData(Release.First, false)]
+    [InlineData(Release.Second, true)]
+    [InlineData(Release.Second, false)]
+    [InlineData(Release.Third, true)]
+    [Trait("Category", "Soak")]
+    public Task So_do_the_other_pairs(string commit, bool superiorIsOld) =>
+        Old_and_new_nodes_commit_roll_back_and_recover_together(commit, superiorIsOld);
 
     private static Task FindsFilesAsync(Machine node) => Until.TrueAsync(
         async () => (await node.CcrctlAsync("run", "m0.files:a read", "m1.files:b read")).Code == 0,

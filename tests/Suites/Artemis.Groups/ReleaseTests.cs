@@ -17,7 +17,6 @@ public sealed class ReleaseTests : IAsyncLifetime
 
     [Theory]
     [InlineData(Release.First)]
-    [InlineData(Release.Second)]
     public async Task A_new_backup_takes_over_from_an_old_primary(string commit)
     {
         await RunAsync(commit, old: _here, Stepping.Command, TakesOver);
@@ -29,6 +28,12 @@ public sealed class ReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
+    public Task A_new_backup_takes_over_from_the_second_release() =>
+        A_new_backup_takes_over_from_an_old_primary(Release.Second);
+
+    [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_backup_of_the_second_release_takes_over_from_a_new_primary()
     {
         await RunAsync(Release.Second, old: _backup, Stepping.Command, TakesOver);
@@ -54,6 +59,7 @@ public sealed class ReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Several_processes_get_their_checkpoints_when_the_backup_is_upgraded()
     {
         await RunAsync(Release.First, old: _backup, $"sh -c '{Stepping.Command}; exit $?' > /dev/null 2>&1");

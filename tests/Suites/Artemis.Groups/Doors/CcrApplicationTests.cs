@@ -39,9 +39,12 @@ public sealed class CcrApplicationTests
         Assert.Contains("Ccr recovers from its log", doored.Said, StringComparison.Ordinal);
     }
 
+    [Fact]
+    [Trait("Category", "Soak")]
+    public Task A_log_in_a_database_stays_atomic_too() => Through_a_door_it_stays_atomic_across_restarts(InDatabase);
+
     [Theory]
     [InlineData(InDirectory)]
-    [InlineData(InDatabase)]
     public async Task Through_a_door_it_stays_atomic_across_restarts(string log)
     {
         await using PostgreSqlCluster cluster = await StartDatabasesAsync();

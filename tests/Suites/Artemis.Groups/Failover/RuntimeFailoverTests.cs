@@ -7,6 +7,7 @@ namespace Ccr.Artemis.Groups.Failover;
 public sealed partial class RuntimeFailoverTests(Site site) : IClassFixture<Site>
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public Task ASP_NET_Core() =>
         FailOverAsync($"{DebianMachine.Dotnet}/dotnet /opt/shop/Ccr.Ledgers.dll --Logging:LogLevel:Default=Warning");
 
