@@ -144,8 +144,12 @@ public static class CommandLine
             bool isLauncher = IsLauncher(parseResult.CommandResult.Command);
             output.Write(command == "run" && !isLauncher ? FileStep.Grammar : "");
             output.Write(isLauncher ? "" : Examples.Of(command, InvokedAs));
-            bool isCheck = PathOf(parseResult.CommandResult.Command).TrimEnd() == "check";
-            output.Write(isCheck ? CheckCommand.ExitCodeHelp : ExitCodes.Help);
+            output.Write(PathOf(parseResult.CommandResult.Command).TrimEnd() switch
+            {
+                "check" => CheckCommand.ExitCodeHelp,
+                "artemis up" => ArtemisUpCommand.ExitCodeHelp,
+                _ => ExitCodes.Help,
+            });
             return code;
         }
     }

@@ -11,6 +11,7 @@ internal sealed partial class SettingsCheck(CheckpointServerOptions options, boo
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly OutboundCheck _outbound = new(options.Time);
+    private readonly CarrierWatch _carriers = new();
     private long? _checkedAt;
     private GroupSettings _settings = options.Settings;
     private StatusProblem[] _problems = [];
@@ -54,7 +55,8 @@ internal sealed partial class SettingsCheck(CheckpointServerOptions options, boo
             ]
             : [_settings.Address is { } address ? ServiceAddress.Parse(address).Objection() : null];
         return objections.OfType<string>().Select(why => new StatusProblem(StatusProblem.Settings, why))
-            .Concat(DoorCheck.LostLinks(_settings).Select(why => new StatusProblem(StatusProblem.Network, why)));
+            .Concat(DoorCheck.LostLinks(_settings).Concat(_carriers.LostLinks(_settings))
+                .Select(why => new StatusProblem(StatusProblem.Network, why)));
     }
 
     /// <summary>Defects with which a failover still succeeds, and loses nothing.</summary>

@@ -19,6 +19,7 @@ internal enum ServiceStep
 internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
 {
     private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Set if this node is the backup only because the other one seems to have the program.</summary>
     private CheckpointServerOptions? Provisional { get; init; }
@@ -48,7 +49,7 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
         {
             Folder = folder,
             Settings = settings,
-            Node = await GroupServer.NodeOfAsync(layout, cancellation).ConfigureAwait(false),
+            Node = await AwaitNodeAsync(layout, tell, cancellation).ConfigureAwait(false),
             ManagerSocket = layout.ManagerSocket,
             LocationSocket = layout.LocationSocket,
         };
@@ -62,7 +63,7 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
         }
 
         // Without a pairing, the witness cannot decide. This disk may be a replacement, so the other node comes first.
-        if (!isNamedBackup && !await PartnerQuery.HasProgramAsync(options, tell, cancellation).ConfigureAwait(false))
+        if (!isNamedBackup && !await AskPartnerAsync(options, tell, cancellation).ConfigureAwait(false))
         {
             return new ServicePlan(step, settings);
         }
@@ -88,6 +89,44 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
             {
                 await step.CancelAsync().ConfigureAwait(false);
             }
+        }
+    }
+
+    /// <summary>After a reboot, the node may start at the same time as 'up'.</summary>
+    private static async Task<string> AwaitNodeAsync(
+        NodeLayout layout, Action<string> tell, CancellationToken cancellation)
+    {
+        TimeProvider time = TimeProvider.System;
+        long began = time.GetTimestamp();
+        for (bool hasTold = false; ; hasTold = true)
+        {
+            try
+            {
+                return await GroupServer.NodeOfAsync(layout, cancellation).ConfigureAwait(false);
+            }
+            catch (CcrManagerLostException lost) when (time.GetElapsedTime(began) < NodeTimeout)
+            {
+                if (!hasTold)
+                {
+                    tell($"Waiting up to {NodeTimeout.TotalSeconds:F0} s for this machine's node. {lost.Message}");
+                }
+            }
+
+            await Task.Delay(ReviewInterval / 4, time, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Whether the other node has the program. The group's status shows the wait.</summary>
+    private static async Task<bool> AskPartnerAsync(
+        CheckpointServerOptions options, Action<string> tell, CancellationToken cancellation)
+    {
+        StatusProblem waiting = new(
+            StatusProblem.Starting, $"The first start waits until it reaches 'up' on {options.Settings.Backup}.");
+        StatusPublisher status = new(options, "none");
+        await using (status.ConfigureAwait(false))
+        {
+            status.Start(empty => empty with { Problems = [waiting] }, own => own);
+            return await PartnerQuery.HasProgramAsync(options, tell, cancellation).ConfigureAwait(false);
         }
     }
 

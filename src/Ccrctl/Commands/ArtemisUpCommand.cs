@@ -10,6 +10,16 @@ namespace Ccr.Ccrctl.Commands;
 /// <summary>ccrctl artemis up: the one command that a service manager runs, on both machines of a pair.</summary>
 internal sealed class ArtemisUpCommand(ArtemisOptions options)
 {
+    internal const string ExitCodeHelp = """
+        Exit codes: that of the program, or
+          0  it was stopped or shut down
+          1  the start was refused
+          2  the command line is wrong
+          3  the node cannot be reached
+          117  it keeps crashing, and is no longer resumed
+
+        """;
+
     private const int EveryMsWithoutDoor = 1_000;
 
     /// <summary>The systemd unit does not restart 'up' after this exit code. Few programs use it.</summary>
@@ -133,9 +143,9 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             {
                 return lastCrash!.Value;
             }
-            else if (plan.Step == ServiceStep.Run && !anew)
+            else if (plan.Step == ServiceStep.Run && !anew && LostFiles(folder, plan.Settings) is { } why)
             {
-                RequireSameFiles(folder, plan.Settings);
+                Tell($"{why} The new run does not get those files. They stay where they are.");
             }
 
             int? result = await DoAsync(parse, plan, backup, service.Cancellation);
@@ -227,10 +237,13 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
 
     private static bool IsOutdated(GroupFolder folder) => Pairing.Read(folder) is { Role: PairingRole.Outdated };
 
-    /// <summary>A new version must not start without the data that the previous one brought along.</summary>
+    private static string? LostFiles(GroupFolder folder, GroupSettings now) =>
+        now.Backup is null ? null : OptionComparison.LostFiles(ArtemisRunCommands.SettingsOf(folder), now);
+
+    /// <summary>A start that no operator has asked for must not leave the program's data behind.</summary>
     private static void RequireSameFiles(GroupFolder folder, GroupSettings now)
     {
-        if (now.Backup is not null && OptionComparison.LostFiles(ArtemisRunCommands.SettingsOf(folder), now) is { } why)
+        if (LostFiles(folder, now) is { } why)
         {
             throw new CommandFailedException(
                 ExitCodes.Usage, $"{why} Use the same directories on both nodes, or start it anyway with --anew.");

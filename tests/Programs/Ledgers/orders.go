@@ -5,11 +5,13 @@ package main
 import (
 	"fmt"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path"
+	"strings"
 	"sync"
 	"syscall"
 )
@@ -87,6 +89,9 @@ func main() {
 	if len(os.Args) > 1 {
 		appendLine(os.Args[1])
 		return
+	}
+	for _, name := range strings.Fields(os.Getenv("SOCKETS")) {
+		check(must(net.Dial("unix", name)).Close())
 	}
 	appendLine("")
 	storeCount()

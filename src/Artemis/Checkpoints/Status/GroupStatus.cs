@@ -58,9 +58,11 @@ internal sealed record GroupStatus(
     });
 
     internal static string KeepsCrashing(GroupFolder folder) =>
-        $"The program crashed {GroupFolder.CrashesMax} times in a row from its checkpoints, and is no longer resumed. "
+        $"The program crashed {GroupFolder.CrashesMax} times in a row from its checkpoints, and is no longer resumed "
+        + "on this node. A backup may have taken it over. "
         + "To start it from the beginning, with its files but without its memory, repeat 'artemis up' with --anew. "
-        + $"Or run 'ccrctl artemis reset {folder.InShell}', and start the service again.";
+        + $"Or run 'ccrctl artemis reset {folder.InShell}', and start the service again. "
+        + "If you have removed the cause, add --resume to that command, which keeps the memory.";
 
     /// <summary>Null if the bytes are damaged, or of an unknown version.</summary>
     internal static GroupStatus? Parse(ReadOnlySpan<byte> bytes)

@@ -16,6 +16,16 @@ internal sealed class UncoveredWrites
             AddFiles(list, folder);
         }
 
+        if (settings.Backup is not null && !folder.UndoLog.IsComplete
+            && OldJacketCheck.DatabasesAtRisk(folder) is [_, ..] databases)
+        {
+            Problems.Add(new(
+                StatusProblem.UncoveredFiles,
+                "An earlier release started the program, so SQLite could lose writes to "
+                + $"{UncoveredPaths.Quoted(databases)} after a move. End it with 'artemis stop --terminate', and "
+                + "start it again."));
+        }
+
         if (Directory.Exists(folder.Connections))
         {
             AddConnections(folder, hasDoor: settings.HasOwnNetwork);

@@ -177,7 +177,8 @@ bool process_save(void)
     char cwd[4096];
     long length = RAW(SYS_getcwd, cwd, sizeof cwd);
     if (length < 0)
-        return fail_number(FAILURE_SYSTEM, "The program's directory has no name: error ", -length, ".");
+        return fail_number(FAILURE_SYSTEM, "The program's directory has no name: error ", -length,
+                           ". If it was removed, the program must change to another working directory.");
     state->cwd = string_add(cwd);
     copy_octets(state->vdso_hash, ARENA->vdso_hash, sizeof state->vdso_hash);
     state->vdso_start = ARENA->vdso_start;

@@ -34,8 +34,12 @@ public sealed class FailoverNeedsTests : IDisposable
     public async Task Each_defect_is_named_and_an_unknown_host_stops_no_switchover()
     {
         await StartNodesAsync();
-        Task<int> osaka = UpAsync(Osaka, "../other");
         _ = UpAsync(Tokyo, ".");
+        await _cluster.UntilAsync(
+            () => Tokyo.Said.Contains("for this machine's node", StringComparison.Ordinal), "'up' waits for its node");
+        await _cluster.StartNodeAsync(Tokyo);
+        await ReportsAsync("^starting: .*'up' on osaka");
+        Task<int> osaka = UpAsync(Osaka, "../other");
         await ReportsAsync("^protected.*On osaka: The host 'mail'.*'up' on osaka has --files '[^']*/other'");
 
         string witness = $"{Kyoto.Mounted}/node/artemis-witness", groups = $"{Osaka.Mounted}/groups";
@@ -61,8 +65,49 @@ public sealed class FailoverNeedsTests : IDisposable
         await ReportsAsync("'up' on osaka has --files");
         Assert.Equal(0, await Osaka.ArtemisAsync("stop", "--terminate"));
         Assert.Equal(0, await osaka.WaitAsync(Doored.Patience));
-        Assert.Equal(2, await UpAsync(Osaka, "../other").WaitAsync(Doored.Patience));
+        await Osaka.RunAsync("echo 127.0.0.1 mail >/etc/hosts");
+        _ = UpAsync(Osaka, "../other");
+        await Osaka.AwaitAsync("groups/shop/member", "there");
         Assert.Contains("tokyo started the program with its files in", Osaka.Said, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_door_on_all_addresses_reports_an_interface_that_loses_its_carrier()
+    {
+        NamedFiles.SetRights(_directory.FullName, 0x1ED);
+        _cluster = await Cluster.MakeAsync(_directory.FullName, TimeSpan.Zero);
+        await Tokyo.RunAsync(
+            "ip link add front up type veth peer clients && ip link set clients up && "
+            + "ip link add spare up type veth peer unused && "
+            + "ip address add 10.9.0.1/24 dev front && ip address add 10.8.0.1/24 dev spare");
+        await _cluster.StartNodeAsync(Tokyo);
+        _ = Tokyo.CcrctlAsync(
+            "artemis", "up", "--dir", Tokyo.Mounted, "--group", "shop", "--door", "0.0.0.0:8443=8080", "--",
+            "sleep", "600");
+        await ReportsAsync("^protected");
+
+        await Tokyo.RunAsync("ip link set clients down");
+
+        await ReportsAsync("^network: Clients cannot reach 10.9.0.1");
+    }
+
+    [Fact]
+    public async Task A_door_that_is_ended_resets_the_clients_of_the_service_address()
+    {
+        NamedFiles.SetRights(_directory.FullName, 0x1ED);
+        _cluster = await Cluster.MakeAsync(_directory.FullName, TimeSpan.Zero);
+        await _cluster.StartNodeAsync(Tokyo);
+        _ = Tokyo.CcrctlAsync(
+            "artemis", "up", "--dir", Tokyo.Mounted, "--group", "shop", "--address", _cluster.Address,
+            "--door", $"{_cluster.Address}:8443=8080", "--", "/usr/bin/python3", "-c",
+            "import os, socket; s = socket.create_server(('', 8080)); open('../ready', 'w'); "
+            + "c = s.accept()[0]; c.recv(1); os.kill(os.getpid(), 14)");
+        await _cluster.UntilAsync(() => File.Exists(Path.Combine(Tokyo.Disk, "ready")), "the program listens");
+        await ReportsAsync("^protected");
+
+        // The request crashes the program, until 'up' ends the door.
+        await Osaka.RunAsync(
+            $"exec 7<>/dev/tcp/{_cluster.Address}/8443 && echo >&7 && timeout 40 cat <&7 2>&1 | grep -q reset");
     }
 
     /// <summary>Clients have a network of their own, only tokyo knows the host, and osaka's disk is small.</summary>
@@ -80,7 +125,7 @@ public sealed class FailoverNeedsTests : IDisposable
         }
 
         await Osaka.RunAsync($"mount -t tmpfs -o size=400m small {Osaka.Mounted}/groups");
-        await Task.WhenAll(new[] { Tokyo, Osaka, Kyoto }.Select(_cluster.StartNodeAsync));
+        await Task.WhenAll(new[] { Osaka, Kyoto }.Select(_cluster.StartNodeAsync));
         _ = Kyoto.CcrctlAsync("artemis", "witness", "--listen", $"{Kyoto.Address}:7403");
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.Demo;
@@ -19,6 +20,35 @@ public sealed class GoProgramTests
     [Trait("Category", "Soak")]
     public Task Other_builds_survive_kills(string compiler, string mode, bool byScript) =>
         SurvivesKillsAsync(compiler, mode, byScript);
+
+    [Fact]
+    public async Task The_status_names_an_outside_socket_unless_it_is_ignored()
+    {
+        string server = await GoPrograms.OrdersAsync(GoPrograms.Debian);
+        await using Doored doored = new();
+        using Socket cache = Listening("cache"), database = Listening("database");
+
+        doored.Up(
+            "--door", $"127.0.0.1:{doored.Port}=p:8080", "--ignore", "cache", "--",
+            "env", "SOCKETS=cache database", server);
+
+        await doored.UntilAsync(
+            () => GroupStatus.Read(doored.Group, DateTimeOffset.UtcNow).Has(StatusProblem.UncoveredSocket),
+            "a socket is reported");
+        Assert.Equal(1, await doored.CcrctlAsync("status", "p"));
+        Assert.Equal(0, await doored.CcrctlAsync("stop", "p"));
+        Assert.Matches(@"through '[^']*/database'\.", doored.Said);
+
+        Socket Listening(string name)
+        {
+            string path = Path.Combine(doored.Work.Folder, name);
+            Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            socket.Bind(new UnixDomainSocketEndPoint(path));
+            socket.Listen();
+            NamedFiles.SetRights(path, 0x1FF);
+            return socket;
+        }
+    }
 
     [Fact]
     public async Task A_static_program_sees_the_same_start_as_outside_a_group()

@@ -1,4 +1,5 @@
 using Ccr.Artemis.Groups.Support;
+using Ccr.Artemis.Processes.Support;
 using Ccr.Demo;
 
 namespace Ccr.Artemis.Groups.Doors;
@@ -31,6 +32,54 @@ public sealed class MixedReleaseDoorTests
         Assert.NotEqual(0, await backup.ArtemisAsync("restart", "--alone").WaitAsync(Doored.Patience));
         Assert.Contains("Use a newer one", backup.Said, StringComparison.Ordinal);
     }
+
+    [Fact]
+    [Trait("Category", "Soak")]
+    public async Task An_old_backup_does_not_protect_a_Go_program()
+    {
+        using Work work = new();
+        using Cluster cluster =
+            await StartAsync(work, made => made.Backup, await GoPrograms.OrdersAsync(GoPrograms.Debian));
+
+        await ReportsAsync(cluster, cluster.Primary, "cannot resume Go or static programs");
+    }
+
+    [Fact]
+    [Trait("Category", "Soak")]
+    public async Task SQLite_with_the_old_jacket_is_not_protected()
+    {
+        using Work work = new();
+        using Cluster cluster = await StartAsync(
+            work, made => made.Primary, "/usr/bin/python3", "-c",
+            "import signal, sqlite3; db = sqlite3.connect('shop.db'); db.execute('create table t(a)'); "
+            + "open('../ready', 'w').close(); signal.pause()");
+        WorldMachine primary = cluster.Primary;
+        await cluster.UntilAsync(() => File.Exists(Path.Combine(primary.Disk, "ready")), "the database is open");
+        await cluster.PairedAsync();
+        Assert.Equal(0, await primary.ArtemisAsync("stop"));
+        await cluster.ServingOf(primary).WaitAsync(Doored.Patience);
+
+        primary.Ccrctl = cluster.Backup.Ccrctl;
+        _ = primary.ArtemisAsync("restart");
+
+        await ReportsAsync(cluster, primary, "SQLite could lose writes");
+    }
+
+    private static async Task<Cluster> StartAsync(Work work, Func<Cluster, WorldMachine> old, params string[] command)
+    {
+        Release release = await Release.OfAsync(Release.Third);
+        NamedFiles.SetRights(work.Folder, 0x1ED);
+        Cluster cluster = await Cluster.MakeAsync(work.Folder, TimeSpan.FromMinutes(1));
+        old(cluster).Ccrctl = release.CommandOf("ccrctl");
+        await cluster.StartAsync(["--", .. command]);
+        return cluster;
+    }
+
+    private static Task ReportsAsync(Cluster cluster, WorldMachine machine, string problem) => cluster.UntilAsync(
+        () => File.Exists(machine.Group.StatusFile)
+            && GroupStatus.Parse(File.ReadAllBytes(machine.Group.StatusFile)) is { } status
+            && status.Why.Contains(problem, StringComparison.Ordinal),
+        $"the status says '{problem}'");
 
     private static async Task FailOverAsync(Func<Cluster, WorldMachine> old)
     {
