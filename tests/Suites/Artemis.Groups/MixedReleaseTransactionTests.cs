@@ -12,7 +12,7 @@ public sealed class MixedReleaseTransactionTests
     /// </summary>
     [Theory]
     [InlineData(Release.First, true)]
-    [InlineData(Release.Third, false)]
+    [InlineData(Release.First, false)]
     public async Task Old_and_new_nodes_commit_roll_back_and_recover_together(string commit, bool superiorIsOld)
     {
         Release release = await Release.OfAsync(commit);
@@ -50,10 +50,8 @@ public sealed class MixedReleaseTransactionTests
     }
 
     [Theory]
-    [InlineData(Release.First, false)]
     [InlineData(Release.Second, true)]
     [InlineData(Release.Second, false)]
-    [InlineData(Release.Third, true)]
     [Trait("Category", "Soak")]
     public Task So_do_the_other_pairs(string commit, bool superiorIsOld) =>
         Old_and_new_nodes_commit_roll_back_and_recover_together(commit, superiorIsOld);

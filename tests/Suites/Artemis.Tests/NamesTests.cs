@@ -14,7 +14,7 @@ public sealed class NamesTests
 
     [Fact]
     public void The_undo_records_keep_the_names_that_the_jacket_writes() => Assert.Equal(
-        "Nothing Folder Moved Exchanged Name Length Content", string.Join(' ', Enum.GetNames<UndoKind>()));
+        "Nothing Folder Moved Exchanged Name Length Content Metadata", string.Join(' ', Enum.GetNames<UndoKind>()));
 
     [Fact]
     public void The_list_of_parts_keeps_its_property_names()
