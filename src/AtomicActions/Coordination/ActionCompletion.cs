@@ -21,6 +21,7 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
         long damage = records.NoteDamage(Outcome.Committed, reported: true);
         if (coordinator.Up is not { } up)
         {
+            records.KeepOnlyOutcome();
             AtRoot(Outcome.Committed, damage);
             return;
         }

@@ -7,6 +7,7 @@ namespace Ccr.AtomicActions;
 internal sealed class ActionRecords(Lane lane, Coordinator coordinator)
 {
     private readonly List<Damage> _damages = [];
+    private bool _isRecovered;
 
     /// <summary>A promise or a decision stands in the log: it is live until it is forgotten.</summary>
     internal bool IsLogged { get; private set; }
@@ -15,7 +16,7 @@ internal sealed class ActionRecords(Lane lane, Coordinator coordinator)
     internal IReadOnlyList<Damage> Damages => _damages;
 
     /// <summary>From the log: its record is there.</summary>
-    internal void Recovered() => IsLogged = true;
+    internal void Recovered() => IsLogged = _isRecovered = true;
 
     /// <summary>The decision is commit. Returns the position that every order of it waits for.</summary>
     internal long Commit()
@@ -46,6 +47,21 @@ internal sealed class ActionRecords(Lane lane, Coordinator coordinator)
         long ready = lane.Append(promise, forced: true);
         Trace("log-ready", ready);
         return ready;
+    }
+
+    /// <summary>
+    /// A recovered commit has ended at its root. Its Client is usually gone, so the record stays (SEM-1). With its
+    /// branches in it, each later start would ask them again, even after a database was replaced or removed.
+    /// </summary>
+    internal void KeepOnlyOutcome()
+    {
+        if (_isRecovered && _damages.Count == 0
+            && coordinator.Branches.Locals.Count + coordinator.Branches.Remotes.Count > 0)
+        {
+            lane.Append(
+                new LogCommit(coordinator.Action, null, null, [], []) { TimeUs = lane.DateOf(coordinator.StartedMs) },
+                forced: false);
+        }
     }
 
     /// <summary>Everything below has ended: its record is live no longer.</summary>

@@ -52,6 +52,12 @@ public sealed partial class AtomicityChecker
                 $"{node} logged commit after branch {below.Branch} was told to roll back");
         }
 
+        if (part is { Commit: { } decision, Forgotten: false } && commit is { Servers: [], Subordinates: [] })
+        {
+            AllConfirmed(facts, part, decision, "kept only the outcome");
+            return;
+        }
+
         // Its damage may be forgotten before its Client has the outcome. That is recorded anew then, without the
         // branches (SEM-1), and is the decision that they stand under.
         facts.Put(part is { Forgotten: true, Commit: not null }

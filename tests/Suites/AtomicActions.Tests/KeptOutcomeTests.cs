@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Ccr.Protocol.Messages;
 using Ccr.TestSupport.Core;
 
 namespace Ccr.AtomicActions.Tests;
@@ -15,6 +16,32 @@ public sealed class KeptOutcomeTests
         GC.Collect();
         Assert.False(acknowledged.IsAlive);
         Assert.Single(cluster["tokyo"].Lane.Ended.All);
+    }
+
+    [Fact]
+    public void ACommitThatRecoveryHasFinishedNeedsItsBranchesNoMore()
+    {
+        Cluster cluster = new(null, "tokyo", "osaka");
+        FakeClient client = new(cluster["tokyo"]);
+        client.Open("tokyo.files", "osaka.files");
+        cluster.Run();
+        client.Close();
+        cluster.Run();
+        Restart();
+        cluster["tokyo"].Force();
+        cluster["osaka"].Crash();
+
+        Restart();
+
+        Assert.Equal(Outcome.Committed, cluster["tokyo"].Lane.Ended.Find(client.Action)?.Outcome);
+
+        void Restart()
+        {
+            cluster["tokyo"].Crash();
+            cluster["tokyo"].Start();
+            cluster.Run();
+            cluster.Advance(200_000);
+        }
     }
 
     // A method of its own: nothing of it is on the stack when the collector looks.
