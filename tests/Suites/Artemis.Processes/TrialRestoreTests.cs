@@ -132,6 +132,20 @@ public sealed class TrialRestoreTests
     }
 
     [Fact]
+    public async Task The_failure_of_a_manual_trial_reaches_the_status()
+    {
+        await using Scripted script = new();
+        await script.StartAsync("");
+        await using TrialScheduler trials = new(script.Program.Server.Options, script.Program.Server.Store);
+        await Until.TrueAsync(() => trials.Report.State == TrialState.Passed, "the first trial passes", 180_000);
+        Plant(script, "another process ID");
+
+        Assert.Equal(TrialState.Failed, (await script.TryAsync()).State);
+
+        await Until.TrueAsync(() => trials.Report.State == TrialState.Failed, "the server knows", 30_000);
+    }
+
+    [Fact]
     public async Task Growth_calls_for_another_trial_and_so_does_a_lack_of_memory()
     {
         await using Scripted script = new();

@@ -45,6 +45,10 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
         foreach (GroupFolder one in folder.PartFolders.Prepend(folder))
         {
             reports.Add(await new TrialRestore(one, time).RunAsync(cancellation).ConfigureAwait(false));
+            if (reports[^1].State == TrialState.Failed)
+            {
+                TrialScheduler.Request(one);
+            }
         }
 
         return TrialReport.Worst(reports);

@@ -35,6 +35,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     private TimeSpan _endedAt;
     private TimeSpan _restedAt;
     private TimeSpan _checkAt;
+    private DateTime _requestedAt;
 
     internal TrialScheduler(CheckpointServerOptions options, GroupStore store)
     {
@@ -47,6 +48,20 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     internal TrialReport Report => _report;
 
     private TimeSpan Now => _options.Time.GetElapsedTime(_startedAt);
+
+    /// <summary>Makes the group's server run a trial now, so that its status shows a manual trial's failure.</summary>
+    internal static void Request(GroupFolder folder)
+    {
+        try
+        {
+            File.WriteAllBytes(RequestFileOf(folder), []);
+            File.SetLastWriteTimeUtc(RequestFileOf(folder), DateTime.UtcNow);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The status reports a directory that cannot be written.
+        }
+    }
 
     /// <summary>Discards the last result, and that of a trial in progress.</summary>
     internal void Reset()
@@ -79,6 +94,8 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
         122, LogLevel.Information, "The trial restore of checkpoint {Number} passed.",
         EventName = "TrialRestorePassed")]
     private static partial void LogPassed(ILogger logger, long number);
+
+    private static string RequestFileOf(GroupFolder folder) => Path.Combine(folder.Root, "trial.request");
 
     private TrialReport Pending() => new(
         TrialState.Pending, "No trial restore has finished yet.", 0,
@@ -122,6 +139,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
 
         Examine();
         return _isUnwritable || HasMachineChanged() || (isRested && (_isUntried || rest >= RepeatInterval))
+            || File.GetLastWriteTimeUtc(RequestFileOf(_options.Folder)) != _requestedAt
             || (rest >= RetryInterval && _usage is not null && _last?.IsInQuestion(_usage) == true);
     }
 
@@ -169,6 +187,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     {
         const int TriedMax = 1 << 16;
         TimeSpan began = Now;
+        _requestedAt = File.GetLastWriteTimeUtc(RequestFileOf(_options.Folder));
         TrialRestore trial = new(_options.Folder, _options.Time);
         TrialReport result = await trial.RunAsync(_stopping.Token).ConfigureAwait(false);
         (_last, _usage, _isUntried, _isUnwritable, _endedAt) = (trial, trial.Usage, false, false, Now);
