@@ -68,9 +68,9 @@ internal sealed partial class StoreReports(string database, string table, ILogge
         (StoreProblemKind kind, string subject, string detail) = problem;
         string recover = $"ccrctl recover --store CONNECTION-STRING{(IsMySql ? " --kind mysql" : "")} --slot {subject}";
         string accept = $"'{recover}', which first shows what would be committed and rolled back. Without ccrctl, "
-            + $"if nothing was lost: UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}';";
+            + $"if nothing was lost: UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}'";
         string delete = $"finish its prepared branches manually, and run: '{recover} --discard'. Without ccrctl: "
-            + $"DELETE FROM {table} WHERE node = '{subject}';";
+            + $"DELETE FROM {table} WHERE node = '{subject}'";
         return kind switch
         {
             StoreProblemKind.SlotDamaged =>
@@ -78,7 +78,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
             StoreProblemKind.SlotInOldCopy =>
                 $"The slot {subject} is not recovered, because the store is an old copy: it was restored, cloned or "
                 + "failed over, and commit records may be missing. Unless it is a clone, run: "
-                + $"{accept} In a clone, {delete}",
+                + $"{accept}. Otherwise, in a clone, {delete}",
             StoreProblemKind.DatabaseMissing =>
                 $"The slot {subject} may have unfinished transactions in the database {detail}, which this program "
                 + $"does not have. Start a replica that has it. If that database is no longer used, {delete}",
