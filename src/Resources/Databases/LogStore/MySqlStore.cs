@@ -129,11 +129,11 @@ internal sealed class MySqlStore : StoreSql
             true, false, await SlotsOfAsync(connection, application, cancel).ConfigureAwait(false), objection);
     }
 
-    public override async Task CreateAsync(DbConnection connection, CancellationToken cancel) =>
-        await ExecuteOrDenyAsync(
+    public override Task CreateAsync(DbConnection connection, CancellationToken cancel) =>
+        TableCreation.RunAsync(async () => await ExecuteOrDenyAsync(
             connection,
             await HasTablesAsync(connection, cancel).ConfigureAwait(false) ? UseAllRights : $"{Tables}; {UseAllRights}",
-            cancel).ConfigureAwait(false);
+            cancel).ConfigureAwait(false));
 
     public override string Update(string set, string where) =>
         $"UPDATE ccr_slots SET {set} WHERE {where}; SELECT ROW_COUNT()";

@@ -87,7 +87,8 @@ internal sealed class MessageTables(
                 + "them there and here (docs/DBA.md).");
         }
 
-        await Sql.CommitAsync(connection, sql.Create(definitions, catalog.HasSchema), cancel).ConfigureAwait(false);
+        string create = sql.Create(definitions, catalog.HasSchema);
+        await TableCreation.RunAsync(() => Sql.CommitAsync(connection, create, cancel)).ConfigureAwait(false);
         if (!(await CatalogAsync(connection, cancel).ConfigureAwait(false)).HasTables)
         {
             throw Unusable("They need the engine InnoDB.");

@@ -52,17 +52,18 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
         {
             if (await CommentAsync(connection, default).ConfigureAwait(false) is null)
             {
-                await Sql.ExecuteAsync(connection, $"""
+                await TableCreation.RunAsync(() => Sql.ExecuteAsync(connection, $"""
                     CREATE TABLE IF NOT EXISTS {_table} (
                         action char(36) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY, committed boolean NOT NULL,
                         at datetime(6) NOT NULL, asked bigint NOT NULL DEFAULT 0)
                     ENGINE = InnoDB COMMENT 'Commit decisions of Ccr, {Guid.NewGuid()}'
-                    """, default).ConfigureAwait(false);
+                    """, default)).ConfigureAwait(false);
             }
 
-            // All that the manager will say with this user, and undone.
+            // All that the manager will say with this user, and undone. Replicas that shared a key would deadlock.
+            Guid probe = Guid.NewGuid();
             await InTransactionAsync(
-                connection, $"{Fence(Guid.Empty)}; DELETE FROM {_table} WHERE action = '{Guid.Empty}'",
+                connection, $"{Fence(probe)}; DELETE FROM {_table} WHERE action = '{probe}'",
                 MySqlDialect.Rollback, default).ConfigureAwait(false);
         }
         catch (DbException e) when (DriverTraits.NumberOf(e) == NoRight)

@@ -1,7 +1,10 @@
+using System.Data.Common;
 using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
+using MySqlConnector;
+using Npgsql;
 
 namespace Ccr.Hosting.Tests;
 
@@ -53,11 +56,35 @@ public abstract partial class MessageContract
         await CcrctlAsync(3, orders, "list");
     }
 
-    /// <summary>The other replica is lost with the sender's lock, and with a half committed transaction.</summary>
-    private async Task LoseReplicaAsync(string signal)
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task Replicas_that_start_together_can_all_create_the_tables()
     {
-        Db orders = await NewAsync("orders"), stock = await NewAsync("stock");
-        await using Worker lost = await Worker.StartAsync([.. DefaultsOf(orders, stock), "Outbox=orders"]);
+        for (int round = 0; round < 4; round++)
+        {
+            Db orders = await NewAsync("orders");
+            string text = $"{orders.Text};Pooling=false";
+            DbConnection Connect() => orders.IsMariaDb ? new MySqlConnection(text) : new NpgsqlConnection(text);
+            DatabaseKind kind = new DatabasesOptions().Kinds.Find(orders.IsMariaDb ? "mysql" : "postgresql")!;
+            DbConnection[] replicas = [.. Enumerable.Range(0, 8).Select(_ => Connect())];
+            await Task.WhenAll(replicas.Select(one => one.OpenAsync()));
+
+            await Task.WhenAll(replicas.Select(one => kind.Store!.CreateAsync(one, default)));
+            string?[] objections = await Task.WhenAll(
+                replicas.Select(one => kind.Dialect.DecisionsOf(Connect)!.ProvideAsync(one, isAskedFor: true)));
+            bool[] exist = await Task.WhenAll(replicas.Select((one, i) =>
+                (i % 2 == 0 ? kind.Messages!.InboxTables : kind.Messages!.OutboxTables)
+                    .ProvideAsync(one, isNeeded: true, default)));
+
+            Assert.All(objections, Assert.Null);
+            Assert.All(exist, Assert.True);
+            await Task.WhenAll(replicas.Select(one => one.DisposeAsync().AsTask()));
+        }
+    }
+
+    /// <summary>The replica is lost while it sends, and with a half committed transaction.</summary>
+    protected static async Task LoseAsync(Worker lost, string signal, Db orders, Db stock)
+    {
         lost.Write(1, orders, stock);
         await lost.AnswerAsync();
         Task held = stock.Gate.SwallowAsync(stock.SecondPhase);
@@ -66,6 +93,13 @@ public abstract partial class MessageContract
         await HasRowsAsync(orders, "outbox", 2);
         await lost.SignalAsync(signal);
         stock.Gate.Open();
+    }
+
+    protected async Task LoseReplicaAsync(string signal)
+    {
+        Db orders = await NewAsync("orders"), stock = await NewAsync("stock");
+        await using Worker lost = await Worker.StartAsync([.. DefaultsOf(orders, stock), "Outbox=orders"]);
+        await LoseAsync(lost, signal, orders, stock);
         bool wasEarly = false;
         Broker.Before = async bodies => wasEarly |= bodies.Contains("2") && !await stock.HasAsync(2);
 
