@@ -50,7 +50,8 @@ public sealed class Outbox
         AtomicAction? root = CcrAmbient.Branch is null ? XaActions.ActionFor(database.Application) : null;
         WrittenMessages written = _transactions.GetOrAdd(
             connection,
-            _ => new WrittenMessages(root?.Id.ToString() ?? $"{OutboxRow.JoinedPrefix}{CcrAmbient.Branch!.Action}"));
+            _ => new WrittenMessages(
+                root is null ? $"{OutboxRow.JoinedPrefix}{CcrAmbient.Branch!.Action}" : relay.ActionOf(root.Id)));
         await written.OneAtATime.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {

@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Threading.Channels;
 using Ccr.Protocol;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
 
@@ -50,6 +51,9 @@ internal sealed class OutboxRelay
     private string? SenderFailure { get; set; }
 
     private static long NowMs => Environment.TickCount64;
+
+    /// <summary>The <see cref="OutboxRow.Action"/> of a transaction that this process has begun.</summary>
+    public string ActionOf(AtomicActionId id) => $"{id}{_unfinished.DatabasesSuffix}";
 
     /// <summary>A transaction has committed in all databases. If too many wait, a sweep finds it.</summary>
     public void Committed(WrittenMessages messages, bool hasServices)

@@ -1,3 +1,4 @@
+using System.Text;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol;
@@ -28,20 +29,24 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2), AfterFailure = TimeSpan.FromMilliseconds(200);
 
     private Task<Func<AtomicActionId, bool>>? _scan;
-    private string? _scanFailure;
+    private string? _scanFailure, _otherVersion;
     private AtomicActionId? _awaited;
 
     /// <summary>True if transactions include services or tenants. No scan sees those: the manager is asked.</summary>
     public bool AsksManager { get; set; }
 
+    /// <summary>Ends the actions of all replicas that have the same databases as this one.</summary>
+    public string DatabasesSuffix { get; } = SuffixOf(others.Select(one => one.Name));
+
     /// <summary>Why the last rows could not be checked, or null.</summary>
-    public string? WhyUnknown => _scanFailure ?? (_awaited is not { } action ? null
+    public string? WhyUnknown => _scanFailure ?? _otherVersion ?? (_awaited is not { } action ? null
         : $"The caller {action.Owner} has not confirmed that {action} has committed in all databases");
 
     /// <summary>Returns those of the rows' transactions that are not known to be finished.</summary>
     public async Task<HashSet<string>> FindAsync(List<OutboxRow> rows, CancellationToken stop)
     {
         HashSet<string> unfinished = await FindHereAsync(rows, stop).ConfigureAwait(false);
+        unfinished.UnionWith(OfOtherVersions(rows));
         Dictionary<AtomicActionId, string> joined = rows.Where(row => row is { IsJoined: true, ActionId: not null })
             .DistinctBy(row => row.ActionId).ToDictionary(row => row.ActionId!, row => row.Action);
         if (joined.Count > 0)
@@ -60,6 +65,33 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         _awaited = joined.Keys.FirstOrDefault();
         return unfinished;
     }
+
+    private static string SuffixOf(IEnumerable<string> names)
+    {
+        byte[] all = Encoding.UTF8.GetBytes(string.Join('/', names.Order(StringComparer.Ordinal)));
+        return $"{OutboxRow.DatabasesSeparator}{(uint)StableHash.Of64(all):x8}";
+    }
+
+    /// <summary>
+    /// This replica may be unable to scan a database of the writer. So it leaves the row to the owner of the writer's
+    /// slot, until that slot is free.
+    /// </summary>
+    private IEnumerable<string> OfOtherVersions(List<OutboxRow> rows)
+    {
+        HashSet<NodeName> busy = OtherBusySlots();
+        bool isStoreDown = parts.Replica is { Identity: null };
+        List<OutboxRow> left = rows.FindAll(row =>
+            !row.IsJoined && !row.Action.EndsWith(DatabasesSuffix, StringComparison.Ordinal) && row.ActionId is { } id
+            && (row.AgeMs < SlotsSeenMs || isStoreDown || busy.Contains(id.Owner.Node)));
+        _otherVersion = left.Find(row => row.AgeMs >= SlotsSeenMs)?.ActionId is { } first
+            ? $"The slot {first.Owner.Node} had other databases than this replica, and may not have finished {first}"
+            : null;
+        return left.Select(row => row.Action);
+    }
+
+    private HashSet<NodeName> OtherBusySlots() => parts.Manager is not { } manager ? []
+        : [.. (manager.Runner.Store?.Seen ?? []).Where(slot => slot.Status != SlotStatus.Free)
+            .Select(slot => slot.Identity.Node).Where(node => node != manager.Identity?.Node)];
 
     private async Task<HashSet<string>> FindHereAsync(List<OutboxRow> rows, CancellationToken stop)
     {
@@ -121,7 +153,9 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
     {
         IReadOnlyList<PreparedBranch>[] scans =
             await Task.WhenAll(others.Select(one => ScanAsync(one, stop))).ConfigureAwait(false);
-        PreparedBranch[] branches = [.. scans.SelectMany(scan => scan)];
+
+        // Another deployment on the same server can have the same transaction IDs.
+        PreparedBranch[] branches = [.. scans.SelectMany(scan => scan).Where(one => one.IsHere)];
         HashSet<AtomicActionId> unfinished = [.. branches.Select(one => one.Managed?.Action).OfType<AtomicActionId>()];
 
         // An assisted branch has only the suffix of its transaction's ID in its name.
@@ -131,8 +165,7 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         if (AsksManager)
         {
             // A manager keeps a transaction until its services have confirmed. A free slot has no such transaction.
-            elsewhere = [.. (parts.Manager?.Runner.Store?.Seen ?? []).Where(slot => slot.Status != SlotStatus.Free)
-                .Select(slot => slot.Identity.Node).Where(node => node != parts.Manager!.Identity?.Node)];
+            elsewhere = OtherBusySlots();
             unfinished.UnionWith(await AtManagerAsync(stop).ConfigureAwait(false));
         }
 

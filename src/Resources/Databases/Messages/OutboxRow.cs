@@ -10,6 +10,9 @@ internal sealed class OutboxRow
     /// <summary>Goes before the <see cref="Action"/> of a service that has joined its caller's transaction.</summary>
     public const string JoinedPrefix = "joined ";
 
+    /// <summary>Goes between the ID in an <see cref="Action"/> and a hash of the writer's database names.</summary>
+    public const string DatabasesSeparator = " in ";
+
     /// <summary>A larger body is only read when its message is about to be sent.</summary>
     private const int InlineBytes = 8 * 1024;
 
@@ -40,8 +43,10 @@ internal sealed class OutboxRow
 
     public bool IsJoined => Action.StartsWith(JoinedPrefix, StringComparison.Ordinal);
 
-    public AtomicActionId? ActionId =>
-        AtomicActionId.TryParse(IsJoined ? Action[JoinedPrefix.Length..] : Action, out AtomicActionId? id) ? id : null;
+    public AtomicActionId? ActionId => AtomicActionId.TryParse(
+        IsJoined ? Action[JoinedPrefix.Length..] : Action.Split(DatabasesSeparator)[0], out AtomicActionId? id)
+            ? id
+            : null;
 
     /// <summary>The <see cref="Fingerprint"/> of the database in which it was written.</summary>
     public string Origin { get; init; } = "";

@@ -6,6 +6,45 @@ public sealed class PostgreSqlMessageTests(Servers servers, ITestOutputHelper ou
 {
     private readonly PostgreSqlCluster _server = servers.PostgreSql;
 
+    /// <summary>Staging and production have the same application name, and so the same transaction IDs.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task A_prepared_branch_of_another_deployment_on_the_server_delays_no_message()
+    {
+        Db orders = await NewAsync("orders"), stock = await NewAsync("stock");
+        await using Worker staging = await Worker.StartAsync([.. DefaultsOf(orders, stock), "Outbox=orders"]);
+        await LoseAsync(staging, "KILL", orders, stock);
+
+        await LoseReplicaAsync("KILL");
+
+        string left = await stock.AskAsync("SELECT gid FROM pg_prepared_xacts WHERE database = current_database()");
+        Assert.NotEmpty(left);
+        await stock.AskAsync($"COMMIT PREPARED '{left}'");
+    }
+
+    /// <summary>A rolling deployment adds a database on another server, and the new replica is killed.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task A_replica_that_lacks_a_database_waits_until_the_commit_has_finished_there()
+    {
+        Db orders = await NewAsync("orders"), stock = await DatabaseAsync("stock", isMariaDb: true);
+        await using Worker lost = await Worker.StartAsync([.. DefaultsOf(orders, stock), "Outbox=orders"]);
+        await LoseAsync(lost, "KILL", orders, stock);
+
+        CcrRuntime old = await StartShopAsync(Broker, orders);
+        await Until.TrueAsync(
+            () => Broker.Bodies.Contains("2") || old.Parts.Messages!.Outbox!.WhyWaiting is not null, "it has swept");
+        await CommitAsync(old, "own");
+        await Broker.HasAsync("own");
+        string[] early = Broker.Bodies;
+        await StopReplicasAsync();
+        await StartShopAsync(Broker, orders, stock);
+        await RecoveredAsync(stock);
+
+        Assert.DoesNotContain("2", early);
+        await Broker.HasAsync("2");
+    }
+
     protected override Task<Db> NewAsync(string name) => DatabaseAsync(name);
 
     protected override async Task CopyAsync(Db original, Db clone)
