@@ -44,7 +44,7 @@ internal sealed class PostgreSqlMessages : MessageSql
     public override string NowMs => $"(extract(epoch FROM {Now}) * 1000)::bigint";
 
     public override string ServerStart => """
-        SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())::bigint,
+        SELECT (extract(epoch FROM pg_catalog.pg_postmaster_start_time()) * 1000000)::bigint,
             (SELECT setting FROM pg_catalog.pg_settings WHERE name = 'data_directory')
         """;
 

@@ -5,6 +5,7 @@ using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Messaging;
 using Ccr.Protocol.Messages;
+using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Options;
 using Npgsql;
@@ -257,6 +258,16 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         await server.StartAsync();
         await using CcrRuntime restarted = await StartAloneAsync(Broker, orders);
         await Broker.HasAsync("pending");
+    }
+
+    [Fact]
+    public async Task Servers_that_start_within_one_second_are_told_apart()
+    {
+        Db orders = await DatabaseAsync("orders");
+        Task<string> StartAtAsync(string time) => orders.AskAsync(new PostgreSqlMessages().ServerStart.Replace(
+            "pg_catalog.pg_postmaster_start_time()", $"timestamptz '2026-01-01 {time}'", StringComparison.Ordinal));
+
+        Assert.NotEqual(await StartAtAsync("12:00:00.1"), await StartAtAsync("12:00:00.2"));
     }
 
     [Fact]
