@@ -154,8 +154,10 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         IReadOnlyList<PreparedBranch>[] scans =
             await Task.WhenAll(others.Select(one => ScanAsync(one, stop))).ConfigureAwait(false);
 
-        // Another deployment on the same server can have the same transaction IDs.
-        PreparedBranch[] branches = [.. scans.SelectMany(scan => scan).Where(one => one.IsHere)];
+        // Another deployment on the same server can have the same transaction IDs. So a branch in another database
+        // counts only where no slot shows that its transaction has finished.
+        PreparedBranch[] branches = [.. scans.SelectMany(scan => scan)
+            .Where(one => one.IsHere || parts.Replica is null || one.Managed?.DeciderOrigin is not null)];
         HashSet<AtomicActionId> unfinished = [.. branches.Select(one => one.Managed?.Action).OfType<AtomicActionId>()];
 
         // An assisted branch has only the suffix of its transaction's ID in its name.
