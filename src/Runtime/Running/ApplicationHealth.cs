@@ -48,9 +48,11 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         XaDatabase[] databases = [.. runtime.Setup.Databases.Values];
         Task<string?[]> connecting =
             Task.WhenAll(databases.Select(one => ConnectionProbe.WhyNotAsync(one, cancellation)));
-        Task oldLogs = parts.Manager?.OldLogs is { } old
-            ? new AdoptionHealth(old).CheckAsync(findings, cancellation)
-            : Task.CompletedTask;
+        Task oldLogs = Task.WhenAll(
+            parts.Manager?.OldLogs is { } old
+                ? new AdoptionHealth(old).CheckAsync(findings, cancellation)
+                : Task.CompletedTask,
+            parts.Manager?.OtherStores?.CheckAsync(findings, cancellation) ?? Task.CompletedTask);
 
         // Without a store, the search for one has just used recovery's connections.
         NodeHealth? report = parts.Manager is { IsChosen: false } ? null

@@ -175,6 +175,8 @@ internal sealed partial class ManagerHost
                     is not (SocketError.AddressAlreadyInUse or SocketError.AddressNotAvailable)),
             LogFailedClaim = e => HostingLog.NoSlot(_setup.Logger, e.Message),
         };
+        OtherStores = store is SqlSlotStore own ? new OtherStores(_setup, own, plan) : null;
+        OtherStores?.Start();
         await Runner.StartAsync(store, plan, cancel).ConfigureAwait(false);
         if (store.Heartbeat!.Status.Denial is { } denial)
         {

@@ -36,6 +36,9 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     /// <summary>Recovers the logs that earlier runs have left in the default directory.</summary>
     public Adoption? OldLogs { get; private set; }
 
+    /// <summary>Null unless the log is in a database.</summary>
+    public OtherStores? OtherStores { get; private set; }
+
     public NodeLayout Layout { get; private set; } = null!;
 
     public string Socket => Layout.ManagerSocket;
@@ -82,6 +85,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     {
         await StopChoosingAsync().ConfigureAwait(false);
         await Runner.StopClaimingAsync().ConfigureAwait(false);
+        await (OtherStores?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         await (_standalone?.StopAsync(hurry) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
@@ -96,6 +100,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     /// <summary><see cref="StopAsync"/> has to come first.</summary>
     public async ValueTask DisposeAsync()
     {
+        await (OtherStores?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         await Runner.DisposeAsync().ConfigureAwait(false);
         await (_standalone?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         _sockets?.Dispose();

@@ -4,6 +4,7 @@ using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Databases;
@@ -28,6 +29,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     private readonly ConcurrentDictionary<string, string> _kept = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Attempt> _heldPartly = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Attempt> _givesWay = new(StringComparer.Ordinal);
+    private Func<SlotRow, bool>? _isNeeded;
 
     /// <summary>It does nothing by itself before <see cref="Start"/>. The simulator passes its connections.</summary>
     public SqlSlotStore(
@@ -100,6 +102,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         .Where(one => one.Kind is not (StoreProblemKind.UnknownBranch or StoreProblemKind.LaterFormat))
         .Select(one => HealthOf(one) with { Node = one.Kind == StoreProblemKind.OldCopy ? "" : one.Subject });
 
+    /// <inheritdoc cref="TakeoverWatch.Unknown"/>
+    public IReadOnlyList<PreparedBranch> UnknownBranches => _watch.Unknown;
+
     StoreHeartbeat ISlotStore.Heartbeat => Heartbeat;
 
     public SqlSlotStore Start()
@@ -107,6 +112,14 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         Heartbeat.Start();
         _watch.Start();
         return this;
+    }
+
+    /// <summary>For a process whose own slot is in another store. It takes over only the slots that it needs.</summary>
+    public void StartForRecovery(Func<SlotRow, bool> isNeeded)
+    {
+        (_isNeeded, Reports.IsOtherStore) = (isNeeded, true);
+        Heartbeat.Start();
+        _watch.StartWithoutScans();
     }
 
     /// <summary>It reports what the heartbeat has seen, and sends no statement.</summary>
@@ -121,7 +134,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         return Task.CompletedTask;
     }
 
-    private HealthProblem HealthOf(StoreProblem problem) => new(
+    public HealthProblem HealthOf(StoreProblem problem) => new(
         ProblemKinds.StoreDegraded, HealthLevel.Critical, Info.Name, Reports.TextOf(problem), StoreInfo.StatusCommand);
 
     public async Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel)
@@ -212,8 +225,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
     private bool IsAbandoned(SlotRow row) => !Heartbeat.Holds(row.Node) && row.Status switch
     {
+        _ when _isNeeded?.Invoke(row) == false => false,
         SlotRow.Taken => Heartbeat.Seen.IsOverdue(row),
-        SlotRow.Free => (row.IsUsable && _watch.HasBranches(row.Identity)) || IsWanted(row),
+        SlotRow.Free when _isNeeded is null => (row.IsUsable && _watch.HasBranches(row.Identity)) || IsWanted(row),
         _ => true,
     };
 

@@ -30,6 +30,9 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     /// <summary>True for a store in MariaDB or MySQL, which ccrctl has to be told.</summary>
     public bool IsMySql { get; init; }
 
+    /// <summary>The process's own store has slots of the same names, so each text names this one.</summary>
+    public bool IsOtherStore { get; set; }
+
     /// <summary>A prepared branch whose log is not in the store, or null.</summary>
     public StoreProblem? Unknown { get; set => field = LogIfNew(field, value); }
 
@@ -71,7 +74,8 @@ internal sealed partial class StoreReports(string database, string table, ILogge
             + $"if nothing was lost: UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}'";
         string delete = $"finish its prepared branches manually, and run: '{recover} --discard'. Without ccrctl: "
             + $"DELETE FROM {table} WHERE node = '{subject}'";
-        return kind switch
+        string store = IsOtherStore ? $"This concerns the other log store, in the database {database}. " : "";
+        return store + kind switch
         {
             StoreProblemKind.SlotDamaged =>
                 $"The log of the slot {subject} is damaged, and is not recovered. Please {delete}",
@@ -89,8 +93,8 @@ internal sealed partial class StoreReports(string database, string table, ILogge
             StoreProblemKind.UnknownBranch =>
                 $"The database {subject} has a prepared branch whose log is not in the store: {detail}. It belongs to "
                 + "another application, or the store is an old copy. No replica commits it or rolls it back. If "
-                + "another version of this program keeps its log in another database, start a replica that has it, "
-                + "with its name in Ccr:LogDatabase.",
+                + "another version of this program keeps its log in another database, a replica that also has that "
+                + "database recovers the branch. Start one if none is running.",
             StoreProblemKind.LaterFormat =>
                 $"A slot has the format {detail}, which this version of Ccr cannot recover. Start the newer one.",
             _ => $"The log store in the database {subject} is an old copy: {detail}. It was restored, cloned, "

@@ -27,6 +27,7 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
     private readonly CancellationTokenSource _stopping = new();
     private readonly AsyncSignal _end = new(), _scan = new(), _sweep = new();
     private volatile HashSet<ManagerIdentity> _withBranches = [];
+    private volatile PreparedBranch[] _unknown = [];
     private Dictionary<string, long> _unknownSince = [];
     private Task _running = Task.CompletedTask;
     private long _fastUntilMs, _claimedAtMs;
@@ -42,6 +43,9 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
 
     public bool HasClaimed => Volatile.Read(ref _claimedAtMs) != 0;
 
+    /// <summary>The branches whose log was not in the store at the last scan.</summary>
+    public IReadOnlyList<PreparedBranch> Unknown => _unknown;
+
     private bool HasTakenOver =>
         store.Seen.Count(one => one.Status == SlotStatus.Taken && one.Tag == databases.Tag) > 1;
 
@@ -52,6 +56,9 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
             Task.Run(() => RepeatAsync(_end, EndSessionsAsync)), Task.Run(() => RepeatAsync(_scan, ScanAsync)),
             Task.Run(() => RepeatAsync(_sweep, SweepAsync)));
     }
+
+    /// <summary>For a store that is not the process's own. The watch of that one does the scans.</summary>
+    public void StartWithoutScans() => _running = Task.Run(() => RepeatAsync(_end, EndSessionsAsync));
 
     /// <summary>True when the last scan showed a branch of this free slot.</summary>
     public bool HasBranches(ManagerIdentity slot) => _withBranches.Contains(slot);
@@ -166,9 +173,15 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
         long now = Stopwatch.GetTimestamp();
         _unknownSince = unknown.Select(one => one.Branch.NativeName).Distinct()
             .ToDictionary(name => name, name => _unknownSince.GetValueOrDefault(name, now));
-        (string database, PreparedBranch? old) = unknown.FirstOrDefault(
+        (string Database, PreparedBranch Branch)[] old = Array.FindAll(
+            unknown,
             one => (one.Branch.Age ?? Stopwatch.GetElapsedTime(_unknownSince[one.Branch.NativeName])) >= UnknownAfter);
-        Reports?.Unknown =
-            old is null ? null : new(StoreProblemKind.UnknownBranch, database, Printable.Of(old.NativeName));
+        _unknown = [.. old.Select(one => one.Branch)];
+
+        // The databases answer in any order, and each other example would be logged again.
+        Reports?.Unknown = old.OrderBy(one => one.Branch.NativeName, StringComparer.Ordinal)
+            .ThenBy(one => one.Database, StringComparer.Ordinal).FirstOrDefault() is { Branch: not null } first
+            ? new(StoreProblemKind.UnknownBranch, first.Database, Printable.Of(first.Branch.NativeName))
+            : null;
     }
 }
