@@ -42,9 +42,10 @@ internal interface IBatchStore
 /// </summary>
 internal sealed class BatchLog : IAtomicActionLog
 {
+    public const int BatchesPerSnapshot = 512;
+
     /// <summary>A snapshot is one statement, and MariaDB accepts 16 MiB by default.</summary>
     private const int LiveOctetsMax = 4 << 20, BatchOctetsMax = 1 << 20;
-    private const int BatchesPerSnapshot = 512;
     private const int RecordFormat = 2;
     private const int WriteWaitMs = 1_000;
 

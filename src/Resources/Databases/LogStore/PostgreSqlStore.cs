@@ -115,6 +115,14 @@ internal sealed class PostgreSqlStore : StoreSql
         FROM pg_catalog.pg_database d WHERE datname = current_database())
         """;
 
+    /// <summary>This query's own snapshot stands for open and prepared transactions. A standby can hold one.</summary>
+    public override string OldestSnapshot => """
+        SELECT x::text FROM (
+            SELECT backend_xmin FROM pg_catalog.pg_stat_activity WHERE coalesce(datname = current_database(), true)
+            UNION ALL SELECT xmin FROM pg_catalog.pg_replication_slots) held (x)
+        WHERE x IS NOT NULL ORDER BY pg_catalog.age(x) DESC LIMIT 1
+        """;
+
     public override long TimelineOf(Func<string, string> ask) => PostgreSqlSwitchover.TimelineOf(ask);
 
     public override bool FollowsShutdown(long timeline, Func<string, string> ask) =>
@@ -176,12 +184,30 @@ internal sealed class PostgreSqlStore : StoreSql
     public override string Beat(string query, string where) =>
         $"WITH changed AS (UPDATE ccr.slots SET beat = beat + 1 WHERE {where} AND {Durable}) {query}";
 
-    public override string Write(BatchWrite write) =>
-        WriteOf(write.Set, write.Fence, $"{write.To}", BytesOf(write), replaces: write.Snapshot is not null);
+    public override string Write(BatchWrite write)
+    {
+        string node = $"node = '{write.Node}'";
+        string fence = write.Follows == 0 ? write.Fence : $"{write.Fence} AND NOT EXISTS "
+            + $"(SELECT FROM ccr.log WHERE {node} AND position = {write.Follows} AND batch = '')";
+        if (write.Fills > 0)
+        {
+            return $"WITH mine AS (SELECT FROM ccr.slots WHERE {fence} AND {Durable} FOR NO KEY UPDATE) "
+                + $"UPDATE ccr.log SET batch = {BytesOf(write)} WHERE {node} AND position = {write.Fills} "
+                + "AND EXISTS (SELECT FROM mine) RETURNING 1";
+        }
+
+        // The range passes over deleted rows that an old snapshot keeps. A repeated reservation must empty no batch.
+        string more = write.Snapshot is not null
+            ? $", old AS (DELETE FROM ccr.log WHERE node = (SELECT node FROM mine) AND position <> {write.To} "
+                + $"AND position BETWEEN (SELECT first_position FROM ccr.slots WHERE {node}) AND {long.MaxValue})"
+            : write.Reserves == 0 ? ""
+            : $", reserved AS (INSERT INTO ccr.log SELECT node, pg_catalog.generate_series({write.At + 1}, "
+                + $"{write.To}), '' FROM mine ON CONFLICT DO NOTHING)";
+        return WriteOf(write.Set, fence, $"{write.At}", BytesOf(write), more);
+    }
 
     public override string PrepareWrite => "PREPARE ccr_log (text, bigint, bigint, bigint, bytea) AS " + WriteOf(
-        "position = $4, beat = beat + 1", "node = $1 AND mark = $2 AND position IN ($3, $4)", "$4", "$5",
-        replaces: false);
+        "position = $4, beat = beat + 1", "node = $1 AND mark = $2 AND position IN ($3, $4)", "$4", "$5");
 
     public override string WritePrepared(BatchWrite write) =>
         $"EXECUTE ccr_log ('{write.Node}', {write.Mark}, {write.From}, {write.To}, {BytesOf(write)})";
@@ -203,9 +229,8 @@ internal sealed class PostgreSqlStore : StoreSql
 
     private static string BytesOf(BatchWrite write) => $"pg_catalog.decode('{write.Hex}', 'hex')";
 
-    private static string WriteOf(string set, string fence, string to, string batch, bool replaces) =>
-        $"WITH mine AS (UPDATE ccr.slots SET {set} WHERE {fence} AND {Durable} RETURNING node)"
-        + (replaces ? $", old AS (DELETE FROM ccr.log WHERE node = (SELECT node FROM mine) AND position <> {to})" : "")
+    private static string WriteOf(string set, string fence, string to, string batch, string more = "") =>
+        $"WITH mine AS (UPDATE ccr.slots SET {set} WHERE {fence} AND {Durable} RETURNING node){more}"
         + $" INSERT INTO ccr.log SELECT node, {to}, {batch} FROM mine "
         + "ON CONFLICT (node, position) DO UPDATE SET batch = excluded.batch RETURNING 1";
 

@@ -51,12 +51,28 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
             _finished[row.Node] = (row.Version, time.GetTimestamp());
         }
 
-        if (!IsWaiting(row) && store.Table.TryFree(row, SlotRow.NewMark(), cancel))
+        if (!IsWaiting(row))
         {
-            store.Reports.Retired(row.Node);
+            Free(row, cancel);
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// An owner fills reserved batches without a change of its row. So where batches can be reserved, this call only
+    /// fences the owner, and the slot is freed after its log was read again.
+    /// </summary>
+    public void Free(SlotRow row, CancellationToken cancel)
+    {
+        if (row.Status == SlotRow.Taken && store.Databases.StoreSql.OldestSnapshot is not null)
+        {
+            store.Table.TryFence(row, SlotRow.Unfinished, cancel);
+        }
+        else if (store.Table.TryFence(row, SlotRow.Free, cancel))
+        {
+            store.Reports.Retired(row.Node);
+        }
     }
 
     public bool HasNoRecords(SlotRow row, CancellationToken cancel) => LiveRecordsOf(row, cancel) is [];

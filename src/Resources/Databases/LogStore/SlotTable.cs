@@ -82,6 +82,11 @@ internal sealed class SlotTable(
             + "ORDER BY position",
             row => (row.Number(0), (byte[])row.GetValue(1)), cancel);
 
+    /// <summary>True for a batch that is reserved, and not filled. It asks by the heartbeat's connection.</summary>
+    public bool IsEmpty(string node, long position, CancellationToken cancel) => _heartbeat.Run(
+        $"SELECT 1 FROM {_sql.Log} WHERE node = '{node}' AND position = {position} AND batch = ''", row => 0, cancel)
+        .Count > 0;
+
     /// <summary>False when the row has another mark or another position.</summary>
     public bool TryWrite(BatchWrite write, CancellationToken cancel) => _writer.TryWrite(_sql, write, cancel);
 
@@ -95,9 +100,9 @@ internal sealed class SlotTable(
             $"status = '{status}'" + (state is null ? "" : $", state = {StoreSql.StateParameter}"), Is(node, mark),
             cancel, state);
 
-    /// <summary>Fences the owner and frees the slot, unless the row has changed since it was read.</summary>
-    public bool TryFree(SlotRow seen, long mark, CancellationToken cancel) => Update(
-        $"status = '{SlotRow.Free}', epoch = {seen.Epoch + 1}, mark = {mark}",
+    /// <summary>Fences the owner and sets the status, unless the row has changed since it was read.</summary>
+    public bool TryFence(SlotRow seen, string status, CancellationToken cancel) => Update(
+        $"status = '{status}', epoch = {seen.Epoch + 1}, mark = {SlotRow.NewMark()}",
         $"{Is(seen.Node, seen.Mark)} AND beat = {seen.Beat} AND position = {seen.Position}", cancel);
 
     /// <summary>The text that a query returns.</summary>

@@ -144,7 +144,8 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
             table.ReadOrigin(isHeartbeat: true, stop);
         }
 
-        (SqlSlot Slot, long Position)[] own = [.. _held.Select(one => (one.Key, one.Key.Position))];
+        (SqlSlot Slot, long Position, long Filled)[] own =
+            [.. _held.Select(one => (one.Key, one.Key.Position, one.Key.LastFilled))];
         string started = table.Server.Started;
         List<SlotRow> rows = table.Beat([.. own.Select(one => (one.Slot.Node, one.Slot.Mark))], stop);
         if (table.Server.IsExclusive)
@@ -164,9 +165,9 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
             Status = new StoreStatus(Status.AnsweredAt, NeedsRecheck: true);
         }
 
-        foreach ((SqlSlot slot, long position) in own)
+        foreach ((SqlSlot slot, long position, long filled) in own)
         {
-            slot.Check(rows.Find(row => row.Node == slot.Node), position);
+            slot.Check(rows.Find(row => row.Node == slot.Node), position, filled, stop);
         }
 
         SlotRow[] raised = [.. rows.Where(row => own.Any(one => one.Slot.Mark == row.Mark && !one.Slot.IsLost))];

@@ -15,11 +15,12 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     private readonly SlotRow _taken;
     private readonly SocketDirectory _directory;
     private readonly ConcurrentDictionary<string, string> _state;
+    private readonly BatchReservation _reservation;
     private readonly CancellationTokenSource _closing = new();
     private volatile string _resources = "";
     private volatile string? _otherOwner;
     private volatile IReadOnlyList<DatabaseDefinition>? _listed;
-    private long _position, _stored, _numbered, _beat;
+    private long _position, _stored, _numbered, _beat, _checked;
     private int _isClosing;
 
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
@@ -28,6 +29,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     {
         (_store, _taken, _directory) = (store, taken, store.DirectoryOf(isOwn));
         (_position, _stored, _numbered, _beat) = (taken.Position, taken.Position, taken.Position, taken.Beat);
+        _reservation = new BatchReservation(store.Table, store.Databases.StoreSql);
         _state = new ConcurrentDictionary<string, string>(taken.State, StringComparer.Ordinal);
         _state[ReplicaReport.StateName] = Convert.ToBase64String(ReplicaReport.Own(store.Databases.Tag, []).Encode());
     }
@@ -36,6 +38,9 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
     /// <summary>The last batch that the store has confirmed.</summary>
     public long Position => Volatile.Read(ref _position);
+
+    /// <inheritdoc cref="BatchReservation.LastFilled"/>
+    public long LastFilled => _reservation.LastFilled;
 
     public bool IsClosing => Volatile.Read(ref _isClosing) != 0;
 
@@ -70,7 +75,9 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     /// <summary>Takes what a heartbeat has read.</summary>
     /// <param name="row">The slot's row before that heartbeat, or null.</param>
     /// <param name="position"><see cref="Position"/> before that heartbeat.</param>
-    public void Check(SlotRow? row, long position)
+    /// <param name="filled"><see cref="LastFilled"/> before that heartbeat.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    public void Check(SlotRow? row, long position, long filled, CancellationToken cancel)
     {
         if (IsReleased || IsLost)
         {
@@ -83,7 +90,10 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             return;
         }
 
-        bool hasLostWrites = row.Beat < _beat || row.Position < position;
+        // One look at a batch is enough: a store that loses it later also loses this heartbeat.
+        bool hasLostWrites = row.Beat < _beat || row.Position < position
+            || (filled > _checked && _store.Table.IsEmpty(Node, filled, cancel));
+        _checked = filled;
         if (hasLostWrites)
         {
             _store.Heartbeat.SawOldCopy($"it has lost confirmed writes of {Node}");
@@ -109,7 +119,9 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             _state[DatabaseNames.StateName] = _store.Databases.NamesFor(_listed);
         }
 
-        long number = ++_numbered;
+        long fills = replaces ? 0 : _reservation.Next;
+        int reserves = replaces || fills > 0 ? 0 : _reservation.CountToReserve(_closing.Token);
+        long number = _numbered += fills > 0 ? 0 : 1 + reserves;
         string resources = replaces ? Resources : _resources;
         BatchWrite write = new(
             Node, Mark, _stored, number, Convert.ToHexString(batch.Span),
@@ -117,12 +129,15 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
                 + $"resources = '{resources}', state = {StoreSql.StateParameter}")
         {
             State = replaces ? SlotRow.TextOf(_state.ToArray()) : null,
+            Fills = fills,
+            Reserves = reserves,
         };
+        bool wasSent = false;
         do
         {
             try
             {
-                if (TryWrite(write with { From = _stored }) is { } fate)
+                if (TryWrite(write with { From = _stored, Follows = LastFilled }, wasSent) is { } fate)
                 {
                     _resources = resources;
                     return fate;
@@ -131,6 +146,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
                 // It may be committed. The same statement is sent again, and the position keeps it from counting twice.
+                wasSent = true;
             }
         }
         while (!_closing.Token.WaitHandle.WaitOne(_store.RetryMs));
@@ -244,11 +260,12 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     private string TakenOver => TextOf(new SlotLoss(SlotLossKind.TakenOver, Node));
 
     /// <summary>Null: it has to be sent again.</summary>
-    private BatchFate? TryWrite(BatchWrite write)
+    private BatchFate? TryWrite(BatchWrite write, bool wasSent)
     {
         if (_store.Table.TryWrite(write, _closing.Token))
         {
             Volatile.Write(ref _position, _stored = write.To);
+            _reservation.Written(write);
             return BatchFate.Written;
         }
 
@@ -256,17 +273,24 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         if (row?.Mark != Mark)
         {
             LoseTo(row);
+            if (write.Fills > 0)
+            {
+                // The takeover has noted the end of the reservation, which says nothing about this batch.
+                return wasSent ? BatchFate.Unknown : BatchFate.Rejected;
+            }
+
             long? end = row?.Takeovers.FirstOrDefault(one => one.Mark == Mark)?.Position;
             return end == write.To ? BatchFate.Written : end == _position ? BatchFate.Rejected : BatchFate.Unknown;
         }
 
         // Nobody else has had the slot, so this process knows all that belongs in its log.
-        if (row.Position < _stored)
+        if (row.Position < _stored || write.Follows > 0)
         {
             _store.Heartbeat.SawOldCopy($"it has lost confirmed writes of {Node}");
         }
 
         _stored = row.Position;
+        _reservation.Forget();
         return write.Snapshot is null ? BatchFate.NeedsSnapshot : null;
     }
 

@@ -25,9 +25,10 @@ internal sealed partial class StoreConnection
         bool isWritten;
         try
         {
+            // The caller has to know whether a rejected write into a reserved batch was sent before.
             isWritten = Use(
-                _ => write.Snapshot is null && TryPrepare(sql, cancel) ? sql.WritePrepared(write) : sql.Write(write),
-                row => 0, cancel, write.State).Count > 0;
+                _ => write.IsPlain && TryPrepare(sql, cancel) ? sql.WritePrepared(write) : sql.Write(write),
+                row => 0, cancel, write.State, mayRetry: write.Fills == 0).Count > 0;
         }
         catch (IOException e)
         {

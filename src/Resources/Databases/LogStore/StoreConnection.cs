@@ -62,14 +62,14 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
 
     private List<T> Use<T>(
         Func<StoreSession, string> text, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null,
-        bool mayKeep = true)
+        bool mayKeep = true, bool mayRetry = true)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         _one.Wait(cancel);
         try
         {
             // A firewall or the server may have closed an idle connection. The heartbeat has to see each failure.
-            for (bool mayRetry = _connection is not null && !isHeartbeat; ; mayRetry = false)
+            for (mayRetry &= _connection is not null && !isHeartbeat; ; mayRetry = false)
             {
                 try
                 {

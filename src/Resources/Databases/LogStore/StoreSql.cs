@@ -45,6 +45,9 @@ internal abstract class StoreSql
     /// <summary>An expression for <see cref="ServerState.Parse"/>; null where the server is not asked.</summary>
     public virtual string? ServerState => null;
 
+    /// <summary>Identifies the oldest snapshot for <see cref="BatchReservation"/>; null where it needs none.</summary>
+    public virtual string? OldestSnapshot => null;
+
     /// <summary>The server's timeline; 0 where <see cref="FollowsShutdown"/> cannot be asked.</summary>
     public virtual long TimelineOf(Func<string, string> ask) => 0;
 
@@ -89,7 +92,7 @@ internal abstract class StoreSql
     /// <summary>Prepares the statement for <see cref="WritePrepared"/>. Null where there is none.</summary>
     public virtual string? PrepareWrite => null;
 
-    /// <summary>Like <see cref="Write"/> for a batch that is no snapshot, after <see cref="PrepareWrite"/>.</summary>
+    /// <summary>Like <see cref="Write"/> for a plain write, after <see cref="PrepareWrite"/>.</summary>
     public virtual string WritePrepared(BatchWrite write) => Write(write);
 
     /// <summary>Ends the open transactions of processes, on the connection's server.</summary>
@@ -151,7 +154,7 @@ internal sealed record StoreSession(bool IsDirect, string OriginQuery, string Be
 /// <param name="Node">The slot.</param>
 /// <param name="Mark">The writer's mark.</param>
 /// <param name="From">The position that the slot must have.</param>
-/// <param name="To">The number of this batch.</param>
+/// <param name="To">Its position afterwards.</param>
 /// <param name="Hex">The batch.</param>
 /// <param name="Snapshot">More assignments to the slot's columns; null where the batch is no snapshot.</param>
 internal sealed record BatchWrite(string Node, long Mark, long From, long To, string Hex, string? Snapshot)
@@ -159,7 +162,22 @@ internal sealed record BatchWrite(string Node, long Mark, long From, long To, st
     /// <summary>The value of <see cref="StoreSql.StateParameter"/> in <see cref="Snapshot"/>.</summary>
     public string? State { get; init; }
 
-    public string Set => $"position = {To}, beat = beat + 1" + (Snapshot is null ? "" : $", {Snapshot}");
+    /// <summary>The number of empty batches that it appends after its own (<see cref="BatchReservation"/>).</summary>
+    public int Reserves { get; init; }
+
+    /// <summary>The empty batch that it fills, or 0. The slot's row is then only locked.</summary>
+    public long Fills { get; init; }
+
+    /// <summary>The batch that the previous write has filled, or 0. This one is rejected if that is empty.</summary>
+    public long Follows { get; init; }
+
+    /// <summary>The number of this batch.</summary>
+    public long At => Fills > 0 ? Fills : To - Reserves;
+
+    public bool IsPlain => this is { Snapshot: null, Reserves: 0, Fills: 0, Follows: 0 };
+
+    public string Set =>
+        $"position = {To}, beat = beat + {1 + Reserves}" + (Snapshot is null ? "" : $", {Snapshot}");
 
     public string Fence => $"node = '{Node}' AND mark = {Mark} AND position IN ({From}, {To})";
 }

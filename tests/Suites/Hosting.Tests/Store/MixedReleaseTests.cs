@@ -1,4 +1,5 @@
 using Ccr.Demo;
+using Npgsql;
 using Xunit.Abstractions;
 
 namespace Ccr.Hosting.Tests;
@@ -27,6 +28,30 @@ public sealed class MixedReleaseTests(Servers servers, ITestOutputHelper output)
         await CrashAsync(first, 1, orders, stock);
         await using Worker third = await StartAsync(released);
         await CrashAsync(second, 2, orders, stock);
+    }
+
+    [Fact]
+    public async Task The_last_release_finishes_a_commit_that_is_in_a_reserved_batch()
+    {
+        const int Rows = 300;
+        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        string[] settings = [.. SettingsOf(orders, stock), InLog];
+        await using Worker killed = await StartProcessAsync(settings, failpoint: $"{AfterDecision}@{Rows}");
+        await using NpgsqlConnection report = await OldSnapshotTests.HoldSnapshotAsync(orders);
+        for (int row = 1; row < Rows; row++)
+        {
+            await GoesOnAsync(killed, row, orders, stock);
+        }
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => GoesOnAsync(killed, Rows, orders, stock));
+        Assert.NotEqual("0", await orders.AskAsync("SELECT count(*) FROM ccr.log WHERE batch = ''"));
+
+        await using Worker next =
+            await Worker.RunAsync([.. released, .. settings, "Replica=managed"], ("TMPDIR", "/proc/none"));
+
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(Rows, isThere: true, orders, stock);
     }
 
     /// <summary>On a busy machine, an attempt can meet a transient error before the decision.</summary>

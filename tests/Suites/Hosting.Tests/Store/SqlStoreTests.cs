@@ -185,11 +185,4 @@ public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : S
 
     private static async Task<long> NumberAsync(Db database, string query) =>
         long.Parse(await database.AskAsync(query), CultureInfo.InvariantCulture);
-
-    /// <summary>Another process takes the slot over, as after a wrong suspicion.</summary>
-    private async Task<Owner> SuspectAsync(Db database, Owner owner)
-    {
-        await database.AskAsync($"UPDATE {Slots(database)} SET status = 'unfinished'");
-        return await TakeOverAsync(owner.Slot.Node, StoreIn(database));
-    }
 }

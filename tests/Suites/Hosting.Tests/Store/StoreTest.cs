@@ -80,6 +80,13 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
         return Assert.Single(taken.Select(Own).ToArray());
     }
 
+    /// <summary>Another process takes the slot over, as after a wrong suspicion.</summary>
+    internal async Task<Owner> SuspectAsync(Db database, Owner owner)
+    {
+        await database.AskAsync($"UPDATE {Slots(database)} SET status = 'unfinished'");
+        return await TakeOverAsync(owner.Slot.Node, StoreIn(database));
+    }
+
     internal Owner Own(ISlot slot)
     {
         _owners.Add(new Owner(slot));

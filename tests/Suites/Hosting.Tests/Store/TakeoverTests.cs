@@ -209,4 +209,30 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
 
         await ledger.AssertWholeAsync();
     }
+
+    [Fact]
+    [Trait("Category", "Soak")]
+    public async Task During_a_long_snapshot_no_transaction_is_split_or_lost()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        string[] settings = [.. SettingsOf(orders, stock), InLog];
+        Ledger ledger = new(orders, stock);
+        await using Worker paused = await StartProcessAsync(settings, "load");
+        await using Worker killed = await StartProcessAsync(settings, "load");
+        await StartReplicaAsync(settings);
+        await using IAsyncDisposable report = await OldSnapshotTests.HoldSnapshotAsync(orders);
+        await Task.WhenAll(ledger.StartAsync(paused), ledger.StartAsync(killed));
+        await Until.TrueAsync(
+            async () => await orders.AskAsync("SELECT count(DISTINCT node) FROM ccr.log WHERE batch = ''") == "2",
+            "both have reserved batches", 60_000);
+
+        await paused.SignalAsync("STOP");
+        await killed.KillAsync();
+        await Until.TrueAsync(() => Adopted.Contains("shop-r1"), "the paused one is taken over", 60_000);
+        await paused.SignalAsync("CONT");
+        await ledger.CommitsAsync(paused, 100);
+        await paused.KillAsync();
+
+        await ledger.AssertWholeAsync();
+    }
 }

@@ -7,6 +7,8 @@
  *   Replica   (two) reads the slot's row, takes it over, reads the log, and ends the branches as the log says
  *   Failover  the owner dies, and the store is replaced by a copy that lacks the record
  *
+ * The write either updates the slot's row, or only locks it and fills a reserved batch. The row does not show the latter.
+ *
  * mutant(n) is a seeded mistake, of fence-mutants.txt.
  */
 #define WRITES 3
@@ -21,7 +23,7 @@ bool isCopy; /* the store's origin is not the one in the row */
 
 mtype tx[2] = Prepared, reply = None, told = None;
 byte underWay, seeded;
-bool dead, given[3];
+bool dead, fills, given[3];
 
 #define mutant(n) (seeded == n)
 #define SOME(how) (tx[0] == how || tx[1] == how)
@@ -50,14 +52,19 @@ proctype Owner() {
 end_waiting:
   do
   :: atomic { !dead && reply == Written -> told = Committed; Check() }; break
-  :: atomic { !dead && reply == Rejected -> told = (found && !mutant(5) -> Committed : RolledBack); Check() }; break
+  :: !dead && reply == Rejected && fills && sent > 1 && !mutant(9) -> goto in_doubt
+  :: atomic { !dead && reply == Rejected && fills && (sent == 1 || mutant(9)) -> told = RolledBack; Check() }; break
+  :: atomic { !dead && reply == Rejected && !fills ->
+       told = (found && !mutant(5) -> Committed : RolledBack); Check() }; break
   :: atomic { !dead && reply == None && sent < WRITES -> sent++; underWay++ }
   :: atomic { !dead && reply == None && mutant(4) -> told = RolledBack; Check() }; break
   od;
 end_first:
   atomic { !dead -> End(0, told) };
 end_second:
-  atomic { !dead -> End(1, told) }
+  atomic { !dead -> End(1, told) };
+in_doubt:
+  skip
 }
 
 proctype Store() {
@@ -66,7 +73,7 @@ end:
   :: atomic {
        underWay > 0 && !isCopy && !mutant(2) -> underWay--;
        if
-       :: mark == 0 || mutant(1) -> record = true; beat++; if :: reply = Written :: skip fi
+       :: mark == 0 || mutant(1) -> record = true; beat = beat + !fills; if :: reply = Written :: skip fi
        :: else -> if :: reply = Rejected :: skip fi
        fi
      }
@@ -107,6 +114,7 @@ end:
 init {
   atomic {
     c_code { now.seeded = getenv("MUTANT") ? atoi(getenv("MUTANT")) : 0; };
+    if :: fills = true :: skip fi;
     run Owner(); run Store(); run Replica(); run Replica(); run Failover()
   }
 }
