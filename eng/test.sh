@@ -88,7 +88,8 @@ done
 for group in $repeated; do
   case ${only:-" $group "} in *" $group "*) ;; *) continue ;; esac
   [[ " ${groups[*]} " == *" $group "* ]] || projects+=("$(project_of "$group")")
-  groups+=("$group@conda") users+=("$group" conda-servers)
+  users+=("$group" conda-servers)
+  if [ "$group" = "${longest%% *}" ]; then groups=("$group@conda" "${groups[@]}"); else groups+=("$group@conda"); fi
 done
 
 start=$SECONDS
