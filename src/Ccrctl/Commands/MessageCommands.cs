@@ -107,7 +107,7 @@ internal sealed class MessageCommands(CommandContext context)
         Option<bool> held = new("--held") { Description = "all messages from before a clone, a restore or a failover" };
         Confirmation confirmation = new();
         Command command = new(verb, description) { ids, dead, held, _application };
-        Option<bool> unconfirmed = new("--unconfirmed") { Description = "all that wait for a caller that is gone" };
+        Option<bool> unconfirmed = new("--unconfirmed") { Description = "all whose commit nobody can confirm" };
         bool discards = verb == "discard";
         if (!discards)
         {

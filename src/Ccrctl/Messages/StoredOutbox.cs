@@ -82,10 +82,11 @@ internal sealed class StoredOutbox
             choice with { Held = false },
             rows => $"UPDATE {_sql.OutboxByNumber} SET dead = false, attempts = 0, retry_at = NULL, "
                 + $"origin = '{_origin}' WHERE {rows}", cancel);
+        const string Mark = $" {OutboxAction.Released}";
         count += !choice.Unconfirmed ? 0 : await ChangeAsync(
-            $"NOT dead AND NOT {IsHeld} AND action LIKE '{OutboxRow.JoinedPrefix}%' "
+            $"NOT dead AND NOT {IsHeld} AND action <> '' AND action NOT LIKE '%{Mark}' "
             + $"AND {_sql.AgeMs("created_at")} >= {UnconfirmedMs}",
-            [], rows => $"UPDATE {_sql.OutboxByNumber} SET action = '' WHERE {rows}", cancel);
+            [], rows => $"UPDATE {_sql.OutboxByNumber} SET action = concat(action, '{Mark}') WHERE {rows}", cancel);
         return count + (!choice.Held ? 0 : await _database.WriteAsync(ReleaseAsync, cancel));
 
         // By their origins, so that it also covers messages whose transactions are still prepared.

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Text;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -44,6 +45,9 @@ internal sealed class MessageDatabase : IAsyncDisposable
 
     /// <summary>The host, port and database of the connection string.</summary>
     public string[] Address { get; }
+
+    /// <summary>Stands for it in an <see cref="OutboxAction"/>. Another version may give it another name.</summary>
+    public string AddressHash => $"{StableHash.Of64(Encoding.UTF8.GetBytes(string.Join('/', Address))):x16}";
 
     /// <summary>Counts the connections that were opened. Each may lead to another server.</summary>
     public int Opened => Volatile.Read(ref _opened);

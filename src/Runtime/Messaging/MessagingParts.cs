@@ -18,14 +18,10 @@ internal sealed class MessagingParts : IAsyncDisposable
         if (setup.Code.Outbox is { } outbox)
         {
             MessageDatabase own = DatabaseOf(outbox.Database);
-            UnfinishedTransactions unfinished =
-                new([.. setup.Recovery.Databases.Keys.Select(DatabaseOf).Where(one => one != own)], parts)
-                {
-                    AsksManager = !setup.Services.IsEmpty || setup.Tenants is not null,
-                };
+            MessageDatabase[] others = [.. setup.Recovery.Databases.Keys.Select(DatabaseOf).Where(one => one != own)];
             Outbox = new OutboxRelay(
                 own, LogPlace.NameOf(LogPlace.ApplicationOf(setup)), new Delivery(() => outbox.Sender(setup.Container)),
-                unfinished, setup.Logger);
+                new OutboxActions(setup, others), new UnfinishedTransactions(others, parts), setup.Logger);
         }
 
         if (setup.Code.Inbox is { } inbox)

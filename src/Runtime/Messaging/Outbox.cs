@@ -51,7 +51,7 @@ public sealed class Outbox
         WrittenMessages written = _transactions.GetOrAdd(
             connection,
             _ => new WrittenMessages(
-                root is null ? $"{OutboxRow.JoinedPrefix}{CcrAmbient.Branch!.Action}" : relay.ActionOf(root.Id)));
+                $"{(root is null ? OutboxActions.Of(CcrAmbient.Branch!) : relay.Actions.Of(root))}"));
         await written.OneAtATime.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
@@ -75,7 +75,11 @@ public sealed class Outbox
                 _runtime.AfterCommit(() =>
                 {
                     written.CheckStatements(connection.Statements.Count);
-                    relay.Committed(written, root?.AtManager.IsExtended ?? false);
+                    relay.Committed(written);
+                    if (root?.Callbacks is { } callbacks)
+                    {
+                        relay.Actions.Note(root, callbacks.Branches);
+                    }
                 });
             }
         }

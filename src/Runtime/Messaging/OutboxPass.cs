@@ -23,7 +23,8 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
 
     public bool IsSweep => committed is null;
 
-    public bool HasJoined => committed!.Any(one => one.StartsWith(OutboxRow.JoinedPrefix, StringComparison.Ordinal));
+    /// <summary>Why the first row without a proof has to wait.</summary>
+    public string? WhyUnproven { get; set; }
 
     public bool IsOver => After >= last;
 

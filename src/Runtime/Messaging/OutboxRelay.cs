@@ -2,7 +2,6 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Threading.Channels;
 using Ccr.Protocol;
-using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
 
@@ -29,42 +28,34 @@ internal sealed class OutboxRelay
     private long _sweepDueMs, _sweepEarliestMs, _serverTimeMs, _wastedMs;
     private int _failures;
     private bool _isEmpty;
+    private string? _whyUnproven;
 
     public OutboxRelay(
-        MessageDatabase database, string application, Delivery delivery, UnfinishedTransactions unfinished,
-        ILogger logger)
+        MessageDatabase database, string application, Delivery delivery, OutboxActions actions,
+        UnfinishedTransactions unfinished, ILogger logger)
     {
-        (Database, _delivery, _unfinished, _logger) = (database, delivery, unfinished, logger);
+        (Database, _delivery, Actions, _unfinished, _logger) = (database, delivery, actions, unfinished, logger);
         Table = new OutboxTable(database.Statements, application);
         Origin = new OutboxOrigin(database, Table, logger);
     }
 
     public MessageDatabase Database { get; }
 
+    public OutboxActions Actions { get; }
+
     public OutboxTable Table { get; }
 
     public OutboxOrigin Origin { get; }
 
     /// <summary>What has last kept this process from sending, or null.</summary>
-    public string? WhyWaiting => SenderFailure is { } failure ? $"The sender fails: {failure}" : _unfinished.WhyUnknown;
+    public string? WhyWaiting => SenderFailure is { } failure ? $"The sender fails: {failure}" : _whyUnproven;
 
     private string? SenderFailure { get; set; }
 
     private static long NowMs => Environment.TickCount64;
 
-    /// <summary>The <see cref="OutboxRow.Action"/> of a transaction that this process has begun.</summary>
-    public string ActionOf(AtomicActionId id) => $"{id}{_unfinished.DatabasesSuffix}";
-
     /// <summary>A transaction has committed in all databases. If too many wait, a sweep finds it.</summary>
-    public void Committed(WrittenMessages messages, bool hasServices)
-    {
-        if (hasServices)
-        {
-            _unfinished.AsksManager = true;
-        }
-
-        _committed.Writer.TryWrite(messages);
-    }
+    public void Committed(WrittenMessages messages) => _committed.Writer.TryWrite(messages);
 
     /// <summary>Runs until the first token is cancelled, and this process's own messages are sent.</summary>
     public async Task RunAsync(CancellationToken closing, CancellationToken stop)
@@ -134,9 +125,9 @@ internal sealed class OutboxRelay
             return true;
         }
 
-        // The broker is down. A caller may be gone when it is back, and can then not be asked.
+        // The broker is down. When it is back, nobody may be left who can prove that these have finished.
         OutboxPass? pass = _own ?? TakeCommitted(kept: null);
-        while (pass is { IsOver: false, HasJoined: true }
+        while (pass is { IsOver: false }
             && await Table.BeginPageAsync(connection, pass.After, pass.Last, stop).ConfigureAwait(false) is { } page)
         {
             await MarkAsync(connection, page.Where(pass.IsOfCommitted), stop).ConfigureAwait(false);
@@ -147,11 +138,9 @@ internal sealed class OutboxRelay
         return false;
     }
 
-    /// <summary>Records what only a manager could say, so that any replica can send these rows.</summary>
+    /// <summary>Records the proof, so that any replica can send these rows.</summary>
     private Task MarkAsync(DbConnection connection, IEnumerable<OutboxRow> finished, CancellationToken stop) =>
-        Table.MarkFinishedAsync(
-            connection, [.. finished.Where(row => row.IsJoined || (_unfinished.AsksManager && row.Action.Length > 0))],
-            stop);
+        Table.MarkFinishedAsync(connection, [.. finished.Where(row => row.Action.Length > 0)], stop);
 
     /// <summary>Fills a batch with messages that need no read, and returns a pass over the others.</summary>
     private OutboxPass? TakeCommitted(List<OutboxRow>? kept)
@@ -226,6 +215,7 @@ internal sealed class OutboxRelay
             _wastedMs += (long)Stopwatch.GetElapsedTime(start).TotalMilliseconds;
         }
 
+        _whyUnproven = pass.WhyUnproven ?? (pass.IsOver ? null : _whyUnproven);
         if (result is null || pass.IsOver)
         {
             // Walking over a great many blocked or held rows takes at most a fifth of the time.
@@ -277,8 +267,11 @@ internal sealed class OutboxRelay
             HashSet<string> held =
                 await Origin.HeldAsync(connection, page.Select(row => row.Origin), stop).ConfigureAwait(false);
             bool IsFree(OutboxRow row) => row.IsDue && !held.Contains(row.Origin) && !WrittenMessages.IsReserved(row);
-            HashSet<string> unfinished = await _unfinished.FindAsync(page.FindAll(IsFree), stop).ConfigureAwait(false);
-            isReady = row => IsFree(row) && !unfinished.Contains(row.Action);
+            Dictionary<string, string> unfinished =
+                await _unfinished.FindAsync(page.FindAll(IsFree), stop).ConfigureAwait(false);
+            isReady = row => IsFree(row) && !unfinished.ContainsKey(row.Action);
+            pass.WhyUnproven ??= page.Select(row => unfinished.GetValueOrDefault(row.Action)).OfType<string>()
+                .FirstOrDefault();
         }
 
         HashSet<long> blocked = await Table.KeysBetweenAsync(
@@ -288,8 +281,12 @@ internal sealed class OutboxRelay
         await Table.ReadBodiesAsync(connection, fitting, stop).ConfigureAwait(false);
         fitting.RemoveAll(row => row.Body is null); // discarded or sent since the page was read
         Delivered result = await _delivery.SendAsync(fitting, stop).ConfigureAwait(false);
-        await MarkAsync(connection, page.Where(row => isReady(row) && !result.Confirmed.Contains(row.Seq)), stop)
-            .ConfigureAwait(false);
+
+        // A new row that only waits for its key is not worth a statement, if a scan can prove it.
+        bool NeedsMark(OutboxRow row) => isReady(row) && !result.Confirmed.Contains(row.Seq)
+            && (result.Failure is not null || row.AgeMs >= SweepMs
+                || OutboxAction.Parse(row.Action)?.Has(OutboxAction.InLog) == true);
+        await MarkAsync(connection, page.Where(NeedsMark), stop).ConfigureAwait(false);
         await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, wasRead: true, stop)
             .ConfigureAwait(false);
         pass.Advance(page, chosen, result);

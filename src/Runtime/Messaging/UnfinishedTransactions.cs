@@ -1,7 +1,4 @@
-using System.Text;
-using Ccr.CcrManager;
 using Ccr.Client;
-using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
@@ -10,116 +7,70 @@ using Ccr.Resources.Xa;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Finds the transactions whose messages are visible, and whose other data may not be. Such a transaction has prepared
-/// all its branches. So it is finished if a scan that begins after its messages were read shows none of them. A
-/// service also asks the transaction's root.
+/// Finds the transactions whose messages are visible, and whose other data may not be (ADR 0034). Such a transaction
+/// has prepared all its branches. So it has finished in a database if a scan that begins after its messages were read
+/// shows no branch. For all that this process cannot scan, it needs a proof from the writer's log or from the caller.
 /// </summary>
 /// <param name="others">The program's other databases.</param>
 /// <param name="parts">Has the manager.</param>
 internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningParts parts)
 {
-    private const int ActionsAskedFor = 2_000;
-
     /// <summary>A later answer serves the next sweep.</summary>
     private const int CallerWaitMs = 100;
 
-    /// <summary>A younger row's slot may have been taken since the last heartbeat.</summary>
-    private const int SlotsSeenMs = 2_500;
+    private const string Advice =
+        "If that is permanent, run 'ccrctl messages resend --unconfirmed --store CONNECTION-STRING'";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2), AfterFailure = TimeSpan.FromMilliseconds(200);
+    private readonly HashSet<string> _scanned = [.. others.Select(one => one.AddressHash)];
+    private readonly BoundedCheck _scan = new("A database does not answer"), _logs = new("A manager does not answer");
 
-    private Task<Func<AtomicActionId, bool>>? _scan;
-    private string? _scanFailure, _otherVersion;
-    private AtomicActionId? _awaited;
-
-    /// <summary>True if transactions include services or tenants. No scan sees those: the manager is asked.</summary>
-    public bool AsksManager { get; set; }
-
-    /// <summary>Ends the actions of all replicas that have the same databases as this one.</summary>
-    public string DatabasesSuffix { get; } = SuffixOf(others.Select(one => one.Name));
-
-    /// <summary>Why the last rows could not be checked, or null.</summary>
-    public string? WhyUnknown => _scanFailure ?? _otherVersion ?? (_awaited is not { } action ? null
-        : $"The caller {action.Owner} has not confirmed that {action} has committed in all databases");
-
-    /// <summary>Returns those of the rows' transactions that are not known to be finished.</summary>
-    public async Task<HashSet<string>> FindAsync(List<OutboxRow> rows, CancellationToken stop)
+    /// <summary>Returns a reason for each <see cref="OutboxRow.Action"/> that is not proven to be finished.</summary>
+    public async Task<Dictionary<string, string>> FindAsync(List<OutboxRow> rows, CancellationToken stop)
     {
-        HashSet<string> unfinished = await FindHereAsync(rows, stop).ConfigureAwait(false);
-        unfinished.UnionWith(OfOtherVersions(rows));
-        Dictionary<AtomicActionId, string> joined = rows.Where(row => row is { IsJoined: true, ActionId: not null })
-            .DistinctBy(row => row.ActionId).ToDictionary(row => row.ActionId!, row => row.Action);
-        if (joined.Count > 0)
+        Dictionary<string, string> reasons = [];
+        Dictionary<string, OutboxAction> left = [];
+        foreach (string text in rows.Select(row => row.Action).Where(text => text.Length > 0).Distinct())
         {
-            using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            late.CancelAfter(Patience);
-            foreach (Completion ended in await CompletionQuery
-                .AskAsync(parts.Client, [.. joined.Keys], CallerWaitMs, late.Token).ConfigureAwait(false))
+            if (OutboxAction.Parse(text) is { } action)
             {
-                joined.Remove(ended.Action);
+                left[text] = action;
             }
-
-            unfinished.UnionWith(joined.Values);
+            else if (!text.EndsWith(OutboxAction.Released, StringComparison.Ordinal))
+            {
+                reasons[text] = $"A row's transaction cannot be read. {Advice}";
+            }
         }
 
-        _awaited = joined.Keys.FirstOrDefault();
-        return unfinished;
-    }
-
-    private static string SuffixOf(IEnumerable<string> names)
-    {
-        byte[] all = Encoding.UTF8.GetBytes(string.Join('/', names.Order(StringComparer.Ordinal)));
-        return $"{OutboxRow.DatabasesSeparator}{(uint)StableHash.Of64(all):x8}";
-    }
-
-    /// <summary>
-    /// This replica may be unable to scan a database of the writer. So it leaves the row to the owner of the writer's
-    /// slot, until that slot is free.
-    /// </summary>
-    private IEnumerable<string> OfOtherVersions(List<OutboxRow> rows)
-    {
-        HashSet<NodeName> busy = OtherBusySlots();
-        bool isStoreDown = parts.Replica is { Identity: null };
-        List<OutboxRow> left = rows.FindAll(row =>
-            !row.IsJoined && !row.Action.EndsWith(DatabasesSuffix, StringComparison.Ordinal) && row.ActionId is { } id
-            && (row.AgeMs < SlotsSeenMs || isStoreDown || busy.Contains(id.Owner.Node)));
-        _otherVersion = left.Find(row => row.AgeMs >= SlotsSeenMs)?.ActionId is { } first
-            ? $"The slot {first.Owner.Node} had other databases than this replica, and may not have finished {first}"
-            : null;
-        return left.Select(row => row.Action);
-    }
-
-    private HashSet<NodeName> OtherBusySlots() => parts.Manager is not { } manager ? []
-        : [.. (manager.Runner.Store?.Seen ?? []).Where(slot => slot.Status != SlotStatus.Free)
-            .Select(slot => slot.Identity.Node).Where(node => node != manager.Identity?.Node)];
-
-    private async Task<HashSet<string>> FindHereAsync(List<OutboxRow> rows, CancellationToken stop)
-    {
-        HashSet<string> actions = [.. rows.Select(row => row.Action).Where(action => action.Length > 0)];
-        if (actions.Count == 0 || (others.Length == 0 && !AsksManager))
+        if (left.Count > 0 && others.Length > 0)
         {
-            return [];
+            Hold(await _scan.RunAsync(() => ScanAsync(stop), stop).ConfigureAwait(false), "");
         }
 
-        if (_scan is { IsCompleted: false })
+        Pass(one => one.Has(OutboxAction.Released) || (!one.Has(OutboxAction.InLog) && IsScanned(one)));
+        ILookup<AtomicActionId, CompletionKind> ended = await AskCallersAsync(left.Values, stop).ConfigureAwait(false);
+        Hold(one => !one.IsJoined || ended.Contains(one.Id) ? null
+            : $"The caller {one.Id.Owner} has not confirmed that {one.Id} has committed in all databases");
+        Pass(one => one.IsJoined && !ended[one.Id].Contains(CompletionKind.Unreported));
+        if (left.Count > 0)
         {
-            return actions; // a database that does not answer must not delay the messages that need no scan
+            WriterLogs logs = new(parts, IsScanned);
+            Hold(await _logs.RunAsync(() => logs.CheckAsync([.. left.Values], stop), stop).ConfigureAwait(false));
         }
 
-        TimeSpan patience = _scan is { IsCompletedSuccessfully: false } ? AfterFailure : Patience;
-        _scan = ScanAsync(stop);
-        try
+        return reasons;
+
+        void Pass(Func<OutboxAction, bool> isProven) => left = left.Where(one => !isProven(one.Value)).ToDictionary();
+
+        void Hold(WhyUnfinished check, string advice = $". {Advice}")
         {
-            Func<AtomicActionId, bool> isUnfinished = await _scan.WaitAsync(patience, stop).ConfigureAwait(false);
-            _scanFailure = null;
-            return [.. rows.Where(row => row.ActionId is { } id
-                    && (isUnfinished(id) || (!row.IsJoined && row.AgeMs < SlotsSeenMs && IsOfOtherManager(id))))
-                .Select(row => row.Action)];
-        }
-        catch (Exception e) when (!stop.IsCancellationRequested)
-        {
-            _scanFailure = _scan.IsCompleted ? Printable.Clause(e.Message) : "A database does not answer";
-            return actions;
+            foreach ((string text, OutboxAction action) in left)
+            {
+                if (check(action) is { } why)
+                {
+                    reasons[text] = why + advice;
+                    left.Remove(text);
+                }
+            }
         }
     }
 
@@ -136,41 +87,33 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         }
     }
 
-    private bool IsOfOtherManager(AtomicActionId action) =>
-        AsksManager && parts.Manager is { } manager && action.Owner.Node != manager.Identity?.Node;
+    private bool IsScanned(OutboxAction action) => action.Databases.All(_scanned.Contains);
 
-    private async Task<AtomicActionId[]> AtManagerAsync(CancellationToken stop)
+    private async Task<ILookup<AtomicActionId, CompletionKind>> AskCallersAsync(
+        IEnumerable<OutboxAction> actions, CancellationToken stop)
     {
-        Actions listed = await parts.Questions.AskAsync<Actions, AskActions>(
-            reference => new AskActions(reference, null, Held: false, ActionsAskedFor), stop).ConfigureAwait(false);
-        return listed.Total <= listed.Items.Count
-            ? [.. listed.Items.Where(one => one.State is not (WirePhrases.EndedState or WirePhrases.DamagedState))
-                .Select(one => one.Action)]
-            : throw new IOException("The manager has too many open transactions to list them.");
+        AtomicActionId[] joined = [.. actions.Where(one => one.IsJoined).Select(one => one.Id).Distinct()];
+        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        late.CancelAfter(BoundedCheck.Patience);
+        IReadOnlyList<Completion> ended = joined.Length == 0 ? []
+            : await CompletionQuery.AskAsync(parts.Client, joined, CallerWaitMs, late.Token).ConfigureAwait(false);
+        return ended.ToLookup(one => one.Action, one => one.Kind);
     }
 
-    private async Task<Func<AtomicActionId, bool>> ScanAsync(CancellationToken stop)
+    private async Task<WhyUnfinished> ScanAsync(CancellationToken stop)
     {
         IReadOnlyList<PreparedBranch>[] scans =
             await Task.WhenAll(others.Select(one => ScanAsync(one, stop))).ConfigureAwait(false);
+        PreparedBranch[] branches = [.. scans.SelectMany(scan => scan)];
 
-        // Another deployment on the same server can have the same transaction IDs. So a branch in another database
-        // counts only where no slot shows that its transaction has finished.
-        PreparedBranch[] branches = [.. scans.SelectMany(scan => scan)
-            .Where(one => one.IsHere || parts.Replica is null || one.Managed?.DeciderOrigin is not null)];
-        HashSet<AtomicActionId> unfinished = [.. branches.Select(one => one.Managed?.Action).OfType<AtomicActionId>()];
-
-        // An assisted branch has only the suffix of its transaction's ID in its name.
-        HashSet<Suffix> assisted = [.. branches.Select(one => one.Assisted).OfType<AssistedName>()
-            .Select(name => Suffix.OfCounter(name.Epoch, name.Counter))];
-        HashSet<NodeName> elsewhere = [];
-        if (AsksManager)
-        {
-            // A manager keeps a transaction until its services have confirmed. A free slot has no such transaction.
-            elsewhere = OtherBusySlots();
-            unfinished.UnionWith(await AtManagerAsync(stop).ConfigureAwait(false));
-        }
-
-        return id => unfinished.Contains(id) || assisted.Contains(id.Suffix) || elsewhere.Contains(id.Owner.Node);
+        // Another deployment on the same server can have the same transaction IDs, but has other logs.
+        HashSet<(LogIdentity, AtomicActionId)> managed =
+            [.. branches.Select(one => one.Managed).OfType<XaName>().Select(name => (name.Manager.Log, name.Action))];
+        HashSet<(ulong, Suffix)> assisted = [.. branches.Select(one => one.Assisted).OfType<AssistedName>()
+            .Select(name => (name.LogHash, Suffix.OfCounter(name.Epoch, name.Counter)))];
+        return action => managed.Contains((action.Writer.Log, action.Id))
+            || assisted.Contains((AssistedName.HashOf(action.Writer.Log), action.Id.Suffix))
+            ? $"{action.Id} still has a prepared branch"
+            : null;
     }
 }

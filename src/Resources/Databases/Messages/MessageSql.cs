@@ -36,7 +36,7 @@ internal abstract class MessageSql
     /// <summary>The same in milliseconds since 1970.</summary>
     public abstract string NowMs { get; }
 
-    /// <summary>Returns the time of the server's start, and its data directory if the user may see that.</summary>
+    /// <summary>Returns what identifies the server's start, and its data directory if that is visible.</summary>
     public abstract string ServerStart { get; }
 
     /// <summary>Begins a read-committed transaction that may write.</summary>

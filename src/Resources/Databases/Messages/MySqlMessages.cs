@@ -57,8 +57,9 @@ internal sealed class MySqlMessages : MessageSql
     public override string NowMs => AgeMs("'1970-01-01'");
 
     /// <summary>Both terms use the time at which the statement began. Each product runs one of the comments.</summary>
+    /// <remarks>The start is known only to the second, and a copy may start in the same one.</remarks>
     public override string ServerStart => """
-        SELECT CAST(UNIX_TIMESTAMP() - variable_value AS SIGNED), @@datadir
+        SELECT CONCAT_WS('/', CAST(UNIX_TIMESTAMP() - variable_value AS SIGNED), @@hostname, @@datadir), @@datadir
         FROM /*!50700 performance_schema.global_status */ /*M! information_schema.global_status */
         WHERE variable_name = 'Uptime'
         """;

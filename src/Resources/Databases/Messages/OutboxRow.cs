@@ -1,5 +1,4 @@
 using System.Data.Common;
-using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -7,12 +6,6 @@ namespace Ccr.Resources.Databases;
 /// <summary>A committed message, as a sender reads it.</summary>
 internal sealed class OutboxRow
 {
-    /// <summary>Goes before the <see cref="Action"/> of a service that has joined its caller's transaction.</summary>
-    public const string JoinedPrefix = "joined ";
-
-    /// <summary>Goes between the ID in an <see cref="Action"/> and a hash of the writer's database names.</summary>
-    public const string DatabasesSeparator = " in ";
-
     /// <summary>A larger body is only read when its message is about to be sent.</summary>
     private const int InlineBytes = 8 * 1024;
 
@@ -38,15 +31,8 @@ internal sealed class OutboxRow
 
     public byte[]? Body { get; set; }
 
-    /// <summary>The ID of its transaction; empty once that is known to have committed everywhere.</summary>
+    /// <summary>Its <see cref="OutboxAction"/>; empty once that is known to have committed everywhere.</summary>
     public string Action { get; init; } = "";
-
-    public bool IsJoined => Action.StartsWith(JoinedPrefix, StringComparison.Ordinal);
-
-    public AtomicActionId? ActionId => AtomicActionId.TryParse(
-        IsJoined ? Action[JoinedPrefix.Length..] : Action.Split(DatabasesSeparator)[0], out AtomicActionId? id)
-            ? id
-            : null;
 
     /// <summary>The <see cref="Fingerprint"/> of the database in which it was written.</summary>
     public string Origin { get; init; } = "";

@@ -23,11 +23,11 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
             connection,
             await store.OriginQueryAsync(connection, _sql.Outbox, _sql.Servers, cancel).ConfigureAwait(false),
             row => (row.Text(0), row.Text(1)), cancel).ConfigureAwait(false))[0];
-        (long start, string directory) = (await Sql.RowsAsync(
-            connection, _sql.ServerStart, row => (row.Number(0), row.Text(1)), cancel).ConfigureAwait(false))[0];
+        (string start, string directory) = (await Sql.RowsAsync(
+            connection, _sql.ServerStart, row => (row.Text(0), row.Text(1)), cancel).ConfigureAwait(false))[0];
         bool isHere = machine.Length == 0 && address is [var host, ..] && ProgramDatabases.IsLocal(host);
         return Fingerprint.Of(
-            identity, $"{start}", string.Join('/', [isHere ? Dns.GetHostName() : machine, directory, .. address]));
+            identity, start, string.Join('/', [isHere ? Dns.GetHostName() : machine, directory, .. address]));
     }
 
     public Task<List<OutboxServer>> ListAsync(DbConnection connection, CancellationToken cancel) => Sql.RowsAsync(

@@ -27,8 +27,6 @@ public sealed class JoinedMessageTests(Servers servers, ITestOutputHelper output
         await using WebApplication ledger = await ServeAsync("ledger", entries, Broker);
         await using WebApplication billing = await ServeAsync("billing", bills, new Broker(), ledger);
         IHost shop = await StartCallerAsync(billing, orders, stock);
-        int rejections = 0;
-        Broker.Rejects = body => body == "swept" && Interlocked.Increment(ref rejections) == 1;
 
         Task held = stock.Gate.SwallowAsync(stock.SecondPhase);
         Task sale = Task.Run(() => SellAsync(shop, billing, stock));
@@ -36,9 +34,7 @@ public sealed class JoinedMessageTests(Servers servers, ITestOutputHelper output
         await Until.TrueAsync(() => entries.HasAsync(1), "the ledger has committed", 60_000);
         await (restarts ? ledger.StopAsync() : Task.CompletedTask);
         await using WebApplication? next = restarts ? await ServeAsync("ledger", entries, Broker) : null;
-        await CommitAsync(CcrOf(next ?? ledger), "swept");
-        await Broker.HasAsync("swept");
-        Assert.Equal(["swept"], Broker.Bodies);
+        Assert.Empty(await SweepAsync(entries));
         Assert.Empty(_calledBack);
 
         stock.Gate.Shut();
@@ -61,7 +57,7 @@ public sealed class JoinedMessageTests(Servers servers, ITestOutputHelper output
         await SellAsync(shop, billing, orders);
         await StopReplicasAsync();
 
-        await HasRowsAsync(bills, "outbox", 1, "action = ''");
+        await HasRowsAsync(bills, "outbox", 1, "action = '' AND body = 'billing'");
         Broker.IsDown = false;
         await Broker.HasAsync("billing");
     }
@@ -93,7 +89,8 @@ public sealed class JoinedMessageTests(Servers servers, ITestOutputHelper output
             string id = await SendAsync(CcrOf(billing), body, key: body);
             await ExecuteAsync(
                 await CcrOf(billing).OpenAsync("bills", cancel),
-                $"UPDATE ccr.outbox SET action = 'joined {action}', created_at = '2020-01-01' WHERE id = '{id}'");
+                $"UPDATE ccr.outbox SET action = 'joined {action} in billing-r9 1 1 log', "
+                + $"created_at = '2020-01-01' WHERE id = '{id}'");
         });
     }
 

@@ -85,12 +85,7 @@ public abstract partial class MessageContract
     /// <summary>The replica is lost while it sends, and with a half committed transaction.</summary>
     protected static async Task LoseAsync(Worker lost, string signal, Db orders, Db stock)
     {
-        lost.Write(1, orders, stock);
-        await lost.AnswerAsync();
-        Task held = stock.Gate.SwallowAsync(stock.SecondPhase);
-        lost.Write(2, orders, stock);
-        await held;
-        await HasRowsAsync(orders, "outbox", 2);
+        await HoldCommitAsync(lost, orders, stock);
         await lost.SignalAsync(signal);
         stock.Gate.Open();
     }

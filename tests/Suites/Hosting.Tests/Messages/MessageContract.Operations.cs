@@ -96,9 +96,14 @@ public abstract partial class MessageContract
         await Broker.HasAsync("pending");
     }
 
+    [Fact]
+    [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
+    public Task An_operator_can_discard_the_messages_of_a_clone() =>
+        A_clone_holds_the_messages_of_its_original_until_an_operator_decides("discard");
+
     [Theory]
     [InlineData("resend")]
-    [InlineData("discard")]
     [Trait("Category", "Long")]
     public async Task A_clone_holds_the_messages_of_its_original_until_an_operator_decides(string verb)
     {

@@ -70,8 +70,6 @@ public abstract partial class MessageContract(Servers servers, ITestOutputHelper
         CcrRuntime ccr = await StartShopAsync(Broker, orders, stock);
         await WriteAsync(ccr, 0, orders, stock);
         bool wasEarly = false;
-        int rejections = 0;
-        Broker.Rejects = body => body == "swept" && Interlocked.Increment(ref rejections) == 1;
         Broker.Before = async bodies => wasEarly |= bodies.Contains("sold") && !await stock.HasAsync(1);
         Task held = stock.Gate.SwallowAsync(stock.SecondPhase);
         Task sale = Task.Run(async () =>
@@ -84,11 +82,8 @@ public abstract partial class MessageContract(Servers servers, ITestOutputHelper
         await held;
         await HasRowsAsync(orders, "outbox", 1);
 
-        // Only a sweep repeats a rejected message, and it has then passed the first one.
         await CommitAsync(ccr, "next", "k");
-        await CommitAsync(ccr, "swept");
-        await Broker.HasAsync("swept");
-        Assert.Equal(["swept"], Broker.Bodies);
+        Assert.Empty(await SweepAsync(orders));
 
         stock.Gate.Shut();
         stock.Gate.Open();

@@ -31,12 +31,8 @@ public sealed class PostgreSqlMessageTests(Servers servers, ITestOutputHelper ou
         await using Worker lost = await Worker.StartAsync([.. DefaultsOf(orders, stock), "Outbox=orders"]);
         await LoseAsync(lost, "KILL", orders, stock);
 
-        CcrRuntime old = await StartShopAsync(Broker, orders);
-        await Until.TrueAsync(
-            () => Broker.Bodies.Contains("2") || old.Parts.Messages!.Outbox!.WhyWaiting is not null, "it has swept");
-        await CommitAsync(old, "own");
-        await Broker.HasAsync("own");
-        string[] early = Broker.Bodies;
+        await StartShopAsync(Broker, orders);
+        string[] early = await SweepAsync(orders);
         await StopReplicasAsync();
         await StartShopAsync(Broker, orders, stock);
         await RecoveredAsync(stock);
@@ -56,10 +52,25 @@ public sealed class PostgreSqlMessageTests(Servers servers, ITestOutputHelper ou
 
 public sealed class MariaDbMessageTests(Servers servers, ITestOutputHelper output) : MessageContract(servers, output)
 {
+    /// <summary>The run with the other servers has MySQL in the place of MariaDB.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
+    [Trait("Servers", "All")]
+    public async Task The_tables_and_a_takeover_work_on_all_servers()
+    {
+        await Replicas_that_start_together_can_all_create_the_tables();
+        await The_tables_of_the_manual_are_enough_and_a_later_version_is_rejected();
+        Broker.Messages.Clear();
+        await Any_replica_sends_what_a_dead_one_has_left();
+    }
+
     protected override Task<Db> NewAsync(string name) => DatabaseAsync(name, isMariaDb: true);
 }
 
+/// <summary>The long run has the default tests with MySQL, and those that are marked for all servers.</summary>
 [Trait("Category", "Long")]
+[Trait("Category", "Soak")]
 [Needs(CondaServers.MySql)]
 public sealed class MySqlMessageTests(Servers servers, MySqlMessageTests.Server mysql, ITestOutputHelper output)
     : MessageContract(servers, output), IClassFixture<MySqlMessageTests.Server>

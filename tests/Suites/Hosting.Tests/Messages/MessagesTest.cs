@@ -49,6 +49,30 @@ public abstract class MessagesTest(Servers servers, ITestOutputHelper output) : 
     protected static async Task<long> ReadingAsync(CcrRuntime ccr, string name) =>
         (await ccr.Health.RefreshAsync(default)).Readings.Single(one => one.Name == name).Value;
 
+    /// <summary>The worker hangs while it sends "1", and the transaction of "2" has committed only in orders.</summary>
+    protected static async Task HoldCommitAsync(Worker worker, Db orders, Db stock)
+    {
+        worker.Write(1, orders, stock);
+        await worker.AnswerAsync();
+        Task held = stock.Gate.SwallowAsync(stock.SecondPhase);
+        worker.Write(2, orders, stock);
+        await held;
+        await HasRowsAsync(orders, "outbox", 2);
+    }
+
+    /// <summary>Makes all rows old, waits until a sweep has passed them, and returns what has arrived.</summary>
+    protected async Task<string[]> SweepAsync(Db database)
+    {
+        string outbox = Table(database, "outbox");
+        await database.AskAsync($"""
+            UPDATE {outbox} SET created_at = '2020-01-01', retry_at = NULL;
+            INSERT INTO {outbox} (application, id, destination, headers, body, action, origin, created_at)
+            SELECT application, 'swept', destination, headers, 'swept', '', origin, created_at FROM {outbox} LIMIT 1
+            """);
+        await HasRowsAsync(database, "outbox", 0, "id = 'swept'");
+        return [.. Broker.Bodies.Except(["swept"])];
+    }
+
     /// <summary>A replica whose log is in its first database.</summary>
     protected async Task<CcrRuntime> StartShopAsync(Broker broker, params Db[] databases)
     {

@@ -270,6 +270,53 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         Assert.NotEqual(await StartAtAsync("12:00:00.1"), await StartAtAsync("12:00:00.2"));
     }
 
+    [Theory]
+    [InlineData("@@hostname")]
+    [InlineData("@@datadir")]
+    public async Task MariaDB_servers_that_start_within_one_second_are_told_apart_by(string variable)
+    {
+        string query = new MySqlMessages().ServerStart;
+
+        Assert.NotEqual(
+            await MariaDb.ScalarAsync(query),
+            await MariaDb.ScalarAsync(query.Replace(variable, "'copy'", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("40001", 2, 3)]
+    [InlineData("40001", 99, 10)]
+    [InlineData("42000", 2, 1)]
+    public async Task The_creation_of_a_table_is_repeated_only_after_a_deadlock(string state, int failures, int tries)
+    {
+        int made = 0;
+
+        Exception? thrown = await Record.ExceptionAsync(() => TableCreation.RunAsync(
+            () => MariaDb.ExecuteAsync(++made <= failures ? $"SIGNAL SQLSTATE '{state}'" : "DO 0")));
+
+        Assert.Equal((tries, tries > failures), (made, thrown is null));
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task An_operator_cannot_release_a_message_while_a_scan_shows_its_assisted_branch()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        CcrRuntime ccr = await StartShopAsync(Broker, orders, stock);
+        Task held = stock.Gate.SwallowAsync(stock.SecondPhase);
+        Task sale = Task.Run(() => SendAssistedAsync(ccr, stock));
+        await held;
+        await HasRowsAsync(orders, "outbox", 1);
+        await orders.AskAsync("UPDATE ccr.outbox SET created_at = '2020-01-01'");
+
+        Assert.Equal(1, (int)(await CcrctlAsync(0, orders, "resend", "--unconfirmed"))!["count"]!);
+
+        Assert.Empty(await SweepAsync(orders));
+        stock.Gate.Shut();
+        stock.Gate.Open();
+        await sale;
+        await Broker.HasAsync("sold");
+    }
+
     [Fact]
     public async Task An_assisted_scope_can_send()
     {
@@ -277,15 +324,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         CcrRuntime ccr = await StartShopAsync(Broker, orders, stock);
         Broker.Before = async _ => Assert.True(await stock.HasAsync(1));
 
-        using (TransactionScope scope = Scope())
-        {
-            await ccr.AssistAsync(["stock"]);
-            await using NpgsqlConnection own = new(stock.Text);
-            await own.OpenAsync();
-            await InsertAsync(own, 1);
-            await SendAsync(ccr, "sold");
-            scope.Complete();
-        }
+        await SendAssistedAsync(ccr, stock);
 
         await Broker.HasAsync("sold");
         Assert.Empty(Seen.Values(1600, "Reason"));
@@ -381,7 +420,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         await CommitAsync(ccr, "one", "k");
         await Until.TrueAsync(
             async () => await server.ScalarAsync("SELECT count(*) FROM ccr.outbox") == "0", "it is sent");
-        int busy = Times().Length + 2;
+        int busy = Times().Length + 5; // after a new connection, the next sweep reads the origin again
 
         await Until.TrueAsync(() => Times().Length > busy + 6, "seven statements", 60_000);
 
@@ -395,6 +434,17 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
                     && !line.Contains("application_name", StringComparison.Ordinal))
                 .Select(line => double.Parse(line.Split(' ')[0], CultureInfo.InvariantCulture)),
         ];
+    }
+
+    private static async Task SendAssistedAsync(CcrRuntime ccr, Db stock)
+    {
+        using TransactionScope scope = Scope();
+        await ccr.AssistAsync(["stock"]);
+        await using NpgsqlConnection own = new(stock.Text);
+        await own.OpenAsync();
+        await InsertAsync(own, 1);
+        await SendAsync(ccr, "sold");
+        scope.Complete();
     }
 
     private static List<double> Gauges(string name)

@@ -26,17 +26,13 @@ public sealed class ServiceMessageTests(Servers servers, ITestOutputHelper outpu
             ccr => ccr.UseLog($"{Folder}/shop").AddService("billing", billing.Urls.Single())
                 .AddOutbox("orders", Broker));
         using HttpClient http = shop.Services.GetRequiredService<IHttpClientFactory>().CreateClient();
-        int rejections = 0;
-        Broker.Rejects = body => body == "swept" && Interlocked.Increment(ref rejections) == 1;
         await SellAsync(completes: false);
 
         Task held = bills.Gate.SwallowAsync(bills.SecondPhase);
         Task sale = Task.Run(() => SellAsync(completes: true));
         await held;
         await HasRowsAsync(orders, "outbox", 1);
-        await CommitAsync(CcrOf(shop), "swept");
-        await Broker.HasAsync("swept");
-        Assert.Equal(["swept"], Broker.Bodies);
+        Assert.Empty(await SweepAsync(orders));
 
         bills.Gate.Shut();
         bills.Gate.Open();

@@ -1,0 +1,38 @@
+using Ccr.Protocol;
+using Ccr.Resources.Databases;
+
+namespace Ccr.Messaging;
+
+/// <summary>Returns why a transaction's messages must wait, or null.</summary>
+internal delegate string? WhyUnfinished(OutboxAction action);
+
+/// <summary>Runs one check at a time. One that hangs must not delay the messages that do not need it.</summary>
+/// <param name="whyLate">The reason while it has no result.</param>
+internal sealed class BoundedCheck(string whyLate)
+{
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan AfterFailure = TimeSpan.FromMilliseconds(200);
+
+    private Task<WhyUnfinished>? _last;
+
+    public async Task<WhyUnfinished> RunAsync(Func<Task<WhyUnfinished>> check, CancellationToken stop)
+    {
+        if (_last is { IsCompleted: false })
+        {
+            return _ => whyLate;
+        }
+
+        TimeSpan patience = _last is { IsCompletedSuccessfully: false } ? AfterFailure : Patience;
+        _last = check();
+        try
+        {
+            return await _last.WaitAsync(patience, stop).ConfigureAwait(false);
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            string why = _last.IsCompleted ? Printable.Clause(e.Message) : whyLate;
+            return _ => why;
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using Ccr.Client;
+using Ccr.Resources.Databases;
+
+namespace Ccr.Messaging;
+
+/// <summary>
+/// Describes this process's transactions for their rows. A row is written before its transaction ends, so it names all
+/// that the program is set up to use, or has used with a message before.
+/// </summary>
+/// <param name="setup">The program.</param>
+/// <param name="others">Its databases beside the outbox's.</param>
+internal sealed class OutboxActions(CcrSetup setup, MessageDatabase[] others)
+{
+    private readonly string[] _databases = [.. others.Select(one => one.AddressHash)];
+    private volatile bool _usesLog = !setup.Services.IsEmpty || setup.Tenants is not null, _hasAdded;
+
+    private string[] Databases => _hasAdded ? [OutboxAction.AddedDatabases, .. _databases] : _databases;
+
+    public static OutboxAction Of(BranchContext branch) =>
+        new(branch.Action, branch.Manager, [OutboxAction.InLog]) { IsJoined = true };
+
+    public OutboxAction Of(AtomicAction root)
+    {
+        lock (root.State.Lock)
+        {
+            Note(root, root.Enlisted.All);
+        }
+
+        string? log = root.AtManager.WhyNoLog is not null ? OutboxAction.NoLog : _usesLog ? OutboxAction.InLog : null;
+        return new(root.Id, root.Manager, log is null ? Databases : [log, .. Databases]);
+    }
+
+    /// <summary>Remembers what a transaction has used beyond the setup.</summary>
+    public void Note(AtomicAction root, IEnumerable<IApplicationBranch> branches)
+    {
+        if (root.AtManager.IsExtended)
+        {
+            _usesLog = true;
+        }
+
+        if (branches.Any(one => !setup.Databases.ContainsKey(one.Database) && !setup.Recovery.IsTenant(one.Database)))
+        {
+            _hasAdded = true;
+        }
+    }
+}

@@ -1,0 +1,102 @@
+using Ccr.AtomicActionLog;
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Databases;
+
+namespace Ccr.Messaging;
+
+/// <summary>
+/// Learns from a writer's log that its transaction has finished: its slot is free, or its manager says so. That manager
+/// is the program's own, a node's, or one that recovers a slot in this process.
+/// </summary>
+/// <param name="parts">Has the managers.</param>
+/// <param name="isScanned">True if the caller scans all of a transaction's databases itself.</param>
+internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> isScanned)
+{
+    private const int ActionsAskedFor = 2_000;
+
+    public async Task<WhyUnfinished> CheckAsync(OutboxAction[] actions, CancellationToken stop)
+    {
+        Dictionary<ManagerIdentity, WhyUnfinished> writers = [];
+        foreach (IGrouping<ManagerIdentity, OutboxAction> alike in
+            actions.Where(one => !one.Has(OutboxAction.NoLog)).GroupBy(one => one.Writer))
+        {
+            writers[alike.Key] =
+                IsSlotFree(alike.First()) ? _ => null : await AskAsync([.. alike], stop).ConfigureAwait(false);
+        }
+
+        return action => action.Has(OutboxAction.NoLog) ? Unknown(action) : writers[action.Writer](action);
+    }
+
+    private static string Unknown(OutboxAction action) =>
+        $"{action.Id} may have used a database or a service that this replica cannot check, and {action.Writer.Node} "
+        + "has not confirmed its commit";
+
+    /// <summary>A slot is freed only when nothing of its log is unfinished.</summary>
+    private bool IsSlotFree(OutboxAction action)
+    {
+        ISlotStore? store = parts.Manager?.Runner.Store;
+        if (store is not DirectoryStore)
+        {
+            return store?.Seen.Any(slot => slot.Status == SlotStatus.Free && action.IsKnownTo(slot.Identity)) == true;
+        }
+
+        NodeLayout layout = new(Path.Combine(Path.GetDirectoryName(parts.Layout.Root)!, action.Writer.Node.Value));
+        return LogInspector.CleanStop(layout.LogDirectory)?.StartsWith($"{action.Writer.Log}", StringComparison.Ordinal)
+            == true && !DirectorySlot.IsUnsettled(layout);
+    }
+
+    private async Task<WhyUnfinished> AskAsync(OutboxAction[] actions, CancellationToken stop)
+    {
+        if (parts.Manager is not { } host || (host.Identity is { } own && actions[0].IsKnownTo(own)))
+        {
+            return await AskAsync(parts.Questions, actions, stop).ConfigureAwait(false);
+        }
+
+        SlotManager[] adopted = [.. host.Runner.Adoption?.Adopted ?? [], .. host.OldLogs?.Adopted ?? []];
+        if (Array.Find(adopted, one => actions[0].IsKnownTo(one.Runtime.Self)) is not { } manager)
+        {
+            return Unknown;
+        }
+
+        ManagerQueries questions = new(manager.Slot.Layout.ManagerSocket, TimeProvider.System);
+        await using (questions.ConfigureAwait(false))
+        {
+            return await AskAsync(questions, actions, stop).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<WhyUnfinished> AskAsync(ManagerQueries questions, OutboxAction[] actions, CancellationToken stop)
+    {
+        // All answers come from one session, because the next manager may have another log.
+        ManagerSession session = await questions.SessionAsync(stop).ConfigureAwait(false);
+        if (!actions[0].IsKnownTo(session.Identity))
+        {
+            return Unknown;
+        }
+
+        // The log has nothing of a transaction that a database decides. But the manager can scan all its databases.
+        Orphans? prepared = actions.All(isScanned) ? null
+            : await session.RequestAsync(new AskOrphans(session.NextReference(), null), stop).ConfigureAwait(false)
+                as Orphans;
+        if (await session.RequestAsync(new AskActions(session.NextReference(), null, false, ActionsAskedFor), stop)
+            .ConfigureAwait(false) is not Actions listed || listed.Total > listed.Items.Count)
+        {
+            return _ => $"{session.Identity.Node} has too many open transactions to list them";
+        }
+
+        HashSet<AtomicActionId?> open =
+        [
+            .. listed.Items.Where(one => one.State is not (WirePhrases.EndedState or WirePhrases.DamagedState))
+                .Select(one => one.Action),
+            .. prepared?.Items.Select(one => one.Action) ?? [],
+        ];
+        IReadOnlyList<string> unread =
+            prepared is { More: false } ? prepared.Unanswered ?? prepared.Notes : ["all its databases"];
+        return action => open.Contains(action.Id) ? $"{action.Id} has not finished at {session.Identity.Node}"
+            : unread.Count == 0 || isScanned(action) ? null
+            : $"{session.Identity.Node} cannot look for branches of {action.Id} in {string.Join(", ", unread)}";
+    }
+}
