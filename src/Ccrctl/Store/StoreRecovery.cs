@@ -54,9 +54,10 @@ internal sealed class StoreRecovery(StoreRequest request, bool discards)
 
         string names = string.Join(", ", chosen.Select(one => one.Row.Node));
         confirm(RiskOf(names, plan), chosen.Length == 1 ? names : "all", discards ? "discard" : "recover");
-        foreach (SlotRow row in chosen.Select(slot => slot.Row))
+        foreach (StoredSlot slot in chosen)
         {
-            await (store is null ? Task.Run(() => Change(row.Node), cancel) : ChangeAsync(store, row, cancel));
+            SlotRow row = slot.Row;
+            await (store is null ? Task.Run(() => Change(row.Node), cancel) : ChangeAsync(store, slot, cancel));
             Say($"{row.Node} is {(discards ? "discarded" : "accepted")}.");
         }
 
@@ -156,21 +157,35 @@ internal sealed class StoreRecovery(StoreRequest request, bool discards)
     });
 
     /// <summary>
-    /// Only if the row is still the one that was shown. The new mark fences an owner that is merely paused. The epoch
+    /// Only if the log is still the one that was shown. The new mark fences an owner that is merely paused. The epoch
     /// passes those that the store may have lost: replicas reject a slot with a branch of a later one.
     /// </summary>
-    private async Task ChangeAsync(ReadOnlyDatabase store, SlotRow row, CancellationToken cancel)
+    private async Task ChangeAsync(ReadOnlyDatabase store, StoredSlot slot, CancellationToken cancel)
     {
-        StoreSql sql = store.Kind.Store!;
+        (StoreSql sql, SlotRow row) = (store.Kind.Store!, slot.Row);
         string update = sql.Update(
             $"origin = '{SlotRow.Accepted}', epoch = epoch + {ClusterAdmin.EpochsSkipped}, beat = beat + 1, "
             + $"mark = {RandomNumberGenerator.GetInt32(1, int.MaxValue)}, "
             + $"status = '{(row.Status == SlotRow.Taken ? SlotRow.Taken : SlotRow.Unfinished)}'",
             $"node = '{row.Node}' AND mark = {row.Mark} AND beat = {row.Beat} AND position = {row.Position}");
+        string stillEmpty = $"SELECT 1 FROM {sql.Log} WHERE node = '{row.Node}' AND position = {slot.NextReserved} "
+            + "AND batch = ''";
         bool isChanged = await store.WriteAsync(
             async connection =>
             {
+                bool isReserved = slot.NextReserved > 0 && sql.OldestSnapshot is not null;
+                if (isReserved)
+                {
+                    await Sql.ExecuteAsync(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED", cancel);
+                }
+
                 bool isSame = await Sql.RowsAsync(connection, update, one => one.Number(0), cancel) is [> 0];
+                if (isSame && isReserved && await Sql.ScalarAsync(connection, stillEmpty, cancel) is null)
+                {
+                    await Sql.ExecuteAsync(connection, "ROLLBACK", cancel);
+                    return false;
+                }
+
                 foreach (string table in isSame && discards ? [sql.Log, sql.Slots] : Array.Empty<string>())
                 {
                     await Sql.ExecuteAsync(connection, $"DELETE FROM {table} WHERE node = '{row.Node}'", cancel);

@@ -21,6 +21,7 @@ internal sealed class StoredSlot
             return;
         }
 
+        NextReserved = batches.Find(one => one.Batch.Length == 0).Position;
         Damage = batches.Select(one => Read(one.Position, one.Batch)).FirstOrDefault(damage => damage is not null);
         bool isComplete = row.FirstPosition == 0
             || (batches.Count == row.Position - row.FirstPosition + 1 && batches[^1].Position == row.Position);
@@ -33,6 +34,9 @@ internal sealed class StoredSlot
     public string Application { get; }
 
     public SlotRow Row { get; }
+
+    /// <summary>The first empty batch, or 0. The owner can fill it without a change of the row.</summary>
+    public long NextReserved { get; }
 
     /// <summary>The records before any damage, each with the number of its batch.</summary>
     public IReadOnlyList<(long Position, LogRecord Record)> Records => _records;

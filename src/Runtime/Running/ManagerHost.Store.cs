@@ -18,6 +18,7 @@ internal sealed partial class ManagerHost
     private readonly SemaphoreSlim _oneChoice = new(1);
     private volatile StoreChoice _choice;
     private volatile Task _asked = Task.CompletedTask;
+    private string[] _storesInUse = [];
 
     private EmbeddedCcrManagerOptions SharedOptions => field ??= DatabaseStore.OptionsOf(_setup);
 
@@ -62,6 +63,7 @@ internal sealed partial class ManagerHost
         {
             StoreAnswer[] answers = await Task.WhenAll(
                 _setup.Store.Databases.Select(name => survey.AskAsync(name, false, cancel))).ConfigureAwait(false);
+            _storesInUse = [.. answers.Where(one => one.Facts?.Slots == SlotUse.InUse).Select(one => one.Database)];
             StoreChoice choice;
             while ((choice = StoreChoice.Of(_setup.Store, answers, isNeeded)).Rule == StoreRule.CanCreate)
             {
@@ -176,7 +178,7 @@ internal sealed partial class ManagerHost
             LogFailedClaim = e => HostingLog.NoSlot(_setup.Logger, e.Message),
         };
         OtherStores = store is SqlSlotStore own ? new OtherStores(_setup, own, plan) : null;
-        OtherStores?.Start();
+        OtherStores?.Start(_storesInUse);
         await Runner.StartAsync(store, plan, cancel).ConfigureAwait(false);
         if (store.Heartbeat!.Status.Denial is { } denial)
         {

@@ -8,21 +8,25 @@ namespace Ccr;
 
 /// <summary>
 /// Recovers the slots that another version of the program has in another of this program's databases (ADR 0030). It
-/// opens such a store only while a prepared branch has no log in the replica's own store.
+/// opens such a store if it was in use at the start, or a prepared branch has no log in the replica's own store. It
+/// closes the store when all its slots are free.
 /// </summary>
 internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan plan) : IAsyncDisposable
 {
-    private const int PollMs = 1_000;
+    private const int PollMs = 1_000, RetryMs = 10_000;
 
-    /// <summary>A branch of another application can stay for long, and has its log in none of the databases.</summary>
-    private const int RetryMs = 10_000;
+    /// <summary>A service has one link for each slot name, and a living replica of the same name may need it.</summary>
+    private const int PollsWithSlotMax = 60;
 
     private readonly ConcurrentDictionary<SqlSlotStore, Adoption> _open = [];
     private readonly CancellationTokenSource _stopping = new();
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = Task.WhenAll(setup.Store.Databases.Where(name => name != own.Info.Name)
-        .Select(name => DetachedTask.Run(() => WatchAsync(name, _stopping.Token))));
+    /// <param name="inUse">The databases that are known to have slots of the application that are not free.</param>
+    public void Start(string[] inUse) => _running = Task.WhenAll(
+        from name in setup.Store.Databases
+        where name != own.Info.Name
+        select DetachedTask.Run(() => WatchAsync(name, inUse.Contains(name), _stopping.Token)));
 
     public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
@@ -30,56 +34,62 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
         return Task.WhenAll(_open.Values.Select(one => new AdoptionHealth(one).CheckAsync(findings, cancellation)));
     }
 
-    /// <summary>Releases the slots. Another replica continues with what is unfinished.</summary>
+    /// <summary>Releases the slots that it holds as unfinished.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task WatchAsync(string database, CancellationToken stop)
+    private async Task WatchAsync(string database, bool isInUse, CancellationToken stop)
     {
         while (true)
         {
             await Task.Delay(PollMs, stop).ConfigureAwait(false);
-            if (own.UnknownBranches.Count > 0)
+            if ((isInUse || own.UnknownBranches.Count > 0) && own.Seen.Any())
             {
-                if (await HasSlotsAsync(database, stop).ConfigureAwait(false))
+                isInUse = await AskAsync(database, stop).ConfigureAwait(false) switch
                 {
-                    await RecoverAsync(database, stop).ConfigureAwait(false);
-                }
-
+                    { Facts: null, IsMissing: false } => isInUse,
+                    { Facts.Slots: not SlotUse.None } => !await TryFinishAsync(database, stop).ConfigureAwait(false),
+                    _ => false,
+                };
                 await Task.Delay(RetryMs, stop).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task<bool> HasSlotsAsync(string database, CancellationToken stop)
+    private async Task<StoreAnswer> AskAsync(string database, CancellationToken stop)
     {
         StoreSurvey survey = new(setup.Recovery, plan.Options.Application);
         await using (survey.ConfigureAwait(false))
         {
-            return await survey.AskAsync(database, creates: false, stop).ConfigureAwait(false)
-                is { Facts.Slots: not SlotUse.None };
+            return await survey.AskAsync(database, creates: false, stop).ConfigureAwait(false);
         }
     }
 
-    private async Task RecoverAsync(string database, CancellationToken stop)
+    private async Task<bool> TryFinishAsync(string database, CancellationToken stop)
     {
-        StoreDatabases databases = new(setup.Recovery, database) { IsNamed = false };
-        SqlSlotStore store = new(databases, plan.Options.Application, setup.Logger, plan.Time);
+        // Whoever takes a slot from this process ends the sessions with its tag, and cannot see that it is alive.
+        StoreDatabases databases = new(setup.Recovery.WithNewSessionTag(), database) { IsNamed = false };
+        SqlSlotStore store = new(databases, plan.Options.Application, setup.Logger, plan.Time)
+        {
+            Heartbeat = { Failover = { LosesNothing = setup.Settings.FailoversLoseNothing } },
+        };
         await using (store.ConfigureAwait(false))
         {
-            store.StartForRecovery(HasUnknownBranch);
+            store.StartForRecovery(row => IsNeeded(store, row));
             await store.Heartbeat.First.WaitAsync(stop).ConfigureAwait(false);
+            if (Fingerprint.AreSame(store.Table.Origin, own.Table.Origin))
+            {
+                return true; // two names of one database
+            }
+
             Adoption adoption = _open[store] = plan.AdoptionOf(store, static () => true);
             adoption.Start();
             try
             {
-                while (adoption.Adopted.Count > 0 || store.Heartbeat.Seen.Rows.Any(HasUnknownBranch))
-                {
-                    await Task.Delay(PollMs, stop).ConfigureAwait(false);
-                }
+                return await WaitAsync(store, adoption, stop).ConfigureAwait(false);
             }
             finally
             {
@@ -89,6 +99,29 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
             }
         }
     }
+
+    /// <summary>True when the store has shown that none of its slots is needed.</summary>
+    private async Task<bool> WaitAsync(SqlSlotStore store, Adoption adoption, CancellationToken stop)
+    {
+        for (int polls = 0; polls < PollsWithSlotMax; polls = adoption.Adopted.Count > 0 ? polls + 1 : 0)
+        {
+            SlotRow[] rows = [.. store.Heartbeat.Seen.Rows];
+            if (adoption.Adopted.Count == 0 && !Array.Exists(rows, row => IsNeeded(store, row)))
+            {
+                return rows.Length > 0;
+            }
+
+            await Task.Delay(PollMs, stop).ConfigureAwait(false);
+        }
+
+        return false;
+    }
+
+    /// <summary>A copied slot is reported only while a branch waits for it, and no store has the original.</summary>
+    private bool IsNeeded(SqlSlotStore store, SlotRow row) => store.WasWrittenHere(row)
+        ? row.Status != SlotRow.Free || HasUnknownBranch(row)
+        : HasUnknownBranch(row)
+            && !_open.Keys.Any(other => other.Seen.Any(one => one.IsTrusted && one.Identity.Log == row.Log));
 
     private bool HasUnknownBranch(SlotRow row) =>
         row.Epoch > 0 && own.UnknownBranches.Any(one => StoreBranches.EpochOf(one, row.Log) is not null);

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Security.Cryptography;
 
 namespace Ccr.Resources.Databases;
 
@@ -59,6 +60,14 @@ public sealed class DatabasesOptions
     internal void LoadDrivers() => Kinds.LoadDrivers(Drivers);
 
     internal bool IsTenant(string name) => Tenants?.Has(name) == true;
+
+    /// <summary>The same databases, for sessions that are not ended together with those of the program.</summary>
+    internal DatabasesOptions WithNewSessionTag()
+    {
+        DatabasesOptions copy = (DatabasesOptions)MemberwiseClone();
+        copy.SessionTag = RandomNumberGenerator.GetHexString(16, lowercase: true);
+        return copy;
+    }
 
     /// <summary>Serves databases of another kind, beside those of PostgreSQL, MySQL and MariaDB.</summary>
     /// <exception cref="ArgumentException">One of its names means another kind.</exception>

@@ -1,4 +1,6 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Ccrctl;
+using Ccr.Ccrctl.Store;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Npgsql;
@@ -136,6 +138,24 @@ public sealed class OldSnapshotTests(Servers servers, ITestOutputHelper output) 
         Assert.Throws<LogFailedException>(() => owner.Commit(2));
         owner.Dispose();
         Assert.Equal(Outcome.RolledBack, owner.OutcomeOf(2));
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task Ccrctl_discards_no_decision_that_it_has_not_shown()
+    {
+        (Db orders, _, _, Owner owner) = await ReserveAsync();
+        await orders.AskAsync("UPDATE ccr.slots SET status = 'unfinished'");
+        Terminal terminal = new(TextWriter.Null, TextWriter.Null, TextReader.Null, interactive: false);
+        StoreRecovery recovery = new(new StoreRequest(terminal, orders.Text, null), discards: true);
+
+        CommandFailedException refused = await Assert.ThrowsAsync<CommandFailedException>(
+            () => recovery.RunAsync((_, _, _) => owner.Commit(1), Wait.Token()));
+
+        Assert.Contains("has changed meanwhile", refused.Message);
+        owner.Commit(2);
+        await recovery.RunAsync((_, _, _) => { }, Wait.Token());
+        Assert.Equal("0", await orders.AskAsync("SELECT count(*) FROM ccr.slots"));
     }
 
     internal static Task<NpgsqlConnection> HoldSnapshotAsync(Db database) =>

@@ -31,6 +31,22 @@ public sealed class RemovedStoreTests(Servers servers, ITestOutputHelper output)
         }
     }
 
+    /// <summary>Such a slot can have a decision that only a service needs.</summary>
+    [Fact]
+    public async Task A_slot_without_a_prepared_branch_is_taken_over_under_a_tag_of_its_own()
+    {
+        (Db audit, Db orders, Db stock) = await ThreeDatabasesAsync(isMariaDb: false);
+        await using Worker old = await StartProcessAsync(DefaultsOf(audit, orders, stock));
+        await using Worker next = await StartProcessAsync(DefaultsOf(orders, stock));
+        await Task.WhenAll(old.KillAsync(), next.KillAsync());
+
+        await StartReplicaAsync(DefaultsOf(audit, orders, stock));
+
+        await Until.TrueAsync(async () => await StatusAsync(orders) == "free", "the slot is free", 60_000);
+        const string Owners = "SELECT string_agg(owner, ' ') FROM ccr.slots";
+        Assert.DoesNotContain(await orders.AskAsync(Owners), await audit.AskAsync(Owners));
+    }
+
     [Theory]
     [InlineData(false, true)]
     [InlineData(true, false)]
