@@ -13,6 +13,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
 
     public IReadOnlyList<IApplicationBranch> All => _branches;
 
+    /// <summary>The deciding branch, after <see cref="SetAside"/>. It is prepared too if it declines.</summary>
+    public IApplicationBranch? Aside { get; private set; }
+
     /// <summary>True when a branch is prepared, as its database said.</summary>
     public bool HasReady => _ready.Count > 0;
 
@@ -58,7 +61,7 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     }
 
     /// <summary>It is ended by itself, apart from the others.</summary>
-    public void SetAside(IApplicationBranch branch) => _branches.Remove(branch);
+    public void SetAside(IApplicationBranch branch) => _branches.Remove(Aside = branch);
 
     /// <summary>Tells the manager of the branches that it does not know yet; nothing is waited for.</summary>
     public void Enlist(int timeoutMs, bool isFirstWord = false) =>

@@ -72,14 +72,11 @@ public sealed class Outbox
             written.Add(number, isFinal, message, hash, headers, body);
             if (isFirst)
             {
+                connection.FinalStatement = root is null ? null : () => UpdateOf(written, relay, root);
                 _runtime.AfterCommit(() =>
                 {
                     written.CheckStatements(connection.Statements.Count);
                     relay.Committed(written);
-                    if (root?.Callbacks is { } callbacks)
-                    {
-                        relay.Actions.Note(root, callbacks.Branches);
-                    }
                 });
             }
         }
@@ -93,6 +90,12 @@ public sealed class Outbox
             written.OneAtATime.Release();
         }
     }
+
+    /// <summary>Null unless the transaction has used more than its rows name.</summary>
+    private static string? UpdateOf(WrittenMessages written, OutboxRelay relay, AtomicAction root) =>
+        !written.TryChangeAction($"{relay.Actions.Of(root)}") ? null
+        : $"UPDATE {relay.Database.Statements.OutboxByNumberIn(relay.Database.NameOnServer)} "
+            + $"SET action = '{written.Action}' WHERE {relay.Table.Numbered(written.Numbers)}";
 
     private static Parameter[] OrderOf(string? key, long? keyHash, WrittenMessages written) =>
         keyHash is { } hash

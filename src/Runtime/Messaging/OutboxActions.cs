@@ -5,7 +5,7 @@ namespace Ccr.Messaging;
 
 /// <summary>
 /// Describes this process's transactions for their rows. A row is written before its transaction ends, so it names all
-/// that the program is set up to use, or has used with a message before.
+/// that the program is set up to use, or has used with a message before. That saves most updates at the commit.
 /// </summary>
 /// <param name="setup">The program.</param>
 /// <param name="others">Its databases beside the outbox's.</param>
@@ -23,7 +23,7 @@ internal sealed class OutboxActions(CcrSetup setup, MessageDatabase[] others)
     {
         lock (root.State.Lock)
         {
-            Note(root, root.Enlisted.All);
+            Note(root, root.Enlisted.Aside is { } decider ? root.Enlisted.All.Append(decider) : root.Enlisted.All);
         }
 
         string? log = root.AtManager.WhyNoLog is not null ? OutboxAction.NoLog : _usesLog ? OutboxAction.InLog : null;
@@ -31,7 +31,7 @@ internal sealed class OutboxActions(CcrSetup setup, MessageDatabase[] others)
     }
 
     /// <summary>Remembers what a transaction has used beyond the setup.</summary>
-    public void Note(AtomicAction root, IEnumerable<IApplicationBranch> branches)
+    private void Note(AtomicAction root, IEnumerable<IApplicationBranch> branches)
     {
         if (root.AtManager.IsExtended)
         {

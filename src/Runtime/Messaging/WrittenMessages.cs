@@ -3,8 +3,8 @@ using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
-/// <summary>The range of numbers that one transaction's messages have. A savepoint may have undone some.</summary>
-internal sealed record WrittenMessages(string Action)
+/// <summary>The numbers that one transaction's messages have. A savepoint may have undone some.</summary>
+internal sealed class WrittenMessages(string action)
 {
     private const int ReservedMs = OutboxTable.ReservedSeconds * 1_000;
     private const int KeptBytesMax = 16 * 1024, BytesOfRow = 512;
@@ -16,15 +16,31 @@ internal sealed record WrittenMessages(string Action)
 
     public SemaphoreSlim OneAtATime { get; } = new(1);
 
-    public long? First { get; private set; }
+    public string Action { get; private set; } = action;
 
-    public long Last { get; private set; }
+    public List<long> Numbers { get; } = [];
+
+    public long? First => Numbers is [long first, ..] ? first : null;
+
+    public long Last => Numbers[^1];
 
     /// <summary>All its messages, if they may now be sent without a read and without the sender's lock.</summary>
     public List<OutboxRow>? Kept => Stopwatch.GetElapsedTime(_began).TotalMilliseconds < ReservedMs / 2 ? _kept : null;
 
     /// <summary>A message with a key is reserved by its time of retry instead.</summary>
     public static bool IsReserved(OutboxRow row) => row is { KeyHash: null, AgeMs: >= 0 and < ReservedMs };
+
+    /// <summary>False if the rows have this action already.</summary>
+    public bool TryChangeAction(string now)
+    {
+        if (now == Action)
+        {
+            return false;
+        }
+
+        (Action, _kept) = (now, null);
+        return true;
+    }
 
     /// <summary>Takes the connection's count of statements. One after a message may have undone that.</summary>
     public void CheckStatements(int count)
@@ -36,7 +52,7 @@ internal sealed record WrittenMessages(string Action)
     /// <summary>A message is final if no savepoint can undo it, and it waits for no other of its key.</summary>
     public void Add(long number, bool isFinal, OutboxMessage message, long? keyHash, string headers, byte[] body)
     {
-        (First, Last) = (First ?? number, number);
+        Numbers.Add(number);
         _bytes += BytesOfRow + headers.Length + body.Length;
         _kept = isFinal && _bytes <= KeptBytesMax ? _kept : null;
         _kept?.Add(new OutboxRow

@@ -71,6 +71,9 @@ internal abstract class MessageSql
     /// <param name="hasKey">The lock lasts until the commit, so a key's numbers are in commit order.</param>
     public abstract string AddMessage(string database, bool hasKey);
 
+    /// <summary><see cref="OutboxByNumber"/> for a session of the program, which may have said USE.</summary>
+    public virtual string OutboxByNumberIn(string database) => OutboxByNumber;
+
     /// <summary>Returns those of the keys that have a row in this range of numbers.</summary>
     public abstract string KeysBetween(IEnumerable<long> hashes, long first, long last);
 

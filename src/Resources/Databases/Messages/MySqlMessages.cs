@@ -89,6 +89,8 @@ internal sealed class MySqlMessages : MessageSql
             : $"INSERT INTO {In(database)}outbox_keys VALUES ({Bucket}, 1) ON DUPLICATE KEY UPDATE uses = uses + 1; ")
         + $"INSERT INTO {In(database)}outbox {NewMessage(hasKey)}; SELECT LAST_INSERT_ID()";
 
+    public override string OutboxByNumberIn(string database) => $"{In(database)}outbox FORCE INDEX (PRIMARY)";
+
     public override string KeysBetween(IEnumerable<long> hashes, long first, long last) => string.Join(
         " UNION ALL ",
         hashes.Select(hash => $"(SELECT key_hash FROM ccr_outbox FORCE INDEX (outbox_key) WHERE key_hash = {hash} "

@@ -25,6 +25,11 @@ public sealed partial class XaBranch : IRegisteredBranch
     /// <inheritdoc/>
     public async ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation)
     {
+        if (await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed)
+        {
+            return new AloneEnd(false, failed);
+        }
+
         if (Local is not null)
         {
             return await CommitLocalAsync(DecisionTable.KeyOf(_promised)).ConfigureAwait(false);

@@ -110,6 +110,28 @@ public sealed partial class XaBranch
         return IsConnected;
     }
 
+    /// <summary>If the statement fails, the branch is rolled back, and the result says why.</summary>
+    private async ValueTask<Refusal?> RunFinalStatementAsync(CancellationToken cancellation)
+    {
+        if (Connection.FinalStatement?.Invoke() is not { } text || !await IsReadyToEndAsync().ConfigureAwait(false))
+        {
+            return null;
+        }
+
+        try
+        {
+            using DbCommand command = XaConnection.CreateCommandOn(_inner);
+            (command.CommandText, command.Transaction) = (text, Local?.Transaction);
+            await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
+        {
+            await RollbackAsync(CancellationToken.None).ConfigureAwait(false);
+            return Of(new(TransientErrors.IsTransient(e) ? RefusalCode.RetryLater : RefusalCode.WrongState, e.Message));
+        }
+    }
+
     /// <summary>An error on a lent connection, or while rows are read, has not passed through Ccr.</summary>
     private void NoteFailedSession()
     {

@@ -173,6 +173,11 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             return ApplicationVote.Ready(_note.ToString()); // the deciding database has declined, and the log decides
         }
 
+        if (await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed)
+        {
+            return ApplicationVote.Refused(failed);
+        }
+
         if (!await IsReadyToEndAsync().ConfigureAwait(false))
         {
             return ApplicationVote.Refused((await LostAsync().ConfigureAwait(false)).Why!);

@@ -19,6 +19,7 @@ public class XaConnection : DbConnection, IStatementOwner
     private readonly string _name;
     private readonly XaConnection? _first;
     private DbConnection? _lent;
+    private Func<string?>? _finalStatement;
     private int _parts;
 
     [SuppressMessage("Usage", "CA1816", Justification = "Nobody has to dispose of it, and it holds nothing native.")]
@@ -108,6 +109,13 @@ public class XaConnection : DbConnection, IStatementOwner
 
     /// <summary>Makes the branch's action rollback-only.</summary>
     internal Action<Refusal>? Refuse { get; set; }
+
+    /// <summary>Returns a statement to run before the branch prepares or decides for others, or null.</summary>
+    internal Func<string?>? FinalStatement
+    {
+        get => (_first ?? this)._finalStatement;
+        set => (_first ?? this)._finalStatement = value;
+    }
 
     private static bool ShowsItself =>
         AppContext.TryGetSwitch("Ccr.Resources.Xa.UseManagedCommandConnection", out bool isOn) && isOn;

@@ -19,6 +19,7 @@ public sealed class ChangedReplicaMessageTests(Servers servers, ITestOutputHelpe
     [InlineData("directory", "database")]
     [InlineData("standalone", "database")]
     [InlineData("two stores", "tenant")]
+    [InlineData("database", "added")]
     public async Task A_message_waits_until_its_writer_has_finished(string store, string use)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock", isMariaDb: true);
@@ -38,8 +39,8 @@ public sealed class ChangedReplicaMessageTests(Servers servers, ITestOutputHelpe
         {
             using TransactionScope scope = Scope();
             await InsertAsync(await writer.OpenAsync("orders"), 1);
-            await InsertAsync(await database.OpenAsync(), 1);
             await SendAsync(writer, "sold");
+            await InsertAsync(await database.OpenAsync(), 1);
             scope.Complete();
         });
         await await Task.WhenAny(held, sale);
@@ -60,7 +61,6 @@ public sealed class ChangedReplicaMessageTests(Servers servers, ITestOutputHelpe
 
     [Theory]
     [InlineData("directory", "tenant")]
-    [InlineData("database", "added")]
     [InlineData("etcd", "tenant")]
     [InlineData("node", "tenant")]
     [InlineData("two stores", "database")]
@@ -68,6 +68,42 @@ public sealed class ChangedReplicaMessageTests(Servers servers, ITestOutputHelpe
     [Needs("etcd")]
     public Task It_also_waits_in_other_combinations(string store, string use) =>
         A_message_waits_until_its_writer_has_finished(store, use);
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task A_row_names_a_database_that_joins_later_or_nothing_commits(bool isMariaDb, bool isDenied)
+    {
+        Db orders = await DatabaseAsync("orders", isMariaDb), stock = await DatabaseAsync("stock");
+        CcrRuntime writer = await StartAsync(Broker, [.. SettingsOf(orders), InLog]);
+        await writer.RunAsync(async _ => await SendAsync(writer, "first"));
+        await Broker.HasAsync("first");
+        XaDatabase added = XaDatabase.PostgreSql("stock", $"{stock.Text};Pooling=false");
+        await orders.AskAsync(isDenied ? "ALTER TABLE ccr.outbox ADD CHECK (action NOT LIKE '% added%')" : "SELECT 1");
+        Task held = isDenied ? Task.CompletedTask : stock.Gate.SwallowAsync(stock.SecondPhase);
+
+        Task<Exception?> sale = Record.ExceptionAsync(() => Task.Run(async () =>
+        {
+            using TransactionScope scope = Scope();
+            await InsertAsync(await writer.OpenAsync("orders"), 1);
+            await SendAsync(writer, "sold");
+            await InsertAsync(await added.OpenAsync(), 1);
+            scope.Complete();
+        }));
+
+        await held;
+        if (!isDenied)
+        {
+            await HasRowsAsync(orders, "outbox", 1, "action LIKE '% added%'");
+            stock.Gate.Shut();
+            stock.Gate.Open();
+        }
+
+        Assert.Equal(isDenied, await sale is TransactionAbortedException);
+        await RecoveredAsync(orders, stock);
+        await AssertEndedAsync(1, isThere: !isDenied, orders, stock);
+    }
 
     /// <summary>These logs have the connection string of the database that the new version has removed.</summary>
     [Theory]
