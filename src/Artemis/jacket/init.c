@@ -204,6 +204,8 @@ __attribute__((constructor)) static void begin(int count, char **arguments, char
     ARENA->tracks_whole = tracking && text_equal(tracking, "whole");
     if (!traps_begin(arguments, environment, is_child))
         return;
+    if (!text_equal(mode, "rst"))
+        traps_require_supervisor();
     start_note(arguments, environment);
     read_surroundings(environment);
     if (is_child)

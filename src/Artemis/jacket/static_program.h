@@ -8,6 +8,9 @@
 #define STUB_FILE "stub"
 #define PROGRAM_VARIABLE "JACKET_PROGRAM="
 
+/* Makes process 1 start the supervisor (base/supervision.h). */
+#define SUPERVISOR_SIGNAL SIGURG
+
 /* The path of a program that has no name: a descriptor that the stub inherits, and closes. */
 #define BY_DESCRIPTOR "/proc/self/fd/"
 

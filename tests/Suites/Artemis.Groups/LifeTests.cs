@@ -73,19 +73,6 @@ public sealed class LifeTests
     }
 
     [Fact]
-    [Needs("root")]
-    public async Task A_helper_that_switches_users_can_run_a_static_program()
-    {
-        using Work work = new();
-        await using Jacketed program = await StartAsync(
-            work, $"{Waits}; {Rounds.Named("gosu")} 65534 env {Rounds.Named("unjacketed")} / 2>&1");
-
-        work.Write("go", "");
-
-        Assert.Equal((0, "no jacket here\nto the end\n"), (await program.EndAsync(), work.Said()));
-    }
-
-    [Fact]
     public async Task A_restart_says_that_a_child_without_a_jacket_may_have_changed_files()
     {
         using Work work = new();

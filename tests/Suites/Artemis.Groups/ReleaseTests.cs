@@ -45,6 +45,18 @@ public sealed class ReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
+    public async Task An_old_backup_takes_over_a_program_that_a_static_one_has_executed()
+    {
+        await RunAsync(Release.Third, old: _backup, $"{Rounds.Named("helper")} {Stepping.Command}", TakesOver);
+        await Until.TrueAsync(() => _backup.Newest > 2, "the backup has checkpoints", limitMs: 60_000);
+
+        await LoseAsync();
+
+        await EndsWellAsync();
+    }
+
+    [Fact]
     public async Task An_old_backup_is_told_of_and_goes_on_with_what_it_has_kept_once_it_is_upgraded()
     {
         await RunAsync(Release.First, old: _backup, Stepping.Command);

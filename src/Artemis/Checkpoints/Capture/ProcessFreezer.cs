@@ -32,10 +32,14 @@ internal sealed class ProcessFreezer(
         {
             null => null,
             _ when SandboxCheck.Objection(pid, init) is { } objection => objection,
+            { } status when status["Name"] == "jacket-tracer" =>
+                "It serves a process that runs without the jacket or in its own sandbox. No checkpoint is possible "
+                + "until that process exits.",
             { HasJacket: false } =>
                 "It runs without the jacket: it is setuid, not built for glibc, untracked (CCR_ARTEMIS_ALLOW), or was "
                 + "started without the C library's exec. No checkpoint is possible until it exits, so run a server of "
-                + "that kind outside the group.",
+                + "that kind outside the group. A Go or static child also runs so if the system forbids seccomp or "
+                + "ptrace.",
             { } status when IsStoppedBySignal(status) => null,
             { Threads: > 1 } or { IsStopped: true } => SandboxCheck.Unreachable(pid),
             _ => null,

@@ -34,6 +34,12 @@ static bool map_part(unsigned index, long fd, uint64_t offset)
     return RAW(SYS_mmap, at, PART_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, fd, offset) == (long)at;
 }
 
+uint64_t pid_namespace(void)
+{
+    struct stat file;
+    return RAW(SYS_stat, "/proc/self/ns/pid", &file) == 0 ? file.st_ino : 0;
+}
+
 static void note_what_was_given(void)
 {
     struct stat file;
@@ -47,6 +53,7 @@ static void note_what_was_given(void)
     char path[GROUP_PATH_BYTES];
     in_group_folder(path, COMMON_FOLDER OWN_NETWORK_FILE);
     COMMON->has_own_network = RAW(SYS_access, path, 0) == 0;
+    COMMON->pid_namespace = pid_namespace();
     COMMON->is_begun = 1;
 }
 

@@ -97,6 +97,11 @@ struct common {
         uint64_t socket;
         char folder[248];
     } bound[BOUND_MOST];
+    uint32_t command_has_executed;            /* another program has replaced the one that was launched */
+    uint64_t pid_namespace;                   /* this and the rest: base/supervision.h */
+    volatile uint32_t expects_supervisor, has_supervisor;
+    volatile uint32_t requests, requests_served, reports_loss, wants_tracer;
+    int32_t tracing;                          /* 1: possible, -1: forbidden, 0: not tried yet */
 };
 
 #define COMMON ((struct common *)table(SCRATCH_COMMON)->data)
@@ -114,6 +119,9 @@ bool common_wait(volatile uint32_t *word, uint32_t value, uint64_t wait_ns);
 void common_wake(volatile uint32_t *word);
 /* Waits until process 1 has seen all arrive. */
 void common_meet(enum stage stage);
+
+/* The inode of this process's PID namespace, or 0. */
+uint64_t pid_namespace(void);
 
 /* Whether a process or thread is gone, or a zombie. */
 bool has_ended(uint32_t id);

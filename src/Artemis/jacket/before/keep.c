@@ -241,10 +241,7 @@ void keep_if_begun(void)
 void keep_unseen(void)
 {
     struct change change = change_begin();
-    if (change.is_held && keep_is_recording()) {
-        keeper_lock();
+    if (change.is_held && keep_is_recording())
         lose();
-        keeper_unlock();
-    }
     change_end(&change);
 }

@@ -6,6 +6,7 @@
 #include "common.h"
 #include "keeper.h"
 #include "spare.h"
+#include "supervision.h"
 #include "syscalls.h"
 
 #define CLOCK_FOR_NOTES 1 /* CLOCK_MONOTONIC: a restart sets it back to what it was at the checkpoint */
@@ -31,13 +32,19 @@ struct writer in_folder(char *to)
     return writer;
 }
 
-void lose(void)
+bool record_loss(void)
 {
-    struct writer writer = in_folder(KEEPER->note);
-    write_text(&writer, "lost");
+    char path[GROUP_PATH_BYTES];
+    in_group_folder(path, "before/lost");
     uint64_t now = clock_ns(CLOCK_FOR_NOTES);
     struct kernel_timespec times[2] = {{0, UTIME_OMIT}, {(int64_t)(now / 1000000000), (int64_t)(now % 1000000000)}};
-    RAW(SYS_utimensat, AT_FDCWD, KEEPER->note, times, 0);
+    return RAW(SYS_utimensat, AT_FDCWD, path, times, 0) == 0;
+}
+
+void lose(void)
+{
+    if (!record_loss())
+        supervisor_report_loss();
 }
 
 void begin_note(void)
@@ -68,7 +75,7 @@ bool note(const char *what, const struct found *of, uint64_t value)
 void note_of(struct change *change, const char *what, const struct found *of, uint64_t value)
 {
     if (!note(what, of, value))
-        return; /* KEEPER->note is what tells of the loss now, and stays */
+        return;
     const char *name = KEEPER->note + text_length(KEEPER->note);
     while (name[-1] != '/')
         name--;

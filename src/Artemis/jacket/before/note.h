@@ -40,6 +40,8 @@ void note_of(struct change *change, const char *what, const struct found *of, ui
 
 /* What could not be kept is owned to: the time of a file says until when a restart cannot be whole. */
 void lose(void);
+/* The same without help from process 1. False: this process cannot reach the group's directory. */
+bool record_loss(void);
 
 /* "GROUP/before/", and what follows; the group's folder is where the server's socket is. */
 struct writer in_folder(char *to);

@@ -23,6 +23,7 @@
 #include "shared_marks.h"
 #include "slab.h"
 #include "stopped.h"
+#include "supervisor.h"
 #include "syscalls.h"
 #include "sysv.h"
 #include "tree.h"
@@ -30,7 +31,7 @@
 
 #define EXPORTED __attribute__((visibility("default")))
 
-static bool begin(const struct group_call *call)
+static bool map_memory(const struct group_call *call)
 {
     if (arena_stands)
         return COMMON->is_begun;
@@ -46,8 +47,23 @@ static bool begin(const struct group_call *call)
     ARENA->entered_ns = clock_ns(1);
     hooks_note_owner(); /* any member may have done these */
     hooks_note_semaphore();
-    raise_limit();
     return common_map(true);
+}
+
+static bool begin(const struct group_call *call)
+{
+    static bool is_begun;
+    if (!is_begun && map_memory(call)) {
+        raise_limit();
+        is_begun = true;
+    }
+    return is_begun;
+}
+
+EXPORTED void jacket_group_supervise(struct group_call *call)
+{
+    if (map_memory(call))
+        supervisor_start();
 }
 
 static void save_state(const struct group_call *call)

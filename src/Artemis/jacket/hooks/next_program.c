@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "allowances.h"
@@ -20,6 +21,7 @@
 #include "reserved_signals.h"
 #include "spare.h"
 #include "static_program.h"
+#include "supervision.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -104,17 +106,28 @@ static bool is_library_tool(const char *name)
     return text_starts(basename(name), "ldconfig") || text_starts(basename(name), "ld-linux");
 }
 
-/*
- * These execute a command as another user or in another root directory, where it cannot load the jacket. An inherited
- * filter would kill that command, if it is static or written in Go.
- */
-static bool switches_user(const char *name)
+static bool leaves_room_for_arena(int resource)
 {
-    static const char tools[][12] = {"gosu", "su-exec", "setpriv", "setuidgid", "chpst", "chroot", "runuser", "su"};
-    for (unsigned i = 0; i < sizeof tools / sizeof *tools; i++)
-        if (text_equal(basename(name), tools[i]))
-            return true;
-    return false;
+    struct rlimit limit = {0};
+    return RAW(SYS_prlimit64, 0, resource, 0, &limit) != 0 || limit.rlim_cur > ARENA_BYTES + ARENA_TABLE_BYTES;
+}
+
+/* The loader ignores the jacket if the real and effective ids differ. */
+static bool can_start_jacket(void)
+{
+    char state[GROUP_PATH_BYTES];
+    in_group_folder(state, COMMON_FOLDER "state");
+    return getuid() == geteuid() && getgid() == getegid() && RAW(SYS_access, state, W_OK) == 0 &&
+           leaves_room_for_arena(RLIMIT_AS) && leaves_room_for_arena(RLIMIT_DATA);
+}
+
+/* An inherited filter would kill a Go or static program without the jacket, also one that is started later. */
+static bool bypass_filter(struct next_program *next)
+{
+    if (!calls_are_trapped || tracer_is_attached())
+        return true;
+    next->has_attached = tracer_attach(TRACE_THREAD);
+    return next->has_attached;
 }
 
 static void tell_denial(const char *name, enum fit fit)
@@ -124,8 +137,9 @@ static void tell_denial(const char *name, enum fit fit)
     write_text(&writer, "jacket: ");
     write_text(&writer, *name ? name : "the program");
     write_text(&writer, " is not started. It ");
-    write_text(&writer, fit >= IS_GO ? "is static or written in Go, and cannot load the jacket (the user or the root "
-                                       "directory has changed, or an older Ccr has restarted the group)"
+    write_text(&writer, fit >= IS_GO ? "is static or written in Go, and cannot load the jacket (the user, the root "
+                                       "directory or a memory limit has changed, or an older Ccr has restarted the "
+                                       "group)"
                                      : "is setuid, has file capabilities, or is not built for glibc on x86-64");
     write_text(&writer, ", so a restart could not undo its file changes");
     write_text(&writer, ". Run it outside the group. If it exits soon and is safe to repeat, set "
@@ -158,6 +172,7 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
 {
     next->room = jacket_environment_octets(environment);
     next->descriptor = -1;
+    next->has_attached = false;
     *next->stub = 0;
     if (!jacket_is_on())
         return true;
@@ -168,14 +183,22 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
     enum fit fit = fit_of(fd);
     bool is_go = fit != WEARS_IT && is_go_program(fd);
     RAW(SYS_close, fd);
-    if (fit == WEARS_IT)
+    bool has_jacket = next->room && can_start_jacket();
+    if (replaces_command)
+        COMMON->command_has_executed = 1;
+    if (fit == WEARS_IT) {
+        if (!has_jacket)
+            keep_unseen();
+        if (!has_jacket || fd == -EACCES) /* a file that cannot be read may be static */
+            bypass_filter(next);
         return true;
-    bool may_be_untracked = is_library_tool(name) || is_allowed(environment, "untracked") ||
-                            (switches_user(name) && !COMMON->has_own_network && !replaces_command);
+    }
+    bool is_exempt = is_library_tool(name) || is_allowed(environment, "untracked");
+    bool needs_tracking = !is_exempt && (COMMON->has_own_network || (replaces_command && is_go && !calls_are_trapped));
     in_group_folder(stub, COMMON_FOLDER STUB_FILE);
-    /* An inherited filter would kill a Go or static program that has no jacket. */
-    bool needs_traps = fit >= IS_GO && (calls_are_trapped || !may_be_untracked);
-    if (needs_traps && next->room && RAW(SYS_access, stub, X_OK) == 0) {
+    /* A helper gets the filter only where its descendants could bypass it. */
+    if (fit >= IS_GO && has_jacket && RAW(SYS_access, stub, X_OK) == 0 &&
+        (needs_tracking || calls_are_trapped || (!is_exempt && tracer_is_possible()))) {
         if (fit == IS_GO)
             return true;
         name_for_stub(next, directory, searches ? path : name, path);
@@ -185,8 +208,7 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
         }
         return true;
     }
-    if ((needs_traps && calls_are_trapped) ||
-        ((COMMON->has_own_network || (replaces_command && fit == IS_GO)) && !may_be_untracked)) {
+    if (needs_tracking || (!bypass_filter(next) && fit >= IS_GO)) {
         tell_denial(name, fit);
         return false;
     }
@@ -194,6 +216,16 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
     if (is_go || fit == IS_FOREIGN)
         next->room = 0;
     return true;
+}
+
+void next_shell(struct next_program *next)
+{
+    next->descriptor = -1;
+    next->has_attached = false;
+    if (jacket_is_on() && !can_start_jacket()) {
+        keep_unseen();
+        bypass_filter(next);
+    }
 }
 
 char *const *next_environment(struct next_program *next, void *room, char *const *programs, bool is_first)
@@ -208,6 +240,8 @@ char *const *next_environment(struct next_program *next, void *room, char *const
 
 void next_program_end(const struct next_program *next)
 {
+    if (next->has_attached)
+        tracer_detach();
     if (next->descriptor >= 0)
         RAW(SYS_close, next->descriptor);
 }

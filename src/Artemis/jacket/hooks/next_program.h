@@ -7,6 +7,7 @@
 struct next_program {
     size_t room;                 /* for its environment; 0: it does not get the jacket's variables */
     long descriptor;             /* that the stub inherits, or -1 */
+    bool has_attached;           /* a tracer, to the calling thread */
     char stub[GROUP_PATH_BYTES]; /* executed instead of a static program, else "" */
     char variable[528];          /* names that program */
 };
@@ -20,6 +21,8 @@ struct next_program {
  */
 bool next_program(struct next_program *next, int directory, const char *name, char *const *environment,
                   bool replaces_command);
+/* The same for the shell of system and popen, which is never denied. */
+void next_shell(struct next_program *next);
 /* The environment to execute it with. room has next->room bytes. */
 char *const *next_environment(struct next_program *next, void *room, char *const *programs, bool is_first);
 /* After a spawn, or a failed exec. */

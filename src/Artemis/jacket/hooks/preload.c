@@ -69,9 +69,8 @@ static bool has_jacket(char **environment)
  * The kernel's own record of the environment stays whole: pointers are left out, no text is changed. This runs before
  * the C library has set environ, which will point to what the loader gives us here.
  */
-__attribute__((constructor)) static void take_out(int count, char **arguments, char **environment)
+void jacket_environment_remove(char **environment)
 {
-    (void)count, (void)arguments;
     char **kept = environment;
     if (!has_jacket(environment))
         return;
@@ -88,6 +87,12 @@ __attribute__((constructor)) static void take_out(int count, char **arguments, c
             *kept++ = users;
     }
     *kept = NULL;
+}
+
+__attribute__((constructor)) static void take_out(int count, char **arguments, char **environment)
+{
+    (void)count, (void)arguments;
+    jacket_environment_remove(environment);
     if (!jacket_is_on())
         return;
     mask_own_signal(SIG_BLOCK); /* a checkpoint, and a restart elsewhere, may have come even before this */

@@ -20,4 +20,7 @@ void jacket_environment_moved(const char *socket, const char *library);
 /* Whether "NAME=value" is one of them. */
 bool jacket_owns_variable(const char *variable);
 
+/* Takes the jacket's variables out of the environment that the process was started with. */
+void jacket_environment_remove(char **environment);
+
 #endif

@@ -106,7 +106,10 @@ static char *with_jacket(const char *command)
 HOOK int system(const char *command)
 {
     char *whole = with_jacket(command);
+    struct next_program shell;
+    next_shell(&shell);
     int status = real()->system(whole ? whole : command);
+    next_program_end(&shell);
     free(whole);
     return status;
 }
@@ -114,7 +117,10 @@ HOOK int system(const char *command)
 HOOK FILE *popen(const char *command, const char *mode)
 {
     char *whole = with_jacket(command);
+    struct next_program shell;
+    next_shell(&shell);
     FILE *pipe = real()->popen(whole ? whole : command, mode);
+    next_program_end(&shell);
     free(whole);
     return pipe;
 }

@@ -6,6 +6,7 @@
  */
 #define _GNU_SOURCE
 #include "join.h"
+#include "../static_program.h"
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -144,6 +145,7 @@ static int watch_signals(int descriptor, const struct group_call *group)
     sigemptyset(&signals);
     sigaddset(&signals, SIGCHLD);
     sigaddset(&signals, JACKET_SIGNAL);
+    sigaddset(&signals, SUPERVISOR_SIGNAL);
     if (!group->first)
         sigaddset(&signals, SIGTERM);
     return signalfd(descriptor, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -161,6 +163,8 @@ static void serve(const struct options *options, struct group_call *group, int l
         joiners_serve(waits + 2, options, group);
         if (read(waits[1].fd, &seen, sizeof seen) == sizeof seen && seen.ssi_signo == JACKET_SIGNAL)
             call_library(options, "jacket_group_answer", group);
+        if (seen.ssi_signo == SUPERVISOR_SIGNAL && seen.ssi_pid)
+            call_library(options, "jacket_group_supervise", group);
         if (seen.ssi_signo == SIGTERM && !seen.ssi_pid)
             kill(-1, SIGTERM);
         if (!waits[0].revents)
@@ -194,6 +198,10 @@ void run_init(const struct launch *launch, const struct options *options, int ch
     if (getpid() != 1) /* only there does a signal to all mean the group alone */
         fail(EXIT_KERNEL, "the program has got no pid namespace of its own.");
     prctl(PR_SET_NAME, "jacket-init");
+    sigset_t request; /* the outer process has not blocked it, if the user ignores it */
+    sigemptyset(&request);
+    sigaddset(&request, SUPERVISOR_SIGNAL);
+    sigprocmask(SIG_BLOCK, &request, NULL);
     mount_proc();
     unpack_stub(options);
     int listener = joiners_listen(options);

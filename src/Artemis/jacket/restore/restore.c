@@ -121,6 +121,7 @@ static void rebuild(void)
     }
     while (((const struct slab_head *)PLAN_BASE)->flags & PLAN_TRIAL)
         RAW(SYS_pause);
+    traps_require_supervisor();
     restore_go_on();
 }
 

@@ -15,7 +15,8 @@
 struct call {
     long number;
     long argument[6];
-    uint64_t *mask; /* the caller's signal mask, which it gets back on return */
+    uint64_t *mask;   /* the caller's signal mask, which it gets back on return */
+    bool is_repeated; /* the caller makes it again, after the handler has returned */
 };
 
 enum condition {

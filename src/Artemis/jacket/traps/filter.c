@@ -14,6 +14,7 @@
 enum {
     TAG = 716,                     /* tells this filter from others. The server knows it too: SandboxCheck.cs */
     FROM_SECCOMP = 1,              /* si_code */
+    SYSCALL_BYTES = 2,             /* the instruction */
     POSITION_INDEPENDENT = 0x5555, /* the upper half of such an executable's addresses, without randomization */
 };
 
@@ -51,6 +52,8 @@ static void handle(int signal, siginfo_t *info, void *context)
     struct call call = {.number = info->si_syscall, .mask = (uint64_t *)&caller->uc_sigmask,
                         .argument = {r[REG_RDI], r[REG_RSI], r[REG_RDX], r[REG_R10], r[REG_R8], r[REG_R9]}};
     r[REG_RAX] = filter_dispatch(&call);
+    if (call.is_repeated)
+        r[REG_RIP] -= SYSCALL_BYTES;
 }
 
 bool filter_covers(uint64_t address)

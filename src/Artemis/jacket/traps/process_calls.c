@@ -2,14 +2,18 @@
 #define _GNU_SOURCE
 #include <alloca.h>
 #include <fcntl.h>
+#include <linux/seccomp.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 #include "call.h"
+#include "keep.h"
 #include "next_program.h"
 #include "notes.h"
 #include "presence.h"
 #include "shared_with_traps.h"
+#include "supervision.h"
 
 enum { STACK_ROOM_BYTES = 8192 }; /* Go's signal stacks have 32 KiB */
 
@@ -103,6 +107,19 @@ static long use_system_v(struct call *call)
     return perform(call);
 }
 
+/* A helper's own filter might kill it for the calls of these handlers. So from here on, its calls are not trapped. */
+static long enter_sandbox(struct call *call)
+{
+    const long *a = call->argument;
+    bool is_for_all = call->number == SYS_seccomp && (a[1] & SECCOMP_FILTER_FLAG_TSYNC);
+    bool is_helper = jacket_is_on() && !COMMON->has_own_network && (!jacket_is_first() || COMMON->command_has_executed);
+    if (!a[2] /* a test for support */ || !is_helper || !tracer_attach(is_for_all ? TRACE_PROCESS : TRACE_THREAD))
+        return perform(call);
+    keep_unseen();
+    call->is_repeated = true;
+    return call->number;
+}
+
 const struct rule process_rules[] = {
     TRAP(execve, execute), TRAP(execveat, execute), TRAP(set_robust_list, notice_fork), TRAP(rseq, hide_rseq),
     TRAP_IF(madvise, give_advice, IF_ANY_BIT, 2, ~(uint32_t)(MADV_DONTNEED | MADV_FREE)),
@@ -110,6 +127,8 @@ const struct rule process_rules[] = {
     TRAP(mlock, set_attributes), TRAP(mlock2, set_attributes), TRAP(mlockall, lock_all), TRAP(munlockall, lock_all),
     TRAP_IF(mremap, map_twice, IF_EQUAL, 1, 0), TRAP_IF(mremap, map_twice, IF_ANY_BIT, 3, MREMAP_DONTUNMAP),
     TRAP(timer_settime, set_timer), TRAP(pkey_alloc, hide_keys),
+    TRAP_IF(seccomp, enter_sandbox, IF_EQUAL, 0, SECCOMP_SET_MODE_FILTER),
+    TRAP_IF(prctl, enter_sandbox, IF_EQUAL, 0, PR_SET_SECCOMP),
     TRAP(shmget, use_system_v), TRAP(shmat, use_system_v), TRAP(semget, use_system_v), TRAP(semop, use_system_v),
     TRAP(semtimedop, use_system_v), TRAP(msgget, use_system_v), TRAP(msgsnd, use_system_v), TRAP(msgrcv, use_system_v),
     {0},

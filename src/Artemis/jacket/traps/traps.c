@@ -7,8 +7,10 @@
 #include "filter.h"
 #include "keep.h"
 #include "loader.h"
+#include "preload.h"
 #include "reserved_signals.h"
 #include "static_program.h"
+#include "supervision.h"
 
 enum { EXIT_FORBIDDEN = 69 /* as the launcher's */, EXIT_NOT_EXECUTED = 126 /* as a shell's */ };
 enum { GO_RUNTIME_BYTES_MIN = 400 << 10 };
@@ -31,9 +33,9 @@ static bool has_room_for_go(void)
     return bytes >= GO_RUNTIME_BYTES_MIN;
 }
 
-static bool executable_is_go(void)
+static bool is_go_file(const char *path)
 {
-    long file = RAW(SYS_openat, AT_FDCWD, "/proc/self/exe", O_RDONLY | O_CLOEXEC, 0);
+    long file = RAW(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC, 0);
     bool is_go = is_go_program(file);
     RAW(SYS_close, file);
     return is_go;
@@ -46,7 +48,7 @@ void traps_recognize(char **environment)
     while (*environment)
         environment++;
     vector = (Elf64_auxv_t *)(environment + 1);
-    bypasses_library = static_path || (has_room_for_go() && executable_is_go());
+    bypasses_library = static_path || (has_room_for_go() && is_go_file("/proc/self/exe"));
     filter_adopt();
 }
 
@@ -79,19 +81,31 @@ static void refuse_start(const char *why, int status)
 bool traps_begin(char **arguments, char **environment, bool is_child)
 {
     const char *why = bypasses_library ? set_up() : 0;
-    if (!why)
+    if (!why) {
+        if (calls_are_trapped) /* a program without the jacket may have handed it on */
+            tracer_detach();
         return true;
-    if (!is_child || COMMON->has_own_network || calls_are_trapped)
+    }
+    /* Without a door, a helper that cannot be tracked may run, as in hooks/next_program.c. */
+    bool is_helper = is_child || (COMMON->command_has_executed && static_path && !is_go_file(static_path));
+    if (!is_helper || COMMON->has_own_network || (calls_are_trapped && !tracer_attach(TRACE_THREAD)))
         refuse_start(why, is_child ? EXIT_NOT_EXECUTED : EXIT_FORBIDDEN);
-    /* Without a door, a child that cannot be tracked may run, as in hooks/next_program.c. */
     ARENA->on = 1;
     keep_unseen();
     ARENA->on = 0;
     if (static_path) {
+        if (is_go_file(static_path))
+            jacket_environment_remove(environment);
         RAW(SYS_execve, static_path, arguments, environment + 1);
         refuse_start(why, EXIT_NOT_EXECUTED);
     }
     return false;
+}
+
+void traps_require_supervisor(void)
+{
+    if (calls_are_trapped || RAW(SYS_geteuid) == 0)
+        supervisor_require();
 }
 
 void traps_restore(void)
@@ -100,9 +114,10 @@ void traps_restore(void)
     if (!calls_are_trapped)
         return;
     in_group_folder(stub, COMMON_FOLDER STUB_FILE);
-    if (RAW(SYS_access, stub, 0) != 0) /* its server would take the filter for a sandbox */
+    calls_are_trapped = RAW(SYS_access, stub, 0) == 0; /* an older server would take the filter for a sandbox */
+    if (!calls_are_trapped && bypasses_library)
         end_restart("this release of Ccr cannot resume Go or static programs. Upgrade it on this node.", 0);
-    if (filter_install() != 0)
+    if (calls_are_trapped && filter_install() != 0)
         end_restart(NO_FILTER, 0);
 }
 
