@@ -62,7 +62,9 @@ internal sealed class GroupLifecycle(
         ProgramExit exit = await EndAsync(ProgramEnd.Exited).ConfigureAwait(false);
         return $"'{Name}' has exited with {_exitCode}." + (PartLimits.IsKilled(exit.Code)
             ? " That is a crash, so it may not have saved its state. 'artemis restart' resumes its last checkpoint."
-            : "");
+            : string.Concat((home?.RemoteNodes() ?? []).Select(node =>
+                $" The part on {node} may still be running, because that node is unreachable or has an earlier "
+                + "release. Send SIGTERM to its ccrctl.")));
     });
 
     internal Task<string> SwitchOverAsync() => InTurnAsync(async () =>

@@ -217,6 +217,8 @@ internal sealed class GroupHome : ICheckpointParticipant, IRemoteParts, IAsyncDi
         }
     }
 
+    internal string[] RemoteNodes() => _membership.RemoteNodes();
+
     public async Task ProgramEndedAsync(ProgramExit exit)
     {
         if (PartLimits.IsKilled(exit.Code))

@@ -55,6 +55,15 @@ internal sealed partial class Membership(CheckpointServerOptions options) : IDis
         }
     }
 
+    /// <summary>The other nodes whose parts have not reported their end.</summary>
+    internal string[] RemoteNodes()
+    {
+        lock (_lock)
+        {
+            return [.. _parts.Keys.Where(node => PartHistory.AdoptedPartOf(node) is null)];
+        }
+    }
+
     /// <summary>A part that joined between the beginning of a transaction and its checkpoint would be missed.</summary>
     private bool IsCheckpointing => _current is ({ IsOver: false }, { } branch)
         && !branch.RollbackOrdered.IsCompleted && !branch.Stopped.IsCancellationRequested;
