@@ -64,7 +64,7 @@ internal sealed class DoorControlClient : IDisposable
         try
         {
             Tell(message);
-            DoorMessage answer = await _answers.Reader.ReadAsync(cancellation).ConfigureAwait(false);
+            DoorMessage answer = await _answers.Reader.TakeAsync(cancellation).ConfigureAwait(false);
             return answer.Kind == DoorMessageKind.Done ? answer : throw new IOException(answer.Text);
         }
         catch (ChannelClosedException closed)

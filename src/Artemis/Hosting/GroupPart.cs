@@ -123,7 +123,7 @@ public sealed class GroupPart
     private async Task<GroupSettings> AskToJoinAsync(CancellationToken cancellation)
     {
         _home.Keep(await _home.FindAsync(cancellation).ConfigureAwait(false), _request.Events);
-        PartsMessage? message = await _home.Orders.ReadAsync(cancellation).ConfigureAwait(false);
+        PartsMessage? message = await _home.Orders.TakeAsync(cancellation).ConfigureAwait(false);
         if (message is not PartWelcome welcome)
         {
             throw new IOException(
@@ -176,7 +176,7 @@ public sealed class GroupPart
                 continue;
             }
 
-            switch (await _home.Orders.ReadAsync(cancellation).ConfigureAwait(false))
+            switch (await _home.Orders.TakeAsync(cancellation).ConfigureAwait(false))
             {
                 case PartWelcome { Cut: { } cut } welcome:
                     await KillAsync().ConfigureAwait(false);

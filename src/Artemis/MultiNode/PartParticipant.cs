@@ -88,7 +88,7 @@ internal sealed class PartParticipant(HomeClient line, string homeServer, TimePr
     internal async Task AwaitGoAsync(CancellationToken cancellation)
     {
         line.State = line.State with { Condition = PartCondition.Built };
-        PartsMessage? message = await line.Orders.ReadAsync(cancellation).ConfigureAwait(false);
+        PartsMessage? message = await line.Orders.TakeAsync(cancellation).ConfigureAwait(false);
         if (message is not PartOrder { Verb: PartVerb.Go })
         {
             throw new CheckpointFailedException((message as PartOrder)?.Reason ?? $"The link to {homeServer} is lost.");

@@ -131,7 +131,7 @@ internal sealed class JacketConnection : IDisposable
     {
         try
         {
-            return await _frames.Reader.ReadAsync(cancellation).ConfigureAwait(false);
+            return await _frames.Reader.TakeAsync(cancellation).ConfigureAwait(false);
         }
         catch (ChannelClosedException e)
         {
