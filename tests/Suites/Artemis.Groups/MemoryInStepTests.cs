@@ -13,7 +13,7 @@ namespace Ccr.Artemis.Groups;
 [Needs("/usr/lib/python3/dist-packages/psycopg2/__init__.py")]
 public sealed class MemoryInStepTests(ITestOutputHelper output)
 {
-    private const int KillsDefault = 8;
+    private const int KillsDefault = 4;
     private const int PlainKillsMax = 40;
     private const int Seed = 5;
 

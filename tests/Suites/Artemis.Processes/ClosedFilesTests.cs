@@ -14,8 +14,6 @@ public sealed class ClosedFilesTests
     /// <summary>In another file system what loses its name is copied, and its number is soon another file's.</summary>
     [Theory]
     [InlineData("files", false)]
-    [InlineData("files", true)]
-    [InlineData("folders", false)]
     [InlineData("folders", true)]
     public Task They_go_back_to_any_checkpoint(string changes, bool inMemory) => Trial.RunAsync(
         (_, times) => CProgramTests.CommandOf(changes, Steps * times),
@@ -36,4 +34,11 @@ public sealed class ClosedFilesTests
             }
         },
         inMemory: inMemory);
+
+    [Theory]
+    [InlineData("files", true)]
+    [InlineData("folders", false)]
+    [Trait("Category", "Soak")]
+    public Task So_do_the_other_combinations(string changes, bool inMemory) =>
+        They_go_back_to_any_checkpoint(changes, inMemory);
 }

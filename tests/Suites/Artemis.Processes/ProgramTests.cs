@@ -16,12 +16,12 @@ public sealed class ProgramTests
 
     private static readonly string[] WithFilesOrThreads =
     [
-        "python3", "sqlite3 on disk, delete", "sqlite3 on disk, wal", "xz -T2", "python3 with threads",
-        "python3 with logs",
+        "python3", "sqlite3 on disk, delete", "sqlite3 on disk, wal", "python3 with threads", "python3 with logs",
     ];
 
     /// <summary>They hold nothing that those above do not; <see cref="StressTests"/> kills perl and bash.</summary>
-    private static readonly string[] OfTheSoak = ["bc", "gawk", "gzip", "perl", "bash", "sqlite3 in memory", "pigz"];
+    private static readonly string[] OfTheSoak =
+        ["bc", "gawk", "gzip", "perl", "bash", "sqlite3 in memory", "pigz", "xz -T2"];
 
     public static TheoryData<string> Names => [.. WithFilesOrThreads, .. Evidence.Soak.IsOn ? OfTheSoak : []];
 

@@ -17,7 +17,6 @@ public sealed partial class RuntimeFailoverTests
 
     [Fact]
     [Needs("prometheus")]
-    [Trait("Category", "Soak")]
     public Task Go_Prometheus() => SurvivesAsync(
         """
         echo 'scrape_configs: [{job_name: own, scrape_interval: 1s, static_configs: [targets: ["127.0.0.1:8080"]]}]' >c
@@ -30,7 +29,6 @@ public sealed partial class RuntimeFailoverTests
     /// <summary>Its ledger is its access log.</summary>
     [Fact]
     [Needs("caddy")]
-    [Trait("Category", "Soak")]
     public Task Go_Caddy() => SurvivesAsync(
         """
         echo '{
@@ -52,7 +50,6 @@ public sealed partial class RuntimeFailoverTests
     [Theory]
     [InlineData(GoPrograms.Debian)]
     [InlineData(GoPrograms.Current)]
-    [Trait("Category", "Soak")]
     public async Task Go_static(string compiler)
     {
         // A file that is created after the boot may not show through the machines' overlays.

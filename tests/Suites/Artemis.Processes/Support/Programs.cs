@@ -110,7 +110,7 @@ internal static class Programs
         {
             text.Append(
                 $"begin;with recursive n(i) as (select 1 union all select i+1 from n where i<400) "
-                + $"insert into t select i+{i * 400}, 'row '||(i*{7919 + i}%100003), {i} from n;"
+                + $"replace into t select i+{i % 200 * 400}, 'row '||(i*{7919 + i}%100003), {i} from n;"
                 + $"update t set c=c+1 where a%{37 + (i % 11)}=0;commit;\n");
         }
 

@@ -31,7 +31,7 @@ internal static class Trial
 
         async Task<bool> InTimeAsync(int times)
         {
-            using Work work = new(inMemory);
+            using Work work = new(inMemory) { Times = times };
             string command = prepare(work, times);
             Dictionary<string, string> expected = await work.UninterruptedAsync(command);
             await using Jacketed program = await Jacketed.StartAsync(work.Folder, "-- " + command, jacket);

@@ -20,6 +20,9 @@ internal sealed class Work : IDisposable
     /// <summary>How long the run without interruption took.</summary>
     internal double TookMs { get; private set; }
 
+    /// <summary>How often the work was multiplied to outlast slow checkpoints. Waits do not grow with it.</summary>
+    internal int Times { get; init; } = 1;
+
     internal void Write(string name, string text) => Write(name, System.Text.Encoding.UTF8.GetBytes(text));
 
     internal void Write(string name, byte[] content)
@@ -68,7 +71,7 @@ internal sealed class Work : IDisposable
 
     /// <summary>Lets the program work for a part of the time that it took, drawn between two bounds.</summary>
     internal Task PartAsync(Random random, double least, double most) =>
-        Moment.AfterAsync((int)(TookMs * (least + ((most - least) * random.NextDouble()))));
+        Moment.AfterAsync((int)(TookMs / Times * (least + ((most - least) * random.NextDouble()))));
 
     internal void Clear()
     {
