@@ -23,6 +23,7 @@ internal sealed record StatusProblem(string Kind, string Text)
     internal const string MissingDirectory = "missing-directory";
     internal const string UncoveredFiles = "uncovered-files";
     internal const string UncoveredSocket = "uncovered-socket";
+    internal const string UnrecordedWrites = "unrecorded-writes";
 
     /// <summary>A backup reports this until it gets a checkpoint of the program that runs now.</summary>
     internal static readonly StatusProblem EarlierRun =

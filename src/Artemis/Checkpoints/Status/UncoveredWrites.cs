@@ -73,11 +73,13 @@ internal sealed class UncoveredWrites
                 + "inode numbers after a failover, which breaks SQLite. Start it from the beginning to fix both.");
         }
 
-        if (folder.UndoLog.HasLostSince(0))
+        if (folder.UndoLog.HasLostSince(0) && !_uncovered.IsIgnored("/"))
         {
-            Notes.Add(
+            Problems.Add(new(
+                StatusProblem.UnrecordedWrites,
                 "Some file changes could not be recorded (full disk, no read permission, or a child without the "
-                + "jacket). They are replicated only below --files.");
+                + "jacket). They are replicated only below --files. Remove the cause, and start the program from the "
+                + "beginning. If everything outside --files may be lost, add --ignore / instead."));
         }
     }
 

@@ -212,7 +212,8 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
         tell_denial(name, fit);
         return false;
     }
-    keep_unseen();
+    if (!text_starts(basename(name), "ldconfig")) /* its cache belongs to each machine's installation */
+        keep_unseen();
     if (is_go || fit == IS_FOREIGN)
         next->room = 0;
     return true;
