@@ -6,6 +6,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 . eng/changed.sh
 
+# A pipe of the caller would reach the programs under test, and change how ARTEMIS checkpoints them.
+for inherited in "/proc/$$/fd"/*; do
+  descriptor=${inherited##*/}
+  [ ! -p "$inherited" ] || [ "$descriptor" -le 2 ] || exec {descriptor}>&-
+done
+
 # The groups that take longest start first.
 longest="Hosting.Tests Load.Tests Packages SystemTransactions.Tests Databases.Tests Processes Artemis.Tests Http.Tests"
 # Their long tests time real processes, and wait half of the time. They run at the end, beside one other group.
