@@ -10,7 +10,7 @@ internal delegate string? WhyUnfinished(OutboxAction action);
 /// <param name="whyLate">The reason while it has no result.</param>
 internal sealed class BoundedCheck(string whyLate)
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan AfterFailure = TimeSpan.FromMilliseconds(200);
 
@@ -23,11 +23,11 @@ internal sealed class BoundedCheck(string whyLate)
             return _ => whyLate;
         }
 
-        TimeSpan patience = _last is { IsCompletedSuccessfully: false } ? AfterFailure : Patience;
+        TimeSpan timeout = _last is { IsCompletedSuccessfully: false } ? AfterFailure : Timeout;
         _last = check();
         try
         {
-            return await _last.WaitAsync(patience, stop).ConfigureAwait(false);
+            return await _last.WaitAsync(timeout, stop).ConfigureAwait(false);
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {

@@ -94,7 +94,7 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
     {
         AtomicActionId[] joined = [.. actions.Where(one => one.IsJoined).Select(one => one.Id).Distinct()];
         using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        late.CancelAfter(BoundedCheck.Patience);
+        late.CancelAfter(BoundedCheck.Timeout);
         IReadOnlyList<Completion> ended = joined.Length == 0 ? []
             : await CompletionQuery.AskAsync(parts.Client, joined, CallerWaitMs, late.Token).ConfigureAwait(false);
         return ended.ToLookup(one => one.Action, one => one.Kind);
