@@ -14,10 +14,15 @@ JACKET = ../../../src/Artemis/jacket
 JACKET_SOURCES = $(wildcard $(JACKET)/*.[ch] $(JACKET)/base/*.[ch] $(JACKET)/save/*.[ch] $(JACKET)/before/*.[ch] \
   $(JACKET)/restore/*.[ch] $(JACKET)/hooks/*.[ch] $(JACKET)/traps/*.[ch] $(JACKET)/group/*.[ch])
 JACKETS = $(patsubst jackets/%.h,$(OUT)/%/libjacket.so,$(wildcard jackets/*.h))
+INLINE = $(patsubst %,$(OUT)/inline-%.so,optimized debug tableless reading)
+optimized_FLAGS = -O2
+debug_FLAGS = -O0
+tableless_FLAGS = -fno-asynchronous-unwind-tables
+reading_FLAGS = -DREADS_ONLY
 claims_LINK = -Wl,--wrap=slab_write_head
 moved_LINK = -Wl,--wrap=restore_keeps_vdso
 
-all: $(PROGRAMS) $(STATIC) $(ALSO_STATIC) $(PRELOADED) $(JACKETS)
+all: $(PROGRAMS) $(STATIC) $(ALSO_STATIC) $(PRELOADED) $(INLINE) $(JACKETS)
 
 groups: $(patsubst groups/%.c,$(OUT)/%,$(wildcard groups/*.c)) $(OUT)/fork_exec $(STATIC) $(OUT)/filtered \
   $(OUT)/foreign
@@ -43,6 +48,10 @@ $(OUT)/foreign: groups/like_go.c Makefile
 	@mkdir -p $(OUT)
 	$(CC) $(FLAGS) -Wl,--dynamic-linker=./other-loader -o $@ $<
 
+$(OUT)/inline-%.so: inline_calls.c Makefile
+	@mkdir -p $(OUT)
+	$(CC) $(FLAGS) $($*_FLAGS) -fPIC -shared -o $@ $<
+
 $(OUT)/%.so: preloaded/%.c Makefile
 	@mkdir -p $(OUT)
 	$(CC) $(FLAGS) -fPIC -shared -o $@ $< -ldl
@@ -52,6 +61,6 @@ $(OUT)/%/libjacket.so: jackets/%.h $(wildcard jackets/*.h) $(JACKET_SOURCES) Mak
 	@$(MAKE) -s -C $(JACKET) OUT=$(OUT)/$* CC='$(CC) -include $(CURDIR)/jackets/$*.h $($*_LINK)' $@
 
 clean:
-	rm -rf $(PROGRAMS) $(STATIC) $(ALSO_STATIC) $(PRELOADED) $(dir $(JACKETS))
+	rm -rf $(PROGRAMS) $(STATIC) $(ALSO_STATIC) $(PRELOADED) $(INLINE) $(dir $(JACKETS))
 
 .PHONY: all groups clean

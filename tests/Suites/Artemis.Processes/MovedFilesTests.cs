@@ -130,6 +130,47 @@ public sealed class MovedFilesTests
         Assert.Equal("other\n", await script.AskAsync("sh('cat state/dir/inner')"));
     }
 
+    [Fact]
+    public async Task Inline_system_calls_of_an_executable_are_replicated_before_and_after_a_move()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await ShellAsync(script, "mkdir state");
+        await script.StartAsync(Tools + $"""
+            program = "{Path.Combine(AppContext.BaseDirectory, "programs", "inline_calls")}"
+            child = subprocess.Popen(program, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+            def save(name): child.stdin.write(name + b"\n"); return child.stdout.readline()
+            """);
+
+        await script.AskAsync("save(b'state/a')");
+        await MoveAsync(script, "rm state/*");
+        await script.AskAsync("save(b'state/b')");
+        await MoveAsync(script, "rm state/*");
+
+        Assert.Equal("state/a:saved\nstate/b:saved\n", await script.AskAsync("sh('grep -r . state | sort')"));
+        Assert.Empty(Uncovered(script).Problems);
+    }
+
+    [Fact]
+    [Needs("root")]
+    public async Task Owners_and_the_times_of_links_are_replicated()
+    {
+        await using Scripted script = new() { HasBackup = true, Files = "data" };
+        await ShellAsync(script, """
+            mkdir -p data/dir state/dir; touch data/tool state/file state/open state/taken; chown nobody state/taken
+            ln -s file state/link; ln -s file state/timed; cp -a state backup
+            """);
+        await script.StartAsync(Tools + "held = os.open('state/open', os.O_WRONLY); os.fchown(held, 1, 2)");
+        await script.AskAsync(
+            "sh('chown -h nobody:4321 data/* state/dir state/file state/link; chown root state/taken; "
+            + "chmod 4750 data/tool; touch -h -d 2001-02-03 state/timed')");
+        const string Look = "sh('stat -c \"%n %u %g %A %y\" data/* state/*')";
+        string before = await script.AskAsync(Look);
+
+        await MoveAsync(script, "rm -r data/* state; mv backup state");
+
+        Assert.Equal(before, await script.AskAsync(Look));
+    }
+
     private static UncoveredWrites Uncovered(Scripted script, params string[] ignored) => new(
         script.Program.Folder, new GroupSettings { Backup = "osaka", Ignored = [.. ignored.Select(script.PathOf)] });
 

@@ -2,7 +2,7 @@ using Ccr.Artemis.Processes.Support;
 
 namespace Ccr.Artemis.Processes;
 
-/// <summary>A helper without the jacket can write anywhere, and no record says where.</summary>
+/// <summary>Code that bypasses the jacket can write anywhere, and no record says where.</summary>
 public sealed class UnrecordedWriteTests
 {
     [Fact]
@@ -19,8 +19,36 @@ public sealed class UnrecordedWriteTests
 
         Assert.True(File.Exists(script.PathOf("written")));
         Assert.Equal("unrecorded-writes", Assert.Single(Problems(settings)).Kind);
+        Assert.Contains($"'{helper}'", Problems(settings)[0].Text);
         Assert.Empty(Problems(settings with { Ignored = ["/"] }));
 
         List<StatusProblem> Problems(GroupSettings given) => new UncoveredWrites(script.Program.Folder, given).Problems;
+    }
+
+    [Fact]
+    public async Task A_library_that_can_write_with_inline_system_calls_is_named_also_after_a_move()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await script.StartAsync($"import sqlite3, ssl; ctypes.CDLL('{Library("reading")}')");
+        Assert.Empty(Problems());
+
+        await script.AskAsync($"ctypes.CDLL('{Library("optimized")}')");
+        await script.Program.TakeAsync();
+        await script.Program.KillAsync();
+        script.Program.Folder.ForgetRun();
+        await script.Program.RestartAsync();
+        await script.AskAsync($"ctypes.CDLL('{Library("debug")}')");
+        await script.AskAsync($"os.symlink('{Library("tableless")}', 'a.so'), os.system('LD_PRELOAD=./a.so env true')");
+
+        string[] writing = [Library("debug"), Library("optimized"), Library("tableless")];
+        Assert.Equal("unrecorded-writes", Assert.Single(Problems(AppContext.BaseDirectory)).Kind);
+        Assert.Contains($"in '{string.Join("', '", writing)}' has", Problems()[0].Text);
+        Assert.Empty(Problems(writing));
+
+        static string Library(string name) =>
+            NamedFiles.RealPath(Path.Combine(AppContext.BaseDirectory, "programs", $"inline-{name}.so"));
+
+        List<StatusProblem> Problems(params string[] ignored) =>
+            new UncoveredWrites(script.Program.Folder, new() { Backup = "osaka", Ignored = ignored }).Problems;
     }
 }

@@ -26,10 +26,8 @@ internal sealed class UncoveredWrites
                 + "start it again."));
         }
 
-        if (Directory.Exists(folder.Connections))
-        {
-            AddConnections(folder, hasDoor: settings.HasOwnNetwork);
-        }
+        AddConnections(folder, hasDoor: settings.HasOwnNetwork);
+        AddInlineCalls(folder, hasBackup: settings.Backup is not null);
     }
 
     internal List<StatusProblem> Problems { get; } = [];
@@ -51,6 +49,15 @@ internal sealed class UncoveredWrites
 
     internal GroupStatus AddTo(GroupStatus status) =>
         status with { Problems = [.. status.Problems.Union(Problems)], Notes = [.. status.Notes.Union(Notes)] };
+
+    /// <summary>The jacket's records of one kind (before/outside.c).</summary>
+    private static IEnumerable<(string Link, string Name)> Records(GroupFolder folder, string prefix) =>
+        from record in Directory.Exists(folder.Connections) ? NamedFiles.Inside(folder.Connections) : []
+        where record.StartsWith(prefix, StringComparison.Ordinal)
+        let link = Path.Combine(folder.Connections, record)
+        let name = NamedFiles.LinkTarget(link)
+        where name is not null
+        select (link, name);
 
     private void AddFiles(OutsideList list, GroupFolder folder)
     {
@@ -75,11 +82,36 @@ internal sealed class UncoveredWrites
 
         if (folder.UndoLog.HasLostSince(0) && !_uncovered.IsIgnored("/"))
         {
+            string[] programs = [.. Records(folder, "program-").Select(one => one.Name)];
             Problems.Add(new(
                 StatusProblem.UnrecordedWrites,
                 "Some file changes could not be recorded (full disk, no read permission, or a child without the "
                 + "jacket). They are replicated only below --files. Remove the cause, and start the program from the "
-                + "beginning. If everything outside --files may be lost, add --ignore / instead."));
+                + "beginning. If everything outside --files may be lost, add --ignore / instead."
+                + (programs is [] ? "" : $" The jacket was missing in {UncoveredPaths.Quoted(programs)}.")));
+        }
+    }
+
+    /// <summary>Code in an ignored directory may write elsewhere, so --ignore must name the file itself.</summary>
+    private void AddInlineCalls(GroupFolder folder, bool hasBackup)
+    {
+        string[] files = [.. Records(folder, "code-").Select(one => one.Name).Where(one => !_uncovered.IsNamed(one))];
+        if (files is [] || _uncovered.IsIgnored("/"))
+        {
+            return;
+        }
+
+        string found = $"The code in {UncoveredPaths.Quoted(files)} has inline system calls that can change files. ";
+        if (hasBackup)
+        {
+            Problems.Add(new(
+                StatusProblem.UnrecordedWrites,
+                found + "Such changes are replicated only below --files. If it writes nowhere else, add the path of "
+                + "that code to --ignore."));
+        }
+        else
+        {
+            Notes.Add(found + "A restart reverts such changes only in open files and below --files.");
         }
     }
 
@@ -87,18 +119,16 @@ internal sealed class UncoveredWrites
     private void AddConnections(GroupFolder folder, bool hasDoor)
     {
         HashSet<string> bypassing = [], others = [];
-        foreach (string record in NamedFiles.Inside(folder.Connections))
+        foreach ((string link, string name) in Records(folder, "to-").Concat(Records(folder, "from-")))
         {
-            string link = Path.Combine(folder.Connections, record);
-            if (NamedFiles.LinkTarget(link) is not { } name || _uncovered.IsIgnored(name)
-                || _uncovered.IsIgnored(NamedFiles.RealPath(name)))
+            if (_uncovered.IsIgnored(name) || _uncovered.IsIgnored(NamedFiles.RealPath(name)))
             {
                 continue;
             }
 
             // A transaction at a manager can include the checkpoint.
             bool isCcr = Path.GetFileName(name) is "manager.sock" or "location.sock";
-            bool isCurrent = record.StartsWith("to-", StringComparison.Ordinal)
+            bool isCurrent = Path.GetFileName(link).StartsWith("to-", StringComparison.Ordinal)
                 || FileClock.NowNs - FileState.Under(link)?.WrittenNs < RecentNs;
             (hasDoor && isCurrent && !isCcr ? bypassing : others).Add(name);
         }

@@ -12,13 +12,15 @@ internal sealed class FileMetadata
     /// <summary>Further hard links, and the files that have no content, such as named pipes.</summary>
     internal List<Name> Names { get; } = [];
 
+    internal FileOwners? Owners { get; private set; }
+
     /// <param name="captured">The checkpoint's files.</param>
     /// <param name="listed">Every name that was captured by its path.</param>
     /// <param name="attributes">Of those.</param>
     internal static FileMetadata Of(
         List<CapturedFile> captured, List<(string Path, FileState State)> listed, ExtendedAttributes attributes)
     {
-        FileMetadata metadata = new();
+        FileMetadata metadata = new() { Owners = FileOwners.Create() };
         Dictionary<FileKey, string> stored = new(captured.Count);
         metadata.Files.EnsureCapacity(captured.Count);
         foreach (CapturedFile file in captured)
@@ -27,6 +29,7 @@ internal sealed class FileMetadata
             if (file.Opened is { } state)
             {
                 metadata.Files[file.Version.Key] = new(state.WrittenNs, state.ChangedNs, state.Id.BornNs, false, []);
+                metadata.Owners?.Add(file.Version.Key, state);
             }
         }
 
@@ -34,6 +37,7 @@ internal sealed class FileMetadata
         {
             metadata.Files[state.Key] =
                 new(state.WrittenNs, state.ChangedNs, state.Id.BornNs, true, attributes.Of(state.Key));
+            metadata.Owners?.Add(state.Key, state);
             if (stored.GetValueOrDefault(state.Key) != path)
             {
                 metadata.Names.Add(new Name(path, state.Key, state.Kind, state.Rights));
@@ -65,6 +69,7 @@ internal sealed class FileMetadata
             metadata.Names.Add(new Name(reader.ReadPath(), reader.ReadKey(), reader.ReadInt32(), reader.ReadInt32()));
         }
 
+        metadata.Owners = FileOwners.Read(reader);
         return metadata;
     }
 
@@ -101,6 +106,7 @@ internal sealed class FileMetadata
             writer.Write(name.Rights);
         }
 
+        Owners?.Write(writer);
         return AttachedFile.Of(Key, bytes.ToArray());
     }
 

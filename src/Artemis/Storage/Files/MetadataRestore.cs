@@ -42,12 +42,22 @@ internal static class MetadataRestore
     internal static void SetAttributes(CheckpointImage image, FileMetadata metadata, Action<string> tell)
     {
         ExtendedAttributes attributes = new();
-        List<string> failed = [];
+        HashSet<string> failed = [];
         foreach ((string path, FileKey key, int kind, int rights) in FileMetadata.NamesOf(image).Concat(metadata.Names))
         {
             string own = kind == FileState.Folder ? path + "/" : path; // this machine may have a link to it
-            if (metadata.Files.GetValueOrDefault(key) is not { IsListed: true } saved || kind == FileState.Socket
+            if (!metadata.Files.TryGetValue(key, out FileMetadata.Entry saved) || kind == FileState.Socket
                 || FileState.Under(own) is not { } now || now.Kind != kind)
+            {
+                continue;
+            }
+
+            if (metadata.Owners?.Of(key) is { } owner && owner != now.Owner && !TrySetOwner(own, now, owner))
+            {
+                failed.Add(path);
+            }
+
+            if (!saved.IsListed)
             {
                 continue;
             }
@@ -63,10 +73,14 @@ internal static class MetadataRestore
         if (failed.Count > 0)
         {
             tell(
-                $"The permissions, time or extended attributes of {UncoveredPaths.Quoted(failed)} could not be "
+                $"The owner, permissions, time or extended attributes of {UncoveredPaths.Quoted(failed)} could not be "
                 + "restored. Check the owner and the file system.");
         }
     }
+
+    /// <summary>The kernel clears the setuid and setgid bits when the owner changes.</summary>
+    private static bool TrySetOwner(string path, FileState file, FileOwners.Owner owner) =>
+        Libc.lchown(path, owner.User, owner.Group) == 0 && (!file.IsPlain || Libc.chmod(path, (uint)file.Rights) == 0);
 
     private static bool TrySetTime(string path, long writtenNs)
     {

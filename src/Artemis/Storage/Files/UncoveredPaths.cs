@@ -22,6 +22,9 @@ internal sealed class UncoveredPaths(GroupFolder folder, GroupSettings settings)
 
     internal bool IsIgnored(string path) => IsIn(path, Ignored);
 
+    /// <summary>Whether --ignore has exactly this path.</summary>
+    internal bool IsNamed(string path) => Ignored.Contains(path);
+
     private static bool IsIn(string path, string[] roots) => Array.Exists(roots, root => SystemPaths.IsIn(path, root));
 
     private static string[] Resolved(IReadOnlyList<string> paths) =>

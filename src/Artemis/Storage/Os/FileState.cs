@@ -25,6 +25,8 @@ internal readonly record struct FileState(
     internal const int KindBits = 0xF000;
     internal const int Fifo = 0x1000, Folder = 0x4000, Plain = 0x8000, Link = 0xA000, Socket = 0xC000;
 
+    internal FileOwners.Owner Owner { get; init; }
+
     /// <summary>Which file it is, on this machine.</summary>
     internal FileKey Key => new(Device, Id.Inode);
 
@@ -63,7 +65,8 @@ internal readonly record struct FileState(
         stat.Links,
         stat.Size,
         stat.ChangedNs,
-        stat.ModifiedNs);
+        stat.ModifiedNs)
+    { Owner = new(stat.Owner, stat.Group) };
 
     /// <summary>makedev(3): as the jacket has it from stat.</summary>
     private static ulong DeviceOf(ulong major, ulong minor) =>

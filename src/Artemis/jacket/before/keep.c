@@ -36,6 +36,11 @@ static bool group_has(const char *name)
     return RAW(SYS_access, path, 0) == 0;
 }
 
+bool keep_is_for_backup(void)
+{
+    return group_has("has-backup") || group_has("outside-files");
+}
+
 /* What stands under a name goes on existing; where another file system is in the way, a copy does, if one is needed. */
 static bool keep_file(const struct found *there)
 {
@@ -143,13 +148,14 @@ void keep_metadata(int descriptor, const char *path, int flags)
     struct found file;
     if (!keep_is_recording() || find(descriptor, path ?: "", AT_EMPTY_PATH | (flags & AT_SYMLINK_NOFOLLOW), &file) < 0)
         return;
-    if (!file.links || !(S_ISREG(file.mode) || S_ISDIR(file.mode)))
+    if (!file.links || !(S_ISREG(file.mode) || S_ISDIR(file.mode) || S_ISLNK(file.mode)))
         return;
     numbered_path(own, sizeof own, "/proc/thread-self/fd/", (uint64_t)descriptor, "");
     uint64_t key = known_name(file.device, "/"); /* no entry of a directory has this name */
     keeper_lock();
-    if (!known_of(file.inode, file.device) && !known_of(file.inode, key) &&
-        (group_has("has-backup") || group_has("outside-files")) && find_path(descriptor, path && *path ? path : own)) {
+    if (!known_of(file.inode, file.device) && !known_of(file.inode, key) && keep_is_for_backup() &&
+        (S_ISLNK(file.mode) && path && *path ? split(path) && find_name(descriptor)
+                                             : find_path(descriptor, path && *path ? path : own))) {
         begin_note();
         note("-metadata-", &file, 0);
         known_add(file.inode, key, KNOWN_WHOLE);

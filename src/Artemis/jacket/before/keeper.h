@@ -9,6 +9,7 @@
 #define PATH_BYTES 4096
 #define CREATED_WORDS 512
 #define LINKS_MOST 256
+#define SCANNED_MAX 4096
 
 struct keeper {
     volatile uint32_t lock;       /* the thread that has it, or 0 */
@@ -28,6 +29,7 @@ struct keeper {
     char kept[PATH_BYTES];
     uint32_t link_count;          /* these two: links.c */
     char links[LINKS_MOST][512];
+    uint64_t scanned[SCANNED_MAX]; /* traps/inline_calls.c */
     uint8_t stack[16384] __attribute__((aligned(64))); /* the copier's */
 };
 

@@ -38,17 +38,31 @@ bool is_system_service(const struct sockaddr *address, socklen_t length)
 }
 
 /* A record is a symbolic link to the name. Its modification time is the last use. */
-static void record(const char *direction, const char *name)
+static bool record(const char *direction, const char *name)
 {
     char link[GROUP_PATH_BYTES], directory[GROUP_PATH_BYTES];
     struct writer writer = in_group_folder(link, "connections/");
     write_text(&writer, direction);
     write_number(&writer, known_name(0, name), 16);
-    if (RAW(SYS_utimensat, AT_FDCWD, link, 0, AT_SYMLINK_NOFOLLOW) != -ENOENT || KEEPER->connections >= RECORDS_MAX)
-        return;
+    long error = RAW(SYS_utimensat, AT_FDCWD, link, 0, AT_SYMLINK_NOFOLLOW);
+    if (error != -ENOENT || KEEPER->connections >= RECORDS_MAX)
+        return error == 0;
     in_group_folder(directory, "connections");
     RAW(SYS_mkdir, directory, 0700);
-    KEEPER->connections += RAW(SYS_symlink, name, link) == 0;
+    error = RAW(SYS_symlink, name, link);
+    KEEPER->connections += error == 0;
+    return error == 0 || error == -EEXIST;
+}
+
+void outside_code(const char *path)
+{
+    if (!record("code-", path))
+        lose();
+}
+
+void outside_program(const char *name)
+{
+    record("program-", name);
 }
 
 static void record_unix(const char *direction, const struct sockaddr *address, socklen_t length)

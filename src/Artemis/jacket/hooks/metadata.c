@@ -1,4 +1,4 @@
-/* Permissions, times and extended attributes. A backup needs a file even if only these have changed. */
+/* Owners, permissions, times and extended attributes. A backup needs a file even if only these have changed. */
 #define _GNU_SOURCE
 #include "real.h"
 #include "keep.h"
@@ -10,6 +10,26 @@
         keep_metadata(descriptor, path, flags); \
     change_end(&change); \
     return result
+
+HOOK int chown(const char *path, uid_t user, gid_t group)
+{
+    SETTING(chown(path, user, group), AT_FDCWD, path, 0);
+}
+
+HOOK int lchown(const char *path, uid_t user, gid_t group)
+{
+    SETTING(lchown(path, user, group), AT_FDCWD, path, AT_SYMLINK_NOFOLLOW);
+}
+
+HOOK int fchown(int fd, uid_t user, gid_t group)
+{
+    SETTING(fchown(fd, user, group), fd, NULL, 0);
+}
+
+HOOK int fchownat(int directory, const char *path, uid_t user, gid_t group, int flags)
+{
+    SETTING(fchownat(directory, path, user, group, flags), directory, path, flags);
+}
 
 HOOK int chmod(const char *path, mode_t mode)
 {

@@ -16,6 +16,7 @@
 #include "allowances.h"
 #include "common.h"
 #include "keep.h"
+#include "outside.h"
 #include "preload.h"
 #include "presence.h"
 #include "reserved_signals.h"
@@ -212,8 +213,10 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
         tell_denial(name, fit);
         return false;
     }
-    if (!text_starts(basename(name), "ldconfig")) /* its cache belongs to each machine's installation */
+    if (!text_starts(basename(name), "ldconfig")) { /* its cache belongs to each machine's installation */
         keep_unseen();
+        outside_program(name);
+    }
     if (is_go || fit == IS_FOREIGN)
         next->room = 0;
     return true;

@@ -139,13 +139,15 @@ static void keep_metadata_of(const struct call *call)
 {
     const long *a = call->argument;
     switch (call->number) {
-    case SYS_fchmod: case SYS_fsetxattr: case SYS_fremovexattr:
+    case SYS_fchmod: case SYS_fchown: case SYS_fsetxattr: case SYS_fremovexattr:
         return keep_metadata((int)a[0], 0, 0);
     case SYS_fchmodat: case SYS_futimesat:
         return keep_metadata((int)a[0], (const char *)a[1], 0);
     case SYS_fchmodat2: case SYS_utimensat:
         return keep_metadata((int)a[0], (const char *)a[1], (int)a[3]);
-    case SYS_lsetxattr: case SYS_lremovexattr:
+    case SYS_fchownat:
+        return keep_metadata((int)a[0], (const char *)a[1], (int)a[4]);
+    case SYS_lchown: case SYS_lsetxattr: case SYS_lremovexattr:
         return keep_metadata(AT_FDCWD, (const char *)a[0], AT_SYMLINK_NOFOLLOW);
     default:
         return keep_metadata(AT_FDCWD, (const char *)a[0], 0);
@@ -184,6 +186,7 @@ const struct rule file_rules[] = {
     TRAP(link, create_name), TRAP(linkat, create_name), TRAP(symlink, create_name), TRAP(symlinkat, create_name),
     TRAP(mkdir, create_name), TRAP(mkdirat, create_name), TRAP(mknod, create_name), TRAP(mknodat, create_name),
     TRAP(chmod, set_metadata), TRAP(fchmod, set_metadata), TRAP(fchmodat, set_metadata), TRAP(fchmodat2, set_metadata),
+    TRAP(chown, set_metadata), TRAP(lchown, set_metadata), TRAP(fchown, set_metadata), TRAP(fchownat, set_metadata),
     TRAP(utime, set_metadata), TRAP(utimes, set_metadata), TRAP(futimesat, set_metadata), TRAP(utimensat, set_metadata),
     TRAP(setxattr, set_metadata), TRAP(lsetxattr, set_metadata), TRAP(fsetxattr, set_metadata),
     TRAP(removexattr, set_metadata), TRAP(lremovexattr, set_metadata), TRAP(fremovexattr, set_metadata),

@@ -41,6 +41,7 @@ __asm__(".pushsection .text\n .globl syscall\n .type syscall, @function\n syscal
         DIVERT(SYS_chmod) DIVERT(SYS_fchmod) DIVERT(SYS_fchmodat) DIVERT(SYS_fchmodat2) DIVERT(SYS_utime)
         DIVERT(SYS_utimes) DIVERT(SYS_futimesat) DIVERT(SYS_utimensat) DIVERT(SYS_setxattr) DIVERT(SYS_lsetxattr)
         DIVERT(SYS_fsetxattr) DIVERT(SYS_removexattr) DIVERT(SYS_lremovexattr) DIVERT(SYS_fremovexattr)
+        DIVERT(SYS_chown) DIVERT(SYS_lchown) DIVERT(SYS_fchown) DIVERT(SYS_fchownat)
         "1: mov %rdi, %rax\n mov %rsi, %rdi\n mov %rdx, %rsi\n mov %rcx, %rdx\n"
         "mov %r8, %r10\n mov %r9, %r8\n mov 8(%rsp), %r9\n"
         "syscall\n"

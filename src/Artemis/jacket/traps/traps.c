@@ -5,6 +5,7 @@
 #include "common.h"
 #include "end_restart.h"
 #include "filter.h"
+#include "inline_calls.h"
 #include "keep.h"
 #include "loader.h"
 #include "preload.h"
@@ -78,12 +79,30 @@ static void refuse_start(const char *why, int status)
     RAW(SYS_exit_group, status);
 }
 
+static bool has_stub(void)
+{
+    char stub[GROUP_PATH_BYTES];
+    in_group_folder(stub, COMMON_FOLDER STUB_FILE);
+    return RAW(SYS_access, stub, 0) == 0;
+}
+
+/* Such a program also runs without the filter. So it gets one only if its descendants keep working. */
+static void watch_inline_calls(void)
+{
+    if (!calls_are_trapped && executable_has_inline_calls() && keep_is_for_backup() && has_stub() &&
+        (COMMON->has_own_network || tracer_is_possible()))
+        filter_install();
+    inline_calls_begin();
+}
+
 bool traps_begin(char **arguments, char **environment, bool is_child)
 {
     const char *why = bypasses_library ? set_up() : 0;
     if (!why) {
         if (calls_are_trapped) /* a program without the jacket may have handed it on */
             tracer_detach();
+        if (vector) /* not at a restart */
+            watch_inline_calls();
         return true;
     }
     /* Without a door, a helper that cannot be tracked may run, as in hooks/next_program.c. */
@@ -110,11 +129,10 @@ void traps_require_supervisor(void)
 
 void traps_restore(void)
 {
-    char stub[GROUP_PATH_BYTES];
+    inline_calls_restored();
     if (!calls_are_trapped)
         return;
-    in_group_folder(stub, COMMON_FOLDER STUB_FILE);
-    calls_are_trapped = RAW(SYS_access, stub, 0) == 0; /* an older server would take the filter for a sandbox */
+    calls_are_trapped = has_stub(); /* an older server would take the filter for a sandbox */
     if (!calls_are_trapped && bypasses_library)
         end_restart("this release of Ccr cannot resume Go or static programs. Upgrade it on this node.", 0);
     if (calls_are_trapped && filter_install() != 0)

@@ -1,0 +1,144 @@
+#define _GNU_SOURCE
+#include "inline_calls.h"
+#include <fcntl.h>
+#include <link.h>
+#include <sys/stat.h>
+#include "code_scan.h"
+#include "filter.h"
+#include "keeper.h"
+#include "note.h"
+#include "outside.h"
+#include "reserved_signals.h"
+#include "syscalls.h"
+
+static bool is_on;
+static uint64_t loads, unloads, checked; /* the loader's counters, and the length of its list, at the last check */
+static char findings[PATH_BYTES];        /* paths, each with its NUL */
+static size_t findings_bytes;
+
+static const char *path_of(const struct dl_phdr_info *object)
+{
+    return *object->dlpi_name ? object->dlpi_name : "/proc/self/exe";
+}
+
+/* The hooks see the calls of the C library. */
+static bool is_hooked(const char *path)
+{
+    static const char names[][24] = {"/libc.so.6",       "/ld-linux-x86-64.so.2", "linux-vdso.so.1",
+                                     "/libpthread.so.0", "/librt.so.1",           "/ld.so"};
+    for (unsigned i = 0; i < sizeof names / sizeof *names; i++)
+        if (text_ends(path, names[i]))
+            return true;
+    return false;
+}
+
+static bool scan(const struct dl_phdr_info *object)
+{
+    const Elf64_Phdr *end = object->dlpi_phdr + object->dlpi_phnum;
+    const int32_t *unwind_table = 0;
+    for (const Elf64_Phdr *segment = object->dlpi_phdr; segment < end; segment++)
+        if (segment->p_type == PT_GNU_EH_FRAME && segment->p_filesz)
+            unwind_table = (const int32_t *)(object->dlpi_addr + segment->p_vaddr);
+    for (const Elf64_Phdr *segment = object->dlpi_phdr; segment < end; segment++) {
+        const uint8_t *code = (const uint8_t *)(object->dlpi_addr + segment->p_vaddr);
+        bool is_jacket = (uint64_t)scan - (uint64_t)code < segment->p_filesz;
+        if (segment->p_type == PT_LOAD && (segment->p_flags & PF_X) && !is_jacket &&
+            (!(segment->p_flags & PF_R) || code_may_write(code, code + segment->p_filesz, unwind_table)))
+            return true;
+    }
+    return false;
+}
+
+/* The group's processes share their results. An entry is a hash of the file's identity, with the result in bit 0. */
+static bool has_inline_calls(const struct dl_phdr_info *object)
+{
+    const uint64_t multiplier = 0x9e3779b97f4a7c15;
+    struct stat file = {0};
+    if (is_hooked(object->dlpi_name))
+        return false;
+    if (RAW(SYS_stat, path_of(object), &file) != 0)
+        return scan(object);
+    uint64_t changed_ns = (uint64_t)file.st_ctim.tv_sec * 1000000000 + (uint64_t)file.st_ctim.tv_nsec;
+    uint64_t hash = ((file.st_dev * multiplier + file.st_ino) * multiplier + changed_ns) * multiplier & ~1ull;
+    volatile uint64_t *place = &KEEPER->scanned[(hash >> 32) % SCANNED_MAX];
+    uint64_t entry = *place;
+    if ((entry & ~1ull) != hash)
+        *place = entry = hash | scan(object);
+    return entry & 1;
+}
+
+static void add_finding(const char *path)
+{
+    outside_code(path);
+    for (size_t at = 0; at < findings_bytes; at += text_length(findings + at) + 1)
+        if (text_equal(findings + at, path))
+            return;
+    size_t bytes = text_length(path) + 1;
+    if (findings_bytes + bytes <= sizeof findings) {
+        copy_octets(findings + findings_bytes, path, bytes);
+        findings_bytes += bytes;
+    }
+}
+
+/* The loader holds its lock, and appends new objects to its list. */
+static int check_object(struct dl_phdr_info *object, size_t size, void *count)
+{
+    (void)size;
+    uint64_t index = (*(uint64_t *)count)++;
+    if (index == 0) {
+        if (object->dlpi_adds == loads)
+            return 1;
+        checked = object->dlpi_subs == unloads ? checked : 0;
+        loads = object->dlpi_adds;
+        unloads = object->dlpi_subs;
+    }
+    if (index < checked)
+        return 0;
+    checked++;
+    if ((index == 0 && calls_are_trapped && filter_covers(object->dlpi_addr)) || !has_inline_calls(object))
+        return 0;
+    struct change change = change_begin();
+    keeper_lock();
+    add_finding(find_path(AT_FDCWD, path_of(object)) ? KEEPER->path : path_of(object));
+    keeper_unlock();
+    change_end(&change);
+    return 0;
+}
+
+static int check_executable(struct dl_phdr_info *object, size_t size, void *result)
+{
+    (void)size;
+    *(bool *)result = filter_covers(object->dlpi_addr) && has_inline_calls(object);
+    return 1;
+}
+
+bool executable_has_inline_calls(void)
+{
+    bool result = false;
+    dl_iterate_phdr(check_executable, &result);
+    return result;
+}
+
+/*
+ * The _init function of every library calls this symbol, which is meant for profilers, before its constructors. A hook
+ * of dlopen would change the search path, which depends on the caller.
+ */
+__attribute__((visibility("default"))) void library_is_loaded(void) __asm__("__gmon_start__");
+
+void library_is_loaded(void)
+{
+    if (is_on)
+        dl_iterate_phdr(check_object, &(uint64_t){0});
+}
+
+void inline_calls_begin(void)
+{
+    is_on = true;
+    dl_iterate_phdr(check_object, &(uint64_t){0});
+}
+
+void inline_calls_restored(void)
+{
+    for (size_t at = 0; at < findings_bytes; at += text_length(findings + at) + 1)
+        outside_code(findings + at);
+}
