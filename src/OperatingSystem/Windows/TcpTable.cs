@@ -11,6 +11,7 @@ internal static class TcpTable
 {
     private const int ConnectionsWithProcess = 4, TooSmall = 122, OctetsAtFirst = 64 << 10;
     private const int Established = 5, CloseWait = 8; // the two states of FIN-WAIT lie between them
+    private const int AttemptsMax = 100, RetryMs = 20;
 
     // MIB_TCPROW_OWNER_PID and MIB_TCP6ROW_OWNER_PID; both end with the process.
     private static readonly Row Version4 = new(Octets: 24, State: 0, Bound: 4, Connected: 12, PortBehind: 4);
@@ -19,14 +20,35 @@ internal static class TcpTable
     /// <inheritdoc cref="SocketOwner.Ask"/>
     internal static SocketOwner? Find(IPEndPoint bound, IPEndPoint connected)
     {
+        for (int attempt = 1; ; attempt++)
+        {
+            SocketOwner? owner = Find(bound, connected, out bool lacksProcess);
+            if (owner is not null || !lacksProcess || attempt == AttemptsMax)
+            {
+                return owner;
+            }
+
+            Thread.Sleep(RetryMs); // Wine names a new connection's process only once that has used the socket
+        }
+    }
+
+    private static SocketOwner? Find(IPEndPoint bound, IPEndPoint connected, out bool lacksProcess)
+    {
+        lacksProcess = false;
         Row form = bound.AddressFamily == AddressFamily.InterNetwork ? Version4 : Version6;
         byte[] table = Read(bound.AddressFamily);
         for (int i = 0; i < BitConverter.ToInt32(table); i++)
         {
             ReadOnlySpan<byte> row = table.AsSpan(sizeof(int) + (i * form.Octets), form.Octets);
-            if (BitConverter.ToInt32(row[form.State..]) is >= Established and <= CloseWait
-                && Is(row[form.Bound..], form, bound) && Is(row[form.Connected..], form, connected)
-                && WindowsUser.OfProcess(BitConverter.ToInt32(row[^sizeof(int)..])) is { } user)
+            int state = BitConverter.ToInt32(row[form.State..]), process = BitConverter.ToInt32(row[^sizeof(int)..]);
+            if (state is < Established or > CloseWait
+                || !Is(row[form.Bound..], form, bound) || !Is(row[form.Connected..], form, connected))
+            {
+                continue;
+            }
+
+            lacksProcess |= state == Established && process == 0;
+            if (WindowsUser.OfProcess(process) is { } user)
             {
                 return new SocketOwner(user.Id, SocketOwner.Established, IsHeld: true, user.Groups);
             }

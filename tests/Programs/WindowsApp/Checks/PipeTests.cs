@@ -1,4 +1,5 @@
 using System.IO.Pipes;
+using System.Net.Sockets;
 using System.Security.Principal;
 using System.Threading.Channels;
 using Ccr.Transport;
@@ -50,6 +51,20 @@ public sealed class PipeTests : IDisposable
         Assert.Contains(GroupOf(@"builtin\users"), seen.PeerGroupIds());
         Assert.DoesNotContain(GroupOf("S-1-5-32-546"), seen.PeerGroupIds()); // guests
         Assert.Contains("net localgroup", new AccessOptions { Group = "nobody here" }.Complaint());
+    }
+
+    [Fact]
+    public async Task A_client_that_does_not_use_its_socket_at_once_is_admitted()
+    {
+        Sink server = new();
+        FrameListenerOptions options = new() { Log = line => server.Opened.TrySetException(new IOException(line)) };
+        await using FrameListener listener = FrameListener.Start("tcp:127.0.0.1:0", server, options);
+        using Socket client = await FrameDialer.ConnectAsync(listener.Address, default);
+
+        await Task.Delay(300);
+        client.Send([0x05, 0x00]);
+
+        Assert.Equal(0, (await server.Opened.Task).PeerUserId);
     }
 
     [Fact]
