@@ -61,7 +61,8 @@ public sealed class PipeTests : IDisposable
         await using FrameListener listener = FrameListener.Start("tcp:127.0.0.1:0", server, options);
         using Socket client = await FrameDialer.ConnectAsync(listener.Address, default);
 
-        await Task.Delay(300);
+        Assert.IsNotType<IOException>(
+            await Record.ExceptionAsync(() => server.Opened.Task.WaitAsync(TimeSpan.FromMilliseconds(300))));
         client.Send([0x05, 0x00]);
 
         Assert.Equal(0, (await server.Opened.Task).PeerUserId);
