@@ -25,7 +25,14 @@ internal sealed class BacklogBenchmark : IBenchmark
             first.Kill();
         }
 
-        await servers.Orders.ExecuteAsync("CREATE TABLE template AS SELECT * FROM ccr.outbox LIMIT 1");
+        // An empty action marks a commit as proven. Copies of such a row would be sent without any scan.
+        await servers.Orders.ExecuteAsync(
+            "CREATE TABLE template AS SELECT * FROM ccr.outbox WHERE action <> '' LIMIT 1");
+        if (await servers.Orders.TryQueryAsync("SELECT 1 FROM template") is not [_])
+        {
+            throw new InvalidOperationException("The killed replica has left no message that needs a proof.");
+        }
+
         (double baseSeconds, double baseMiB) = await DrainAsync(servers, small, cancellation);
         (double seconds, double mebibytes) = await DrainAsync(servers, large, cancellation);
         report.Add(Of("time", seconds, baseSeconds, "s", 12));
