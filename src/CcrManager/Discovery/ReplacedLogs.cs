@@ -32,7 +32,8 @@ internal sealed class ReplacedLogs(LinkTable links, LaneSet lanes)
             return new Refusal(
                 RefusalCode.StaleIdentity,
                 $"{links.Self.Node} has a link to another {node}, with a different log. Two applications have the same "
-                + "name and different log stores. Give each its own name with UseName.");
+                + "name and different log stores. Give each its own name with UseName. If a new version has moved the "
+                + "log store, stop the replicas of the old one.");
         }
 
         LaneQuery.Ask(lanes, (_, core) => core.Describe(null, held: false).Any(one => Involves(one, node)), answers =>
