@@ -180,11 +180,12 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
     }
 
     /// <summary>The first caller starts it: the host, or code that runs before the host, such as a migration.</summary>
-    internal Task<RunningParts> PartsAsync(CancellationToken cancellation)
-    {
-        ObjectDisposedException.ThrowIf(_stopped is not null, this);
-        return _started.Value.WaitAsync(cancellation);
-    }
+    internal Task<RunningParts> PartsAsync(CancellationToken cancellation) => _stopped is null
+        ? _started.Value.WaitAsync(cancellation)
+        : throw new ObjectDisposedException(
+            GetType().FullName,
+            "Ccr is no longer running: its host has stopped, or it was disposed of. Await all transactions before "
+            + "that, for example in a BackgroundService.");
 
     internal Task StopAsync(CancellationToken hurry)
     {

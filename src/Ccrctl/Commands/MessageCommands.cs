@@ -34,6 +34,7 @@ internal sealed class MessageCommands(CommandContext context)
         ["dead"] = outbox.Counts.Dead,
         ["held"] = outbox.Counts.Held,
         ["blocked"] = outbox.Counts.Blocked,
+        ["unconfirmed"] = outbox.Unconfirmed,
     };
 
     private static JsonNode JsonOf(StuckMessage message) => new JsonObject
@@ -51,7 +52,7 @@ internal sealed class MessageCommands(CommandContext context)
 
     private Command List()
     {
-        Command command = new("list", "Show the backlog, the dead letters and the held messages") { _application };
+        Command command = new("list", "Show the backlog, and dead, held or unconfirmed messages") { _application };
         _store.AddTo(command, hasSlot: false);
         command.SetAction(async (parse, cancel) =>
         {
@@ -89,14 +90,16 @@ internal sealed class MessageCommands(CommandContext context)
                 one.Application, one.Id, one.State, one.Destination, one.Key ?? "", HealthLimits.Age(one.AgeMs),
                 $"{one.Attempts}", one.Error ?? "",
             ]),
-            "No message is a dead letter, or held.");
-        foreach ((string name, OutboxCounts counts) in outboxes.Select(one => (one.Application, one.Counts)))
+            "No message is a dead letter, held or unconfirmed.");
+        foreach (StoredOutbox outbox in outboxes)
         {
+            OutboxCounts counts = outbox.Counts;
             context.Terminal.Remark(
-                $"{name}: {counts.Waiting} unsent"
+                $"{outbox.Application}: {counts.Waiting} unsent"
                 + (counts.Waiting > 0 ? $" (the oldest for {HealthLimits.Age(counts.OldestAgeMs)})" : "")
                 + $", {counts.Dead} dead, {counts.Held} held, {counts.Blocked} blocked by their keys."
-                + (counts.Dead + counts.Held > ListedMax ? $" The oldest {ListedMax} are listed." : ""));
+                + (outbox.Unconfirmed > 0 ? $" The commit of {outbox.Unconfirmed} is unconfirmed." : "")
+                + (counts.Dead + counts.Held + outbox.Unconfirmed > ListedMax ? $" {ListedMax} are listed." : ""));
         }
     }
 

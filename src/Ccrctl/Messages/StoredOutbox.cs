@@ -11,6 +11,8 @@ internal sealed class StoredOutbox
     /// <summary>The transaction of a younger message may be committing right now.</summary>
     private const int UnconfirmedMs = 10_000;
 
+    private const string Mark = $" {OutboxAction.Released}";
+
     private readonly ReadOnlyDatabase _database;
     private readonly OutboxTable _table;
     private readonly OutboxServers _servers;
@@ -30,46 +32,64 @@ internal sealed class StoredOutbox
 
     public OutboxCounts Counts { get; private set; } = null!;
 
+    /// <summary>How many older messages have no recorded proof that their commit has finished.</summary>
+    public long Unconfirmed { get; private set; }
+
     private string IsHeld => OutboxTable.HasOrigin(_held);
+
+    private string IsUnconfirmed => $"(NOT dead AND NOT {IsHeld} AND action <> '' AND action NOT LIKE '%{Mark}' "
+        + $"AND {_sql.AgeMs("created_at")} >= {UnconfirmedMs})";
+
+    /// <summary>The applications that have an outbox in a database. Null if it lacks the tables.</summary>
+    public static Task<List<string>?> ApplicationsAsync(ReadOnlyDatabase database, CancellationToken cancel) =>
+        database.ReadAsync(
+            async connection => database.Kind.Messages is { } sql
+                && await sql.OutboxTables.ExistAsync(connection, cancel)
+                ? (await Sql.RowsAsync(
+                    connection, $"SELECT DISTINCT application FROM {sql.Servers} ORDER BY 1", row => row.Text(0),
+                    cancel)).FindAll(OutboxTable.IsPlain)
+                : null,
+            cancel);
+
+    public static async Task<StoredOutbox> ReadAsync(
+        ReadOnlyDatabase database, string application, CancellationToken cancel)
+    {
+        StoredOutbox outbox = new(database, application);
+        outbox.Counts = await database.AskAsync(connection => outbox.CountAsync(connection, cancel), cancel);
+        return outbox;
+    }
 
     /// <summary>The outboxes in a database, or the one of an application.</summary>
     public static async Task<List<StoredOutbox>> ReadAllAsync(
         ReadOnlyDatabase database, string? application, CancellationToken cancel)
     {
-        MessageSql sql = database.Kind.Messages!;
-        List<string> names = await database.ReadAsync(
-            async connection => await sql.OutboxTables.ExistAsync(connection, cancel)
-                ? await Sql.RowsAsync(
-                    connection, $"SELECT DISTINCT application FROM {sql.Servers} ORDER BY 1", row => row.Text(0),
-                    cancel)
-                : throw new CommandFailedException(
-                    ExitCodes.Refused, $"The database {database.Name} has no outbox. Name the one of AddOutbox."),
-            cancel);
+        List<string> names = await ApplicationsAsync(database, cancel) ?? throw new CommandFailedException(
+            ExitCodes.Refused, $"The database {database.Name} has no outbox. Name the one of AddOutbox.");
         if (application is not null && !names.Contains(application))
         {
             throw new CommandFailedException(
                 ExitCodes.Refused, $"'{application}' has no outbox here. These have one: {string.Join(", ", names)}.");
         }
 
-        List<StoredOutbox> outboxes = [.. names.Where(one => one == (application ?? one) && OutboxTable.IsPlain(one))
-            .Select(one => new StoredOutbox(database, one))];
-        foreach (StoredOutbox outbox in outboxes)
+        List<StoredOutbox> outboxes = [];
+        foreach (string name in application is null ? names : [application])
         {
-            outbox.Counts = await database.AskAsync(connection => outbox.CountAsync(connection, cancel), cancel);
+            outboxes.Add(await ReadAsync(database, name, cancel));
         }
 
         return outboxes;
     }
 
-    /// <summary>The oldest dead letters and held messages.</summary>
+    /// <summary>The oldest dead letters and held messages, and after them the unconfirmed ones.</summary>
     public Task<List<StuckMessage>> ListAsync(int limit, CancellationToken cancel) => _database.ReadAsync(
         connection => Sql.RowsAsync(
             connection,
             $"SELECT id, {IsHeld}, destination, message_key, {_sql.AgeMs("created_at")}, attempts, error, "
-            + $"octet_length(body) FROM {_sql.Outbox} WHERE {_table.Own} AND (dead OR {IsHeld}) ORDER BY seq "
-            + $"LIMIT {limit}",
+            + $"octet_length(body), dead FROM {_sql.Outbox} WHERE {_table.Own} "
+            + $"AND (dead OR {IsHeld} OR {IsUnconfirmed}) ORDER BY (dead OR {IsHeld}) DESC, seq LIMIT {limit}",
             row => new StuckMessage(
-                Application, MessageSql.TextOf(row, 0)!, row.Number(1) != 0 ? "held" : "dead",
+                Application, MessageSql.TextOf(row, 0)!,
+                row.Number(1) != 0 ? "held" : row.Number(8) != 0 ? "dead" : "unconfirmed",
                 MessageSql.TextOf(row, 2)!, MessageSql.TextOf(row, 3), row.Number(4), row.Number(5),
                 MessageSql.TextOf(row, 6), row.Number(7)),
             cancel),
@@ -78,15 +98,14 @@ internal sealed class StoredOutbox
     /// <summary>Returns how many messages a replica will now try again.</summary>
     public async Task<long> ResendAsync(MessageChoice choice, CancellationToken cancel)
     {
-        long count = await ChangeAsync(
+        // These come first, because a held message that is resent must still wait for its proof.
+        long count = choice is { Unconfirmed: false, Ids: [] } ? 0 : await ChangeAsync(
+            $"{IsUnconfirmed} AND ({choice.Unconfirmed} OR {choice.HasId})", choice.Parameters,
+            rows => $"UPDATE {_sql.OutboxByNumber} SET action = concat(action, '{Mark}') WHERE {rows}", cancel);
+        count += await ChangeAsync(
             choice with { Held = false },
             rows => $"UPDATE {_sql.OutboxByNumber} SET dead = false, attempts = 0, retry_at = NULL, "
                 + $"origin = '{_origin}' WHERE {rows}", cancel);
-        const string Mark = $" {OutboxAction.Released}";
-        count += !choice.Unconfirmed ? 0 : await ChangeAsync(
-            $"NOT dead AND NOT {IsHeld} AND action <> '' AND action NOT LIKE '%{Mark}' "
-            + $"AND {_sql.AgeMs("created_at")} >= {UnconfirmedMs}",
-            [], rows => $"UPDATE {_sql.OutboxByNumber} SET action = concat(action, '{Mark}') WHERE {rows}", cancel);
         return count + (!choice.Held ? 0 : await _database.WriteAsync(ReleaseAsync, cancel));
 
         // By their origins, so that it also covers messages whose transactions are still prepared.
@@ -108,11 +127,9 @@ internal sealed class StoredOutbox
 
     private Task<long> ChangeAsync(MessageChoice choice, Func<string, string> change, CancellationToken cancel)
     {
-        Parameter[] ids = [.. choice.Ids.Select((id, index) => new Parameter($"id{index}", id))];
-        string names = string.Join(", ", ids.Select(id => $"@{id.Name}"));
         string chosen = $"({choice.Dead} AND dead AND NOT {IsHeld}) OR ({choice.Held} AND {IsHeld})"
-            + (ids is [] ? "" : $" OR ((dead OR {IsHeld}) AND id IN ({names}))");
-        return ChangeAsync(chosen, ids, change, cancel);
+            + $" OR ((dead OR {IsHeld}) AND {choice.HasId})";
+        return ChangeAsync(chosen, choice.Parameters, change, cancel);
     }
 
     /// <summary>Changes rows by their numbers, so that it waits for no transaction of the application.</summary>
@@ -155,14 +172,22 @@ internal sealed class StoredOutbox
         List<OutboxGroup> groups = await _table.GroupsAsync(connection, cancel);
         _held = [.. groups.Select(one => one.Origin).Distinct()
             .Where(one => OutboxServer.IsHeld(one, _origin, _known))];
+        Unconfirmed = (await MessageSql.NumbersAsync(
+            connection, $"SELECT count(*) FROM {_sql.Outbox} WHERE {_table.Own} AND {IsUnconfirmed}", [], cancel))[0];
         return await _table.CountAsync(connection, groups, _held.Contains, cancel);
     }
 }
 
 /// <summary>The messages that a command is for: some by their IDs, or all in a state.</summary>
-internal sealed record MessageChoice(string[] Ids, bool Dead, bool Held, bool Unconfirmed);
+internal sealed record MessageChoice(string[] Ids, bool Dead, bool Held, bool Unconfirmed)
+{
+    public Parameter[] Parameters => [.. Ids.Select((id, index) => new Parameter($"id{index}", id))];
 
-/// <summary>A message that is not sent without an operator. Its state is "dead" or "held".</summary>
+    /// <summary>A condition that uses the <see cref="Parameters"/>.</summary>
+    public string HasId => Ids is [] ? "false" : $"id IN ({string.Join(", ", Parameters.Select(id => $"@{id.Name}"))})";
+}
+
+/// <summary>A message that may need an operator. Its state is "dead", "held" or "unconfirmed".</summary>
 internal sealed record StuckMessage(
     string Application, string Id, string State, string Destination, string? Key, long AgeMs, long Attempts,
     string? Error, long Bytes);

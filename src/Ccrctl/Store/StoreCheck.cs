@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using Ccr.Ccrctl.Messages;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
@@ -15,7 +16,7 @@ internal static class StoreCheck
     public static async Task<NodeHealth> RunAsync(StoreRequest request, CancellationToken cancel)
     {
         await using ReadOnlyDatabase store = await request.ConnectAsync(cancel);
-        await using StoreOrphans databases = new(request, store);
+        await using StoreOrphans databases = new(request, store) { SkipsRemoved = true };
         await databases.ConnectAsync(null, cancel);
         HashSet<string> earlier = [.. (await databases.ScanAsync(null, cancel)).Select(one => one.Branch.NativeName)];
         long sinceMs = Environment.TickCount64;
@@ -53,11 +54,14 @@ internal static class StoreCheck
         NodeHealth report = findings.ToReport();
         string option = request.IsFromVariable ? "" : $" {StoreOptions.Name} CONNECTION-STRING";
         option += request.Kind is null ? "" : $" --kind {store.Kind.Name}";
-        return report with
+        HealthFindings all = new(store.Name, null);
+        all.Include(report with
         {
             Problems = [.. report.Problems.Select(
                 one => one.Command.Length == 0 ? one : one with { Command = one.Command + option })],
-        };
+        });
+        await OutboxCheck.AddAsync(all, databases, [.. slots.Select(one => one.Slot.Application)], cancel);
+        return all.ToReport();
     }
 
     /// <summary>Sessions give up and come again, so it waits a while for one.</summary>
@@ -98,7 +102,7 @@ internal static class StoreCheck
             }
         }
 
-        foreach (string name in databases.Names.Except(databases.Failures.Select(one => one.Database)))
+        foreach (string name in databases.Answering.Select(one => one.Name).Distinct())
         {
             Branch[] here = [.. branches.Where(one => one.Database == name)];
             ILookup<bool, (string, long, string)> old = here.Where(one => one.IsOld)

@@ -19,8 +19,12 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
     /// <summary>The databases that were not read. They are down, or a connection string or right is missing.</summary>
     public List<(string Database, string Why, bool IsDown)> Failures { get; } = [];
 
-    /// <summary>The databases that it has connected to.</summary>
-    public IEnumerable<string> Names => _databases.Select(one => one.Name);
+    /// <summary>The databases that it has connected to, and that have not failed since.</summary>
+    public IEnumerable<(string Name, ReadOnlyDatabase Database)> Answering =>
+        _databases.Where(one => !Failures.Exists(failure => failure.Database == one.Name));
+
+    /// <summary>True: a database that a deployment has removed needs no connection string.</summary>
+    public bool SkipsRemoved { get; init; }
 
     public static async Task<(Orphans Found, int ExitCode)> ListAsync(
         StoreRequest request, string? only, CancellationToken cancel)
@@ -30,6 +34,8 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
         await orphans.ConnectAsync(only, cancel);
         return await orphans.ListAsync(only, cancel);
     }
+
+    public bool IsStore(ReadOnlyDatabase database) => database == store;
 
     public async ValueTask DisposeAsync()
     {
@@ -53,8 +59,9 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
                 connection, store.Kind.Store!.DatabasePlace, row => Fingerprint.Of(row.Text(0), row.Text(1), ""),
                 cancel),
             cancel))[0];
-        ILookup<string, string> places = (await StoreReader.SlotsAsync(store, null, cancel))
-            .SelectMany(slot => slot.Row.Resources).ToLookup(one => one.Key, one => one.Value);
+        List<StoredSlot> slots = await StoreReader.SlotsAsync(store, null, cancel);
+        ILookup<string, string> places =
+            slots.SelectMany(slot => slot.Row.Resources).ToLookup(one => one.Key, one => one.Value);
         foreach (IGrouping<string, string> named in places)
         {
             string name = named.Key;
@@ -66,7 +73,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
             {
                 _databases.Add((name, store));
             }
-            else if ((only ?? name) == name)
+            else if ((only ?? name) == name && !(SkipsRemoved && IsRemoved(name, slots)))
             {
                 AddMissing(name);
             }
@@ -139,6 +146,15 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
 
         return decided;
     }
+
+    /// <summary>
+    /// True if only free slots list it, and their application runs without it. A slot is freed only after a scan of all
+    /// its databases (ADR 0030).
+    /// </summary>
+    private static bool IsRemoved(string database, List<StoredSlot> slots) => slots
+        .Where(slot => slot.Row.Resources.ContainsKey(database))
+        .All(slot => slot is { Row.Status: SlotRow.Free, Note: null }
+            && slots.Exists(other => other.Application == slot.Application && other.Row.Status == SlotRow.Taken));
 
     private static string VariableOf(string database) => $"ConnectionStrings__{database}";
 

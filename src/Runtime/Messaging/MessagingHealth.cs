@@ -9,12 +9,8 @@ using Ccr.Resources.Xa;
 namespace Ccr.Messaging;
 
 /// <summary>Reports the outbox's backlog, dead letters and held messages. They are the same in all replicas.</summary>
-internal sealed class MessagingHealth(OutboxRelay? outbox, InboxKeeper? inbox) : IHealthSource
+internal sealed class MessagingHealth(OutboxRelay? outbox, OtherOutbox[] others, InboxKeeper? inbox) : IHealthSource
 {
-    /// <summary>A takeover, or the restart of a broker, takes seconds.</summary>
-    private const int BacklogWarningMs = 10_000, BacklogCriticalMs = 600_000;
-
-    private const string ListCommand = "ccrctl messages list --store CONNECTION-STRING";
     private const int ResultLastsMs = 200, ResultLastsMsMax = 10_000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
@@ -25,8 +21,12 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, InboxKeeper? inbox) :
 
     public string Subject => "the inbox and the outbox";
 
+    public Task CheckAsync(HealthFindings findings, CancellationToken cancellation) => Task.WhenAll(others
+        .Select(one => CheckAsync(findings, "outbox", one.Database, () => one.CheckAsync(findings, cancellation)))
+        .Append(CheckOwnAsync(findings, cancellation)));
+
     /// <summary>The program's report and its manager's share one check. One of a large backlog lasts longer.</summary>
-    public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
+    private async Task CheckOwnAsync(HealthFindings findings, CancellationToken cancellation)
     {
         Task<NodeHealth> check;
         lock (_lock)
@@ -47,11 +47,12 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, InboxKeeper? inbox) :
     }
 
     private static async Task<bool> CheckAsync(
-        HealthFindings findings, string box, MessageDatabase database, Func<DbConnection, Task<bool>> check)
+        HealthFindings findings, string box, MessageDatabase database, Func<Task> check)
     {
         try
         {
-            return await database.UseApartAsync(check, CancellationToken.None).ConfigureAwait(false);
+            await check().ConfigureAwait(false);
+            return true;
         }
         catch (Exception e) when (ConnectFailure.Is(e) || e is StandbyException or TimeoutException)
         {
@@ -66,21 +67,17 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, InboxKeeper? inbox) :
         return false;
     }
 
-    private static string Count(long count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
-
     private async Task<NodeHealth> CheckAllAsync()
     {
         (HealthFindings findings, long startMs) = (new("", null), Environment.TickCount64);
         bool isCounted = outbox is not null && await CheckAsync(
-            findings, "outbox", outbox.Database,
-            async connection => Report(findings, await CountAsync(connection, default).ConfigureAwait(false)))
-            .ConfigureAwait(false);
+            findings, "outbox", outbox.Database, () => ReportAsync(findings, outbox.Database)).ConfigureAwait(false);
         long tookMs = isCounted ? Environment.TickCount64 - startMs : 0;
         if (inbox is not null)
         {
-            await CheckAsync(
-                findings, "inbox", inbox.Database,
-                connection => inbox.TryProvideAsync(connection, isNeeded: false, default)).ConfigureAwait(false);
+            await CheckAsync(findings, "inbox", inbox.Database, () => inbox.Database.UseApartAsync(
+                connection => inbox.TryProvideAsync(connection, isNeeded: false, default), default))
+                .ConfigureAwait(false);
         }
 
         _expiresMs = Environment.TickCount64 + Math.Clamp(10 * tookMs, ResultLastsMs, ResultLastsMsMax);
@@ -108,46 +105,8 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, InboxKeeper? inbox) :
         return new OutboxCounts(0, 0, 0, 0, 0);
     }
 
-    private bool Report(HealthFindings findings, OutboxCounts counts)
-    {
-        string name = outbox!.Database.Name;
-        findings.Read(ReadingNames.OutboxBacklog, name, counts.Waiting);
-        findings.Read(ReadingNames.OutboxBacklogAgeMs, name, counts.OldestAgeMs);
-        findings.Read(ReadingNames.OutboxDeadLetters, name, counts.Dead);
-        findings.Read(ReadingNames.OutboxHeld, name, counts.Held);
-        findings.Read(ReadingNames.OutboxBlocked, name, counts.Blocked);
-        string blocked = counts.Blocked == 0 ? "" : $" Blocked keys keep {Count(counts.Blocked, "later message")}.";
-        if (counts.OldestAgeMs >= BacklogWarningMs)
-        {
-            Add(
-                ProblemKinds.OutboxBacklog, counts.Waiting,
-                $"The outbox in {name} has {Count(counts.Waiting, "unsent message")}, the oldest for "
-                + $"{HealthLimits.Age(counts.OldestAgeMs)}.{(outbox.WhyWaiting is { } why ? $" {why}." : "")}",
-                counts.OldestAgeMs);
-        }
-
-        if (counts.Dead > 0)
-        {
-            Add(
-                ProblemKinds.DeadLetters, counts.Dead,
-                $"The outbox in {name} has {Count(counts.Dead, "dead letter")}, after repeated failures.{blocked}");
-        }
-
-        if (counts.Held > 0)
-        {
-            Add(
-                ProblemKinds.MessagesHeld, counts.Held,
-                $"The outbox in {name} holds {Count(counts.Held, "message")} from before a clone, a restore or a "
-                + $"failover. Resend them in production, and discard them in a clone.{blocked}");
-        }
-
-        return true;
-
-        void Add(string kind, long count, string cause, long ageMs = -1) => findings.Add(new HealthProblem(
-            kind, ageMs >= BacklogCriticalMs ? HealthLevel.Critical : HealthLevel.Warning, name, cause, ListCommand)
-        {
-            Count = count,
-            AgeMs = ageMs,
-        });
-    }
+    private async Task ReportAsync(HealthFindings findings, MessageDatabase database) => OutboxHealth.Report(
+        findings, database.Name, database.Statements,
+        await database.UseApartAsync(connection => CountAsync(connection, default), default).ConfigureAwait(false),
+        outbox!.WhyWaiting);
 }

@@ -8,6 +8,8 @@ internal sealed class MessagingParts : IAsyncDisposable
     /// <summary>How long a program that stops may still send its last messages.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(5);
+
     private readonly Dictionary<string, MessageDatabase> _databases = [];
     private readonly CancellationTokenSource _closing = new(), _stopping = new();
     private readonly Task _running;
@@ -15,6 +17,7 @@ internal sealed class MessagingParts : IAsyncDisposable
     /// <summary>Starts them. The caller has no ambient transaction.</summary>
     public MessagingParts(CcrSetup setup, RunningParts parts)
     {
+        OtherOutbox[] otherOutboxes = [];
         if (setup.Code.Outbox is { } outbox)
         {
             MessageDatabase own = DatabaseOf(outbox.Database);
@@ -22,6 +25,8 @@ internal sealed class MessagingParts : IAsyncDisposable
             Outbox = new OutboxRelay(
                 own, LogPlace.NameOf(LogPlace.ApplicationOf(setup)), new Delivery(() => outbox.Sender(setup.Container)),
                 new OutboxActions(setup, others), new UnfinishedTransactions(others, parts), setup.Logger);
+            otherOutboxes = [.. others.Where(one => one.Kind.Messages is not null)
+                .Select(one => new OtherOutbox(one, Outbox.Table.Application))];
         }
 
         if (setup.Code.Inbox is { } inbox)
@@ -29,7 +34,7 @@ internal sealed class MessagingParts : IAsyncDisposable
             Inbox = new InboxKeeper(DatabaseOf(inbox.Database), inbox.Retention, setup.Logger);
         }
 
-        parts.Health.Messages = Health = new MessagingHealth(Outbox, Inbox);
+        parts.Health.Messages = Health = new MessagingHealth(Outbox, otherOutboxes, Inbox);
         _running = Task.WhenAll(
             Task.Run(() => Outbox?.RunAsync(_closing.Token, _stopping.Token) ?? Task.CompletedTask),
             Task.Run(() => Inbox?.RunAsync(_closing.Token) ?? Task.CompletedTask));
@@ -64,6 +69,10 @@ internal sealed class MessagingParts : IAsyncDisposable
             }
         }
     }
+
+    /// <summary>Until then a message needs a second connection, and a burst of transactions may leave none.</summary>
+    public async Task WaitForOutboxAsync(CancellationToken cancel) => await (Outbox?.Started ?? Task.CompletedTask)
+        .WaitAsync(StartTimeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     public async ValueTask DisposeAsync()
     {

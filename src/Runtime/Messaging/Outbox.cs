@@ -13,6 +13,10 @@ namespace Ccr.Messaging;
 /// </summary>
 public sealed class Outbox
 {
+    private const string KeyAdvice =
+        "The outbox's SendAsync timed out. It waits for each open or prepared transaction that has sent a message with "
+        + "the same key. Send late in a transaction, and use a key only for messages that need an order.";
+
     private readonly CcrRuntime _runtime;
     private readonly ConditionalWeakTable<XaConnection, WrittenMessages> _transactions = [];
 
@@ -83,6 +87,11 @@ public sealed class Outbox
         catch (DbException e) when (MessageSql.IsMissingTable(e))
         {
             relay.Origin.Forget();
+            throw;
+        }
+        catch (DbException e) when (message.Key is not null && database.Statements.IsTimeout(e))
+        {
+            DriverErrors.Append(e, KeyAdvice);
             throw;
         }
         finally

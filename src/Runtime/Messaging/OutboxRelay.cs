@@ -21,6 +21,7 @@ internal sealed class OutboxRelay
     private readonly Delivery _delivery;
     private readonly UnfinishedTransactions _unfinished;
     private readonly ILogger _logger;
+    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<WrittenMessages> _committed = Channel.CreateBounded<WrittenMessages>(
         new BoundedChannelOptions(CommittedMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
 
@@ -46,6 +47,9 @@ internal sealed class OutboxRelay
     public OutboxTable Table { get; }
 
     public OutboxOrigin Origin { get; }
+
+    /// <summary>Completes after the first attempt to read the origin.</summary>
+    public Task Started => _started.Task;
 
     /// <summary>What has last kept this process from sending, or null.</summary>
     public string? WhyWaiting => SenderFailure is { } failure ? $"The sender fails: {failure}" : _whyUnproven;
@@ -102,6 +106,7 @@ internal sealed class OutboxRelay
         }
         catch (Exception e)
         {
+            _started.TrySetResult();
             if (e is InvalidDataException || MessageSql.IsMissingTable(e))
             {
                 Origin.Forget();
@@ -229,7 +234,9 @@ internal sealed class OutboxRelay
     /// <summary>Null if there is nothing to sweep. In an empty outbox the heartbeat replaces a poll.</summary>
     private async Task<OutboxPass?> BeginSweepAsync(DbConnection connection, CancellationToken stop)
     {
-        if (!await Origin.ExistsAsync(connection, stop).ConfigureAwait(false))
+        bool exists = await Origin.ExistsAsync(connection, stop).ConfigureAwait(false);
+        _started.TrySetResult();
+        if (!exists)
         {
             return null;
         }

@@ -90,6 +90,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         }
 
         Messages = setup.Code is { Outbox: null, Inbox: null } ? null : Keep(new MessagingParts(setup, this));
+        await (Messages?.WaitForOutboxAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         ServiceNetwork.Attach(setup, this, lifetime);
         if (setup.Settings.ServeAs is { } name)
         {

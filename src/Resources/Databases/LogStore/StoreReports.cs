@@ -91,10 +91,10 @@ internal sealed partial class StoreReports(string database, string table, ILogge
                 + "none of that name at the same place. Start a replica that has it. If it has only moved, "
                 + $"run: {accept}",
             StoreProblemKind.UnknownBranch =>
-                $"The database {subject} has a prepared branch whose log is not in the store: {detail}. It belongs to "
-                + "another application, or the store is an old copy. No replica commits it or rolls it back. If "
-                + "another version of this program keeps its log in another database, a replica that also has that "
-                + "database recovers the branch. Start one if none is running.",
+                $"The database {subject} has a prepared branch whose log is not in the store: {detail}. If another "
+                + "version of this program keeps its log in another database, a replica that also has that database "
+                + "recovers the branch. Start one if none is running. Otherwise it belongs to another application, or "
+                + "the store is an old copy. No replica commits it or rolls it back in those two cases.",
             StoreProblemKind.LaterFormat =>
                 $"A slot has the format {detail}, which this version of Ccr cannot recover. Start the newer one.",
             _ => $"The log store in the database {subject} is an old copy: {detail}. It was restored, cloned, "

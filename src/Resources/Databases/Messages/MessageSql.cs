@@ -85,6 +85,9 @@ internal abstract class MessageSql
 
     public abstract bool IsLockTimeout(DbException error);
 
+    /// <summary>True also if the driver's or the server's limit for a whole statement has passed.</summary>
+    public abstract bool IsTimeout(DbException error);
+
     public virtual Task SetUpSessionAsync(DbConnection connection, string? tag, CancellationToken cancel) =>
         Task.CompletedTask;
 

@@ -38,7 +38,7 @@ internal sealed class MySqlMessages : MessageSql
         ENGINE = InnoDB
         """;
 
-    private const int LockWaitTimeout = 1205;
+    private const int LockWaitTimeout = 1205, StatementTimeout = 1969, CommandTimeout = -1;
 
     /// <summary>Keys share about a million rows, so that table is bounded without any deletion.</summary>
     private const string Bucket = "@lock & 1048575";
@@ -106,6 +106,9 @@ internal sealed class MySqlMessages : MessageSql
             + "SELECT ROW_COUNT()", parameters, cancel).ConfigureAwait(false) is [1];
 
     public override bool IsLockTimeout(DbException error) => DriverTraits.NumberOf(error) == LockWaitTimeout;
+
+    public override bool IsTimeout(DbException error) =>
+        DriverTraits.NumberOf(error) is LockWaitTimeout or StatementTimeout or CommandTimeout;
 
     /// <summary>The tag lets a replica that takes over end this session.</summary>
     public override Task SetUpSessionAsync(DbConnection connection, string? tag, CancellationToken cancel) =>

@@ -30,7 +30,7 @@ internal sealed class PostgreSqlMessages : MessageSql
         CREATE INDEX IF NOT EXISTS inbox_expiry ON ccr.inbox (expires_at)
         """;
 
-    private const string SerializationFailure = "40001", UniqueViolation = "23505";
+    private const string SerializationFailure = "40001", UniqueViolation = "23505", QueryCanceled = "57014";
 
     public override string Prefix => "ccr.";
 
@@ -133,4 +133,7 @@ internal sealed class PostgreSqlMessages : MessageSql
     }
 
     public override bool IsLockTimeout(DbException error) => error.SqlState == "55P03";
+
+    public override bool IsTimeout(DbException error) => IsLockTimeout(error)
+        || error is { InnerException: TimeoutException } or { SqlState: QueryCanceled, InnerException: null };
 }

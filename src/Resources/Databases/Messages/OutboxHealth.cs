@@ -1,0 +1,59 @@
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>The problems and readings of an outbox, as a replica and ccrctl report them.</summary>
+internal static class OutboxHealth
+{
+    /// <summary>A takeover, or the restart of a broker, takes seconds.</summary>
+    private const int BacklogWarningMs = 10_000, BacklogCriticalMs = 600_000;
+
+    /// <param name="findings">Gets them.</param>
+    /// <param name="name">The outbox's database.</param>
+    /// <param name="sql">Its statements.</param>
+    /// <param name="counts">Its messages.</param>
+    /// <param name="why">Why the backlog waits, without a full stop; or null.</param>
+    public static void Report(HealthFindings findings, string name, MessageSql sql, OutboxCounts counts, string? why)
+    {
+        string list = $"ccrctl messages list --store CONNECTION-STRING{(sql is MySqlMessages ? " --kind mysql" : "")}";
+        findings.Read(ReadingNames.OutboxBacklog, name, counts.Waiting);
+        findings.Read(ReadingNames.OutboxBacklogAgeMs, name, counts.OldestAgeMs);
+        findings.Read(ReadingNames.OutboxDeadLetters, name, counts.Dead);
+        findings.Read(ReadingNames.OutboxHeld, name, counts.Held);
+        findings.Read(ReadingNames.OutboxBlocked, name, counts.Blocked);
+        string blocked = counts.Blocked == 0 ? "" : $" Blocked keys keep {Count(counts.Blocked, "later message")}.";
+        if (counts.OldestAgeMs >= BacklogWarningMs)
+        {
+            Add(
+                ProblemKinds.OutboxBacklog, counts.Waiting,
+                $"The outbox in {name} has {Count(counts.Waiting, "unsent message")}, the oldest for "
+                + $"{HealthLimits.Age(counts.OldestAgeMs)}.{(why is null ? "" : $" {why}.")}",
+                counts.OldestAgeMs);
+        }
+
+        if (counts.Dead > 0)
+        {
+            Add(
+                ProblemKinds.DeadLetters, counts.Dead,
+                $"The outbox in {name} has {Count(counts.Dead, "dead letter")}, after repeated failures.{blocked}");
+        }
+
+        if (counts.Held > 0)
+        {
+            Add(
+                ProblemKinds.MessagesHeld, counts.Held,
+                $"The outbox in {name} holds {Count(counts.Held, "message")} from before a clone, a restore or a "
+                + $"failover. Resend them in production, and discard them in a clone.{blocked}");
+        }
+
+        void Add(string kind, long count, string cause, long ageMs = -1) => findings.Add(new HealthProblem(
+            kind, ageMs >= BacklogCriticalMs ? HealthLevel.Critical : HealthLevel.Warning, name, cause, list)
+        {
+            Count = count,
+            AgeMs = ageMs,
+        });
+    }
+
+    private static string Count(long count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
+}
