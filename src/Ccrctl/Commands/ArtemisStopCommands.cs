@@ -47,7 +47,14 @@ internal static class ArtemisStopCommands
         command.SetAction(async (parse, cancellation) =>
         {
             GroupFolder folder = options.ExistingOf(parse, parse.GetRequiredValue(name));
-            return Print(options, parse, folder, await SendAsync(folder, GroupControl.Switchover, cancellation));
+            GroupStatus before = UncoveredWrites.Update(new GroupStatus("", [], []), folder);
+            string result = await SendAsync(folder, GroupControl.Switchover, cancellation);
+            foreach (StatusProblem problem in before.Problems.Where(one => one.Kind == StatusProblem.UnrecordedWrites))
+            {
+                options.Terminal.Error.WriteLine($"ccrctl: Files may have stayed on this node. {problem.Text}");
+            }
+
+            return Print(options, parse, folder, result);
         });
         return command;
     }

@@ -171,6 +171,55 @@ public sealed class MovedFilesTests
         Assert.Equal(before, await script.AskAsync(Look));
     }
 
+    [Fact]
+    public async Task Code_that_binds_directly_to_the_C_library_is_replicated_before_and_after_a_move()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await ShellAsync(script, "mkdir state");
+        await script.StartAsync(Tools + """
+            def save(name):
+                os.close(ctypes.CDLL("libc.so.6").creat(name, 0o600))
+                deep, database = ctypes.CDLL("libsqlite3.so.0", os.RTLD_DEEPBIND), ctypes.c_void_p()
+                deep.sqlite3_open(name + b".db", ctypes.byref(database)); deep.sqlite3_close(database)
+            """);
+
+        await script.AskAsync("save(b'state/a')");
+        await MoveAsync(script, "rm state/*");
+        await script.AskAsync("save(b'state/b')");
+        await MoveAsync(script, "rm state/*");
+
+        Assert.Equal("a\na.db\nb\nb.db\n", await script.AskAsync("sh('ls state')"));
+        Assert.Empty(Uncovered(script).Problems);
+    }
+
+    [Fact]
+    public async Task A_new_hard_link_to_an_old_file_outside_stays_the_same_file()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await ShellAsync(script, "mkdir state; echo one >state/old; cp -a state backup");
+        await script.StartAsync(Tools + "os.link('state/old', 'state/new')");
+
+        await MoveAsync(script, "mv state first; mv backup state");
+
+        Assert.Equal("one\ntwo\n", await script.AskAsync("sh('echo two >>state/new; cat state/old')"));
+    }
+
+    [Fact]
+    public async Task A_directory_that_is_added_to_files_at_a_restart_keeps_its_content()
+    {
+        await using Scripted script = new() { Files = "data/inner" };
+        await ShellAsync(script, "mkdir -p data/inner more; touch data/a data/inner/b more/c");
+        await script.StartAsync(Tools);
+        await script.Program.KillAsync();
+        await ShellAsync(script, "touch data/inner/later");
+
+        script.Program.Settings = new GroupSettings { Files = [script.PathOf("data"), script.PathOf("more")] };
+        await script.Program.ServeAnewAsync();
+        await script.Program.RestartAsync();
+
+        Assert.Equal("data/a\ndata/inner/b\nmore/c\n", await script.AskAsync("sh('find data more -type f | sort')"));
+    }
+
     private static UncoveredWrites Uncovered(Scripted script, params string[] ignored) => new(
         script.Program.Folder, new GroupSettings { Backup = "osaka", Ignored = [.. ignored.Select(script.PathOf)] });
 

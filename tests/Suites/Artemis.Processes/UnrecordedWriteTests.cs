@@ -11,7 +11,7 @@ public sealed class UnrecordedWriteTests
         await using Scripted script = new() { HasBackup = true };
         await script.StartAsync("pass");
         GroupSettings settings = new() { Backup = "osaka" };
-        Assert.Equal("0", await script.AskAsync("os.system('/sbin/ldconfig -p > /dev/null')"));
+        Assert.Equal("0", await script.AskAsync("os.system('/sbin/ldconfig -p > /dev/null && ldd /bin/sh')"));
         Assert.Empty(Problems(settings));
 
         string helper = Path.Combine(AppContext.BaseDirectory, "programs", "helper");
@@ -33,6 +33,7 @@ public sealed class UnrecordedWriteTests
         Assert.Empty(Problems());
 
         await script.AskAsync($"ctypes.CDLL('{Library("optimized")}')");
+        await script.AskAsync($"ctypes.CDLL(None).dlmopen(ctypes.c_long(-1), b'{Library("reading")}', os.RTLD_NOW)");
         await script.Program.TakeAsync();
         await script.Program.KillAsync();
         script.Program.Folder.ForgetRun();
@@ -40,7 +41,7 @@ public sealed class UnrecordedWriteTests
         await script.AskAsync($"ctypes.CDLL('{Library("debug")}')");
         await script.AskAsync($"os.symlink('{Library("tableless")}', 'a.so'), os.system('LD_PRELOAD=./a.so env true')");
 
-        string[] writing = [Library("debug"), Library("optimized"), Library("tableless")];
+        string[] writing = [Library("debug"), Library("optimized"), Library("reading"), Library("tableless")];
         Assert.Equal("unrecorded-writes", Assert.Single(Problems(AppContext.BaseDirectory)).Kind);
         Assert.Contains($"in '{string.Join("', '", writing)}' has", Problems()[0].Text);
         Assert.Empty(Problems(writing));

@@ -10,6 +10,7 @@ internal sealed class FrozenGroup : IDisposable
     private List<(string Path, FileState State)>? _inFolders;
     private IOException? _failure;
     private CapturedFile[]? _manifest;
+    private IReadOnlyList<string> _directories = [];
     private bool _hasOutside;
 
     internal long Number { get; set; }
@@ -55,7 +56,8 @@ internal sealed class FrozenGroup : IDisposable
     {
         try
         {
-            _inFolders ??= DirectoryCapture.Inside(options.Settings.Files, options.Folder.GroupRoot);
+            _directories = options.Settings.Files;
+            _inFolders ??= DirectoryCapture.Inside(_directories, options.Folder.GroupRoot);
         }
         catch (IOException e)
         {
@@ -108,9 +110,9 @@ internal sealed class FrozenGroup : IDisposable
         }
 
         List<CapturedFile> all = [.. _files, .. _manifest ?? ReadManifest()];
-        if (_files.Count > 0 || _inFolders is { Count: > 0 })
+        if (_files.Count > 0 || _inFolders is { Count: > 0 } || _directories.Count > 0)
         {
-            all.Add(FileMetadata.Of(_files, _inFolders!, Attributes).ToFile());
+            all.Add(FileMetadata.Of(_files, _inFolders!, Attributes, _directories).ToFile());
         }
 
         if (_hasOutside)

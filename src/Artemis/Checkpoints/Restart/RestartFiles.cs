@@ -19,7 +19,7 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
             FileMetadata.NamesOf(whole).Concat(metadata?.Names ?? []),
             [.. new NamedResources(processes).Files.Values.Select(one => one.Path)], displaced, tell);
         CheckpointImage image = Without(whole, skipped);
-        DirectoryCapture.MoveOthers(options.Settings.Files, options.Folder.GroupRoot, image, displaced, metadata);
+        DirectoryCapture.MoveOthers(Captured(whole, metadata), options.Folder.GroupRoot, image, displaced, metadata);
         DirectoryStructure.Make(image, displaced);
         KeepAppended(image, processes, outside, displaced);
         TellDisplaced(whole.Number, displaced, outside.HasMoved);
@@ -60,6 +60,24 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
         }
 
         return image;
+    }
+
+    /// <summary>
+    /// The part of --files that the checkpoint has. A directory that was added since then must keep its files.
+    /// </summary>
+    private string[] Captured(CheckpointImage image, FileMetadata? metadata)
+    {
+        string[] now = [.. options.Settings.Files.Select(Path.TrimEndingDirectorySeparator)];
+        string[] then = [.. metadata?.Directories?.Select(Path.TrimEndingDirectorySeparator) ?? now.Where(IsStored)];
+        return [.. now.Where(one => IsBelow(one, then)).Union(then.Where(one => IsBelow(one, now)))];
+
+        static bool IsBelow(string path, string[] roots) => roots.Any(root => SystemPaths.IsIn(path, root));
+
+        // The first release stored no directories, only the files in them.
+        bool IsStored(string root) => image.Files.Values.Any(one => one.IsShape)
+            ? image.Files.Values.Any(one => one.IsShape && one.Version.Path == root)
+            : image.Files.Values.Any(
+                one => one is { IsOrdinary: true, Version.Capture: 0 } && SystemPaths.IsIn(one.Version.Path, root));
     }
 
     /// <summary>The time from which the undo log is applied. It reports what the log cannot restore.</summary>

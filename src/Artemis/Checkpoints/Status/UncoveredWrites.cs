@@ -101,17 +101,17 @@ internal sealed class UncoveredWrites
             return;
         }
 
-        string found = $"The code in {UncoveredPaths.Quoted(files)} has inline system calls that can change files. ";
+        string found = $"The code in {UncoveredPaths.Quoted(files)} has system calls that bypass the jacket. ";
         if (hasBackup)
         {
             Problems.Add(new(
                 StatusProblem.UnrecordedWrites,
-                found + "Such changes are replicated only below --files. If it writes nowhere else, add the path of "
+                found + "Its file changes are replicated only below --files. If it writes nowhere else, add the path of "
                 + "that code to --ignore."));
         }
         else
         {
-            Notes.Add(found + "A restart reverts such changes only in open files and below --files.");
+            Notes.Add(found + "A restart reverts its changes only in open files and below --files.");
         }
     }
 

@@ -12,15 +12,20 @@ internal sealed class FileMetadata
     /// <summary>Further hard links, and the files that have no content, such as named pipes.</summary>
     internal List<Name> Names { get; } = [];
 
+    /// <summary>What --files was at the checkpoint. Null if that was not recorded.</summary>
+    internal IReadOnlyList<string>? Directories { get; private set; }
+
     internal FileOwners? Owners { get; private set; }
 
     /// <param name="captured">The checkpoint's files.</param>
     /// <param name="listed">Every name that was captured by its path.</param>
     /// <param name="attributes">Of those.</param>
+    /// <param name="directories">The group's --files.</param>
     internal static FileMetadata Of(
-        List<CapturedFile> captured, List<(string Path, FileState State)> listed, ExtendedAttributes attributes)
+        List<CapturedFile> captured, List<(string Path, FileState State)> listed, ExtendedAttributes attributes,
+        IReadOnlyList<string> directories)
     {
-        FileMetadata metadata = new() { Owners = FileOwners.Create() };
+        FileMetadata metadata = new() { Directories = directories, Owners = FileOwners.Create() };
         Dictionary<FileKey, string> stored = new(captured.Count);
         metadata.Files.EnsureCapacity(captured.Count);
         foreach (CapturedFile file in captured)
@@ -69,7 +74,12 @@ internal sealed class FileMetadata
             metadata.Names.Add(new Name(reader.ReadPath(), reader.ReadKey(), reader.ReadInt32(), reader.ReadInt32()));
         }
 
-        metadata.Owners = FileOwners.Read(reader);
+        if (reader.BaseStream.ReadByte() == 1)
+        {
+            metadata.Directories = [.. Enumerable.Range(0, reader.ReadInt32()).Select(_ => reader.ReadPath())];
+            metadata.Owners = FileOwners.Read(reader);
+        }
+
         return metadata;
     }
 
@@ -104,6 +114,13 @@ internal sealed class FileMetadata
             writer.WriteKey(name.Key);
             writer.Write(name.Kind);
             writer.Write(name.Rights);
+        }
+
+        writer.Write(true);
+        writer.Write(Directories!.Count);
+        foreach (string directory in Directories)
+        {
+            writer.WritePath(directory);
         }
 
         Owners?.Write(writer);

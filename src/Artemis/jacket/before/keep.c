@@ -163,6 +163,11 @@ void keep_metadata(int descriptor, const char *path, int flags)
     keeper_unlock();
 }
 
+void keep_linked(int directory, const char *path, int flags)
+{
+    keep_metadata(directory, path, flags & AT_SYMLINK_FOLLOW ? 0 : AT_SYMLINK_NOFOLLOW);
+}
+
 /* An open with O_CREAT has followed a dangling symbolic link, so the new name is known only now. */
 static void keep_link_target(int descriptor)
 {

@@ -27,6 +27,9 @@ void keep_cut(int descriptor);
 /* After the owner, permissions, times or extended attributes have changed. Without a path: the descriptor's file. */
 void keep_metadata(int descriptor, const char *path, int flags);
 
+/* Before a file gets another hard link, with the flags of linkat. A backup needs both names. */
+void keep_linked(int directory, const char *path, int flags);
+
 /* What was made a moment ago, by its name, or "" and a descriptor: nothing of it has to be kept. */
 void keep_made(int folder, const char *path);
 

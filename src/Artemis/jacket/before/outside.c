@@ -13,6 +13,8 @@
 enum { NAME_BYTES = 512, RECORDS_MAX = 1024 };
 
 static uint64_t saved_names[CREATED_WORDS];
+static char code_paths[PATH_BYTES]; /* each with its NUL */
+static size_t code_bytes;
 
 struct unix_name {
     char path[sizeof(struct sockaddr_un)];
@@ -58,6 +60,14 @@ void outside_code(const char *path)
 {
     if (!record("code-", path))
         lose();
+    for (size_t at = 0; at < code_bytes; at += text_length(code_paths + at) + 1)
+        if (text_equal(code_paths + at, path))
+            return;
+    size_t bytes = text_length(path) + 1;
+    if (code_bytes + bytes <= sizeof code_paths) {
+        copy_octets(code_paths + code_bytes, path, bytes);
+        code_bytes += bytes;
+    }
 }
 
 void outside_program(const char *name)
@@ -167,4 +177,6 @@ void outside_restored(void)
 {
     for (unsigned i = 0; i < CREATED_WORDS; i++)
         __atomic_fetch_or(&KEEPER->created[i], saved_names[i], __ATOMIC_SEQ_CST);
+    for (size_t at = 0; at < code_bytes; at += text_length(code_paths + at) + 1)
+        outside_code(code_paths + at);
 }

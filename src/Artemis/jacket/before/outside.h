@@ -20,12 +20,12 @@ void outside_created(const char *path);
 void outside_sending(const struct sockaddr *address, socklen_t length);
 void outside_pipe_opened(int directory, const char *path);
 
-/* An executable or library with system calls that the jacket does not see. */
+/* An executable or library with system calls that the jacket does not see. Call it under the keeper's lock. */
 void outside_code(const char *path);
 /* A program that runs without the jacket. */
 void outside_program(const char *name);
 
-/* The names that the group has created are part of each process's checkpoint. */
+/* The names that the group has created, and the paths of such code, are part of each process's checkpoint. */
 void outside_saved(void);
 void outside_restored(void);
 

@@ -65,12 +65,14 @@ HOOK int renameat2(int from_folder, const char *from, int to_folder, const char 
 
 HOOK int link(const char *from, const char *to)
 {
-    CHANGING(keep_name(&change, AT_FDCWD, to, NAME_GIVEN); links_note(AT_FDCWD, to), link(from, to));
+    CHANGING(keep_name(&change, AT_FDCWD, to, NAME_GIVEN); links_note(AT_FDCWD, to); keep_linked(AT_FDCWD, from, 0),
+             link(from, to));
 }
 
 HOOK int linkat(int from_folder, const char *from, int to_folder, const char *to, int flags)
 {
-    CHANGING(keep_name(&change, to_folder, to, NAME_GIVEN); links_note(to_folder, to),
+    CHANGING(keep_name(&change, to_folder, to, NAME_GIVEN); links_note(to_folder, to);
+             keep_linked(from_folder, from, flags),
              linkat(from_folder, from, to_folder, to, flags));
 }
 

@@ -213,7 +213,8 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
         tell_denial(name, fit);
         return false;
     }
-    if (!text_starts(basename(name), "ldconfig")) { /* its cache belongs to each machine's installation */
+    /* The cache of ldconfig belongs to each machine's installation. The loader gives the jacket to its program. */
+    if (!text_starts(basename(name), "ldconfig") && !(is_library_tool(name) && has_jacket && fit == IGNORES_IT)) {
         keep_unseen();
         outside_program(name);
     }

@@ -9,6 +9,8 @@ struct real_functions real_functions;
 __attribute__((constructor)) void find_real_functions(void)
 {
     int error = errno;
+    if (real_functions.ready) /* by now a lookup may find the hooks: direct_binding.c */
+        return;
 #define FIND(name) *(void **)&real_functions.name = dlsym(RTLD_NEXT, #name);
     REAL_FUNCTIONS(FIND)
 #undef FIND

@@ -9,6 +9,7 @@
 #include "wire.h"
 
 #include <dirent.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <mqueue.h>
@@ -62,7 +63,7 @@ int __openat_2(int folder, const char *path, int flags);
     X(open) X(openat) X(__open_2) X(__openat_2) X(fopen) X(freopen) X(mkostemps) X(mkdtemp) X(truncate) X(ftruncate) \
     X(unlink) X(unlinkat) X(remove) X(rmdir) X(rename) X(renameat) X(renameat2) X(link) X(linkat) X(symlink) \
     X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(mknodat) X(bind) \
-    X(chown) X(lchown) X(fchown) X(fchownat) \
+    X(chown) X(lchown) X(fchown) X(fchownat) X(dlopen) X(dlmopen) \
     X(chmod) X(lchmod) X(fchmod) X(fchmodat) X(utime) X(utimensat) X(futimens) X(futimesat) X(utimes) \
     X(lutimes) X(futimes) X(setxattr) X(lsetxattr) X(fsetxattr) X(removexattr) X(lremovexattr) X(fremovexattr) \
     X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(readdir64) X(readdir64_r) X(scandirat64)

@@ -94,8 +94,11 @@ static long change_name(const struct call *call, struct name name, enum name_cha
     if (!change.is_held)
         return perform(call);
     keep_name(&change, name.folder, name.path, what);
-    if (call->number == SYS_link || call->number == SYS_linkat)
+    if (call->number == SYS_link || call->number == SYS_linkat) {
+        struct name source = call->number == SYS_link ? path_in(call, 0) : path_at(call, 0);
         links_note(name.folder, name.path);
+        keep_linked(source.folder, source.path, call->number == SYS_link ? 0 : (int)call->argument[4]);
+    }
     if (call->number == SYS_bind || call->number == SYS_mknod || call->number == SYS_mknodat)
         outside_created(name.path);
     long result = perform(call);

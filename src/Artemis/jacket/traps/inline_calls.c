@@ -2,6 +2,7 @@
 #include "inline_calls.h"
 #include <fcntl.h>
 #include <link.h>
+#include <sys/auxv.h>
 #include <sys/stat.h>
 #include "code_scan.h"
 #include "filter.h"
@@ -13,23 +14,29 @@
 
 static bool is_on;
 static uint64_t loads, unloads, checked; /* the loader's counters, and the length of its list, at the last check */
-static char findings[PATH_BYTES];        /* paths, each with its NUL */
-static size_t findings_bytes;
+
+/* /proc/self/exe is then the loader. */
+static bool is_started_by_loader(void)
+{
+    return getauxval(AT_BASE) == 0;
+}
 
 static const char *path_of(const struct dl_phdr_info *object)
 {
-    return *object->dlpi_name ? object->dlpi_name : "/proc/self/exe";
+    if (*object->dlpi_name)
+        return object->dlpi_name;
+    return is_started_by_loader() && !bypasses_library ? (const char *)getauxval(AT_EXECFN) : "/proc/self/exe";
 }
 
-/* The hooks see the calls of the C library. */
-static bool is_hooked(const char *path)
+/* The hooks see the calls of the C library. Those of gperftools' tcmalloc list threads and map memory. */
+static bool is_exempt(const char *path)
 {
     static const char names[][24] = {"/libc.so.6",       "/ld-linux-x86-64.so.2", "linux-vdso.so.1",
                                      "/libpthread.so.0", "/librt.so.1",           "/ld.so"};
     for (unsigned i = 0; i < sizeof names / sizeof *names; i++)
         if (text_ends(path, names[i]))
             return true;
-    return false;
+    return text_find(path, "/libtcmalloc") != 0;
 }
 
 static bool scan(const struct dl_phdr_info *object)
@@ -54,7 +61,7 @@ static bool has_inline_calls(const struct dl_phdr_info *object)
 {
     const uint64_t multiplier = 0x9e3779b97f4a7c15;
     struct stat file = {0};
-    if (is_hooked(object->dlpi_name))
+    if (is_exempt(object->dlpi_name))
         return false;
     if (RAW(SYS_stat, path_of(object), &file) != 0)
         return scan(object);
@@ -65,19 +72,6 @@ static bool has_inline_calls(const struct dl_phdr_info *object)
     if ((entry & ~1ull) != hash)
         *place = entry = hash | scan(object);
     return entry & 1;
-}
-
-static void add_finding(const char *path)
-{
-    outside_code(path);
-    for (size_t at = 0; at < findings_bytes; at += text_length(findings + at) + 1)
-        if (text_equal(findings + at, path))
-            return;
-    size_t bytes = text_length(path) + 1;
-    if (findings_bytes + bytes <= sizeof findings) {
-        copy_octets(findings + findings_bytes, path, bytes);
-        findings_bytes += bytes;
-    }
 }
 
 /* The loader holds its lock, and appends new objects to its list. */
@@ -99,7 +93,7 @@ static int check_object(struct dl_phdr_info *object, size_t size, void *count)
         return 0;
     struct change change = change_begin();
     keeper_lock();
-    add_finding(find_path(AT_FDCWD, path_of(object)) ? KEEPER->path : path_of(object));
+    outside_code(find_path(AT_FDCWD, path_of(object)) ? KEEPER->path : path_of(object));
     keeper_unlock();
     change_end(&change);
     return 0;
@@ -108,7 +102,7 @@ static int check_object(struct dl_phdr_info *object, size_t size, void *count)
 static int check_executable(struct dl_phdr_info *object, size_t size, void *result)
 {
     (void)size;
-    *(bool *)result = filter_covers(object->dlpi_addr) && has_inline_calls(object);
+    *(bool *)result = !is_started_by_loader() && filter_covers(object->dlpi_addr) && has_inline_calls(object);
     return 1;
 }
 
@@ -135,10 +129,4 @@ void inline_calls_begin(void)
 {
     is_on = true;
     dl_iterate_phdr(check_object, &(uint64_t){0});
-}
-
-void inline_calls_restored(void)
-{
-    for (size_t at = 0; at < findings_bytes; at += text_length(findings + at) + 1)
-        outside_code(findings + at);
 }

@@ -10,7 +10,5 @@
 bool executable_has_inline_calls(void);
 /* Checks the code that is loaded, and from now on each new library. Call it when the filter is installed, or not. */
 void inline_calls_begin(void);
-/* Records the findings again: the restart may be on another machine. */
-void inline_calls_restored(void);
 
 #endif

@@ -129,7 +129,6 @@ void traps_require_supervisor(void)
 
 void traps_restore(void)
 {
-    inline_calls_restored();
     if (!calls_are_trapped)
         return;
     calls_are_trapped = has_stub(); /* an older server would take the filter for a sandbox */
