@@ -106,8 +106,8 @@ internal sealed class UncoveredWrites
         {
             Problems.Add(new(
                 StatusProblem.UnrecordedWrites,
-                found + "Its file changes are replicated only below --files. If it writes nowhere else, add the path of "
-                + "that code to --ignore."));
+                found + "Its file changes are replicated only below --files. If it writes nowhere else, add the path "
+                + "of that code to --ignore."));
         }
         else
         {
