@@ -243,7 +243,7 @@ internal sealed class KillLane(string parties, LockTimes times) : IAsyncDisposab
 
     private static async Task<double> ProbeAsync(Party party, int row, Stopwatch since)
     {
-        await Until.TrueAsync(
+        await Until.PromptlyAsync(
             async () =>
             {
                 try
