@@ -9,7 +9,7 @@ public sealed class MixedReleaseTests(ITestOutputHelper output) : NodeTest(outpu
     [InlineData("osaka")]
     public async Task Each_finishes_the_commit_of_the_other_and_gives_the_name_back(string released)
     {
-        Programs[released] = await ReleaseBuild.OfAsync(ReleaseBuild.Last, "src/Node", "ccr-node.dll");
+        Programs[released] = $"{await ReleaseBuild.ProgramsOfAsync(ReleaseBuild.Last)}/Ccr.Node/release/ccr-node.dll";
         await NewEtcd().StartAsync();
         ServiceProcess tokyo = Start("tokyo", AfterDecision);
         Start("osaka");
