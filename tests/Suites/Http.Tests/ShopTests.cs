@@ -34,12 +34,9 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
     }
 
     [Theory]
-    [InlineData("never", "before:UPDATE accounts", 0)]
     [InlineData("never", "before:PREPARE TRANSACTION", 0)]
     [InlineData("never", "after:PREPARE TRANSACTION", 0)]
     [InlineData("never", "before:COMMIT PREPARED", 1)]
-    [InlineData("never", "after:COMMIT PREPARED", 1)]
-    [InlineData("before:PREPARE TRANSACTION", "never", 0)]
     [InlineData("after:PREPARE TRANSACTION", "never", 0)]
     [InlineData("before:COMMIT PREPARED", "never", 1)]
     [InlineData("after:COMMIT PREPARED", "never", 1)]
@@ -63,6 +60,14 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
         await dies.ExitedAsync();
         Assert.Equal(orders, await shop.SettledAsync(10));
     }
+
+    [Theory]
+    [InlineData("never", "before:UPDATE accounts", 0)]
+    [InlineData("never", "after:COMMIT PREPARED", 1)]
+    [InlineData("before:PREPARE TRANSACTION", "never", 0)]
+    [Trait("Category", "Soak")]
+    public Task Kills_at_the_other_steps_leave_nothing_mixed(string ordersDies, string billingDies, int orders) =>
+        A_service_or_its_caller_killed_at_a_step_leaves_nothing_mixed(ordersDies, billingDies, orders);
 
     [Theory]
     [InlineData("after-send:C-READY-RI", 1)]

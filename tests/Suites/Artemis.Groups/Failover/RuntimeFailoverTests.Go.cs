@@ -17,6 +17,7 @@ public sealed partial class RuntimeFailoverTests
 
     [Fact]
     [Needs("prometheus")]
+    [Trait("Category", "Soak")]
     public Task Go_Prometheus() => SurvivesAsync(
         """
         echo 'scrape_configs: [{job_name: own, scrape_interval: 1s, static_configs: [targets: ["127.0.0.1:8080"]]}]' >c
@@ -48,7 +49,6 @@ public sealed partial class RuntimeFailoverTests
         """, "caddy");
 
     [Theory]
-    [InlineData(GoPrograms.Debian)]
     [InlineData(GoPrograms.Current)]
     public async Task Go_static(string compiler)
     {
@@ -61,6 +61,12 @@ public sealed partial class RuntimeFailoverTests
         }));
         await SurvivesAsync("exec /opt/shop/orders", null);
     }
+
+    [Theory]
+    [InlineData(GoPrograms.Debian)]
+    [Trait("Category", "Soak")]
+    public Task Go_static_from_Debian(string compiler) =>
+        Go_static(compiler);
 
     /// <param name="script">Starts the server.</param>
     /// <param name="server">Its name; null if it has the shop's interface.</param>

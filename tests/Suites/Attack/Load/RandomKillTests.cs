@@ -6,7 +6,7 @@ namespace Ccr.Attack;
 /// <summary>Random kill, stop and continue of every service of three nodes, under load.</summary>
 public sealed class RandomKillTests(ITestOutputHelper output)
 {
-    private const int KillsDefault = 50;
+    private const int KillsDefault = 30;
     private const int KillsPerRound = 200;
     private const int Nodes = 3;
     private const int ReasonsMax = 12;

@@ -53,7 +53,6 @@ public sealed class ChangedDatabaseTests(Servers servers, ITestOutputHelper outp
 
     [Theory]
     [InlineData("managed", true)]
-    [InlineData("assisted", false)]
     public async Task A_branch_waits_for_its_deciding_database_under_any_name(string mode, bool isRenamed)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
@@ -82,6 +81,12 @@ public sealed class ChangedDatabaseTests(Servers servers, ITestOutputHelper outp
         await FreeAsync(logs);
         await BecomesAsync(other, HealthStatus.Healthy);
     }
+
+    [Theory]
+    [InlineData("assisted", false)]
+    [Trait("Category", "Soak")]
+    public Task An_assisted_branch_waits_for_its_deciding_database(string mode, bool isRenamed) =>
+        A_branch_waits_for_its_deciding_database_under_any_name(mode, isRenamed);
 
     private static Task FreeAsync(Db store) => Until.TrueAsync(
         async () => await store.AskAsync("SELECT status FROM ccr.slots WHERE node = 'shop-r1'") == "free",

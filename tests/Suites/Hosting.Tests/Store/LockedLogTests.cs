@@ -18,7 +18,6 @@ public sealed class LockedLogTests(Servers servers, ITestOutputHelper output) : 
     private readonly PostgreSqlCluster _cluster = servers.PostgreSql;
 
     [Theory]
-    [InlineData(false)]
     [InlineData(true)]
     public async Task A_store_that_takes_no_writes_is_down_and_retries_leave_no_backend(bool isPooled)
     {
@@ -53,4 +52,10 @@ public sealed class LockedLogTests(Servers servers, ITestOutputHelper output) : 
         Assert.NotEmpty(Seen.Values(StoreReachable, "Database"));
         await replica.StopAsync();
     }
+
+    [Theory]
+    [InlineData(false)]
+    [Trait("Category", "Soak")]
+    public Task A_locked_store_is_also_down_without_a_pooler(bool isPooled) =>
+        A_store_that_takes_no_writes_is_down_and_retries_leave_no_backend(isPooled);
 }

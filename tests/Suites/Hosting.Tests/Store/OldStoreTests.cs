@@ -93,7 +93,6 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
 
     /// <summary>Without a replica that has lived through it, only the administrator knows the standby.</summary>
     [Theory]
-    [InlineData(false)]
     [InlineData(true)]
     public async Task After_a_failover_the_slot_of_a_dead_replica_waits_for_the_administrator(bool isSynchronous)
     {
@@ -126,6 +125,12 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
         await BecomesAsync(next, HealthStatus.Healthy);
         await next.StopAsync();
     }
+
+    [Theory]
+    [InlineData(false)]
+    [Trait("Category", "Soak")]
+    public Task The_slot_also_waits_with_an_asynchronous_standby(bool isSynchronous) =>
+        After_a_failover_the_slot_of_a_dead_replica_waits_for_the_administrator(isSynchronous);
 
     [Fact]
     public async Task A_living_replica_goes_on_after_a_failover_and_reports_only_a_loss()

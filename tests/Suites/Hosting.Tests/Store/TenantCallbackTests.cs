@@ -31,7 +31,6 @@ public sealed class TenantCallbackTests(Servers servers, ITestOutputHelper outpu
     }
 
     [Theory]
-    [InlineData(false, true)]
     [InlineData(true, false)]
     public async Task A_replica_recovers_a_tenant_that_it_has_never_used(bool isMariaDb, bool isDecided)
     {
@@ -50,6 +49,12 @@ public sealed class TenantCallbackTests(Servers servers, ITestOutputHelper outpu
         await BecomesAsync(other, HealthStatus.Healthy);
         Assert.Equal("orders", await ListedAsync(orders, "shop-r2"));
     }
+
+    [Theory]
+    [InlineData(false, true)]
+    [Trait("Category", "Soak")]
+    public Task A_replica_recovers_an_unused_tenant_in_PostgreSQL(bool isMariaDb, bool isDecided) =>
+        A_replica_recovers_a_tenant_that_it_has_never_used(isMariaDb, isDecided);
 
     [Fact]
     public async Task A_tenant_waits_while_the_callback_fails_and_its_decision_is_kept()

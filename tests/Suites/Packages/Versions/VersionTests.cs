@@ -19,7 +19,6 @@ public sealed class VersionTests : IDisposable
     [Theory]
     [Needs("mariadbd")]
     [InlineData(8, "8.0.4", "8.0.3")]
-    [InlineData(9, "9.0.4", "9.0.0")]
     public async Task A_worker_with_an_older_Npgsql_commits_and_recovers_without_AspNetCore(
         int major, string provider, string pomelo)
     {
@@ -31,6 +30,13 @@ public sealed class VersionTests : IDisposable
         Assert.NotEqual(0, code);
         Assert.Contains("dotnet add package Ccr.Http", printed);
     }
+
+    [Theory]
+    [Needs("mariadbd")]
+    [InlineData(9, "9.0.4", "9.0.0")]
+    [Trait("Category", "Soak")]
+    public Task A_worker_with_Npgsql_9_commits_and_recovers(int major, string provider, string pomelo) =>
+        A_worker_with_an_older_Npgsql_commits_and_recovers_without_AspNetCore(major, provider, pomelo);
 
     [Fact]
     [Needs("mariadbd")]
