@@ -15,7 +15,10 @@ done
 # The groups that take longest start first.
 longest="Hosting.Tests Load.Tests Packages SystemTransactions.Tests Databases.Tests Processes Artemis.Tests Http.Tests"
 # Their long tests time real processes, and wait half of the time. They run at the end, beside one other group.
-queues=("Artemis.Groups Artemis.Processes" "DatabaseAttack Processes Files.Tests Histories.Tests Attack")
+queued="Artemis.Groups DatabaseAttack Artemis.Processes Attack Processes Histories.Tests Files.Tests"
+# Its long tests run one at a time, and mostly wait. A second process runs these classes meanwhile, as GROUP@2.
+halved=Hosting.Tests
+second_half="MixedRelease OldStore OnePhaseRecovery Outage StandaloneRecovery Switchover Takeover TenantCallback"
 # Wine is too slow on a busy machine. It runs last.
 last=Windows
 # Their long tests only compute, so they run at low priority and use the idle CPU time.
@@ -23,6 +26,7 @@ background=" Explorer.Tests Model Simulation.Tests Teeth.Tests "
 # Their long tests start Ccr's programs many times, so they get a copy that is compiled ahead of time.
 starting=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests "
 starting+="Cluster.Tests Embedded.Tests Health.Tests Hosting.Tests Http.Tests Services.Tests "
+starting+="Brokers.Tests LogDamage "
 # The long run repeats their default tests with MySQL and another PostgreSQL, as GROUP@conda: see CondaServers.cs.
 repeated=" Hosting.Tests SystemTransactions.Tests Databases.Tests Xa.Tests Load.Tests "
 # Their long tests run in the soak, or when --group names them.
@@ -58,12 +62,13 @@ done
 [ "$seed" != random ] || seed=$((RANDOM * 1000 + 1))
 [[ $seed =~ ^[0-9]{1,9}$ ]] || fail "--seed takes a number of at most nine digits, or the word random."
 [[ $jobs =~ ^[1-9][0-9]*$ ]] || fail "--jobs takes a number above 0."
+[ "$jobs" != 1 ] || halved=''
 [ "$seed" = 0 ] || echo "Repeat this run with --seed $seed."
 if [ -n "$long" ]; then
   results=$artifacts/test-long filter='Category=Long&Category!=Smoke&Category!=Soak'
 else
   results=$artifacts/test filter='Category!=Long|Category=Smoke' # as in tests/default.runsettings
-  queues=() last='' background='' starting='' repeated=''
+  queued='' halved='' last='' background='' starting='' repeated=''
 fi
 
 project_of() { ls "tests/Suites/$1"/*.csproj 2>/dev/null; }
@@ -90,6 +95,7 @@ for group in $longest $(ls tests/Suites); do
   [[ -z $long || -n $only || $on_request != *" $group "* ]] || continue
   project_of "$group" >/dev/null && has_tests "$group" || continue
   groups+=("$group") projects+=("$(project_of "$group")") users+=("$group" ${long:+"$group:long"})
+  [ "$group" != "$halved" ] || groups+=("$group@2")
 done
 for group in $repeated; do
   case ${only:-" $group "} in *" $group "*) ;; *) continue ;; esac
@@ -141,6 +147,8 @@ export VSTEST_TESTHOST_SHUTDOWN_TIMEOUT=20000
 # Most processes of the tests live for seconds, so the runtime spends less on compiling. This changes only their speed.
 export DOTNET_EnableWriteXorExecute=0
 short_lived=(env DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=2000) # hexadecimal
+# Idle pool threads do not spin, as in Ccr's services. The default run keeps the default of .NET.
+[ -z "$long" ] || short_lived+=(DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0)
 TIMEFORMAT='%U %S'
 
 report() { printf '%-28s %8s %8s %8s %8s %12s\n' "$@"; }
@@ -154,6 +162,10 @@ run_group() {
   if [[ $group == *@conda ]]; then
     local -x CCR_TEST_SERVERS=conda
     local filter='(Category!=Long|Servers=All)&Servers!=MariaDB'
+  elif [ "$group" = "$halved" ]; then
+    local filter=$filter$(printf '&FullyQualifiedName!~.%sTests.' $second_half)
+  elif [ "$group" = "$halved@2" ]; then
+    local filter="$filter&($(printf '|FullyQualifiedName~.%sTests.' $second_half | cut -c 2-))"
   fi
   name=$(basename "$(project_of "${group%@*}")" .csproj)
   case $starting in *" ${group%@*} "*) built=${precompiled:-$built} ;; esac
@@ -172,21 +184,20 @@ run_group() {
     "$(minutes "$(awk '{ print $1 + $2 }' "$results/$group.time")")"
 }
 
-# run_background: takes the background groups one by one. Two of these run, and share the list.
-run_background() {
+# run_list GROUPS PREFIX...: runs those of them that were chosen, one by one. Several of these can share a list.
+run_list() {
   local group
-  for group in $background; do
+  for group in $1; do
     case " ${groups[*]} " in *" $group "*) mkdir "$results/$group.taken" 2>/dev/null || continue ;; *) continue ;; esac
-    run_group "$group" nice -n 10
+    run_group "$group" "${@:2}"
   done
 }
 
-# run_queue GROUPS: runs those of them that were chosen, one after the other.
-run_queue() {
-  local group
-  for group in $1; do
-    case " ${groups[*]} " in *" $group "*) run_group "$group" "${short_lived[@]}" ;; esac
-  done
+# run_job GROUP: two halves count as one job.
+run_job() {
+  run_list "$1@2" "${short_lived[@]}" &
+  run_group "$1" "${short_lived[@]}"
+  wait $!
 }
 
 # wait_below COUNT: until fewer jobs run.
@@ -199,22 +210,22 @@ wait_below() {
 }
 
 report group passed failed skipped minutes 'CPU minutes'
-run_background &
-run_background &
+run_list "$background" nice -n 10 &
+run_list "$background" nice -n 10 &
 running=()
 for group in "${groups[@]}"; do
-  case " ${queues[*]} $last $background" in *" $group "*) continue ;; esac
+  case " $halved@2 $queued $last $background" in *" $group "*) continue ;; esac
   wait_below "$jobs"
-  run_group "$group" "${short_lived[@]}" &
+  run_job "$group" &
   running+=($!)
 done
-for queue in "${queues[@]}"; do
+for _ in ${queued:+1 2}; do
   wait_below $((jobs < 2 ? 1 : 2))
-  run_queue "$queue" &
+  run_list "$queued" "${short_lived[@]}" &
   running+=($!)
 done
 [ ${#running[@]} = 0 ] || wait "${running[@]}"
-(run_queue "$last")
+(run_list "$last" "${short_lived[@]}")
 wait
 
 # failures_of GROUP: each failed test in a few lines, with the start of its message and the line that failed.
