@@ -10,13 +10,13 @@ public static class ReleaseBuild
 
     // Several groups share one build. The output goes to a file, because the compiler server would keep a pipe open.
     private const string Script = """
-        commit=$1 copy=$2 project=$3
+        commit=$1 copy=$2 project=$3 current=$4
         git cat-file -e "$commit^{commit}" || exit 99
         mkdir -p "$copy" && exec 9>"$copy/lock" && flock 9 && exec >>"$copy/build.log" 2>&1
         [ -f "$copy/unpacked" ] || { git archive "$commit" | tar -x -C "$copy" && touch "$copy/unpacked"; }
-        sources=$commit$([ -z "$project" ] || cat "$project"/*.cs* | cksum)
+        sources=$commit$([ -z "$current" ] || cat "$project"/*.cs* | cksum)
         [ "$(cat "$copy/$project/built")" != "$sources" ] || exit 0
-        [ -z "$project" ] || { rm -rf "${copy:?}/$project" && cp -r --parents "$project" "$copy"; }
+        [ -z "$current" ] || { rm -rf "${copy:?}/$project" && cp -r --parents "$project" "$copy"; }
         cd "$copy"
         printf '<Solution>%s</Solution>' "$(printf '<Project Path="%s" />' src/Node/*.csproj src/Ccrctl/*.csproj \
           src/Services/Manager/*.csproj src/Services/Location/*.csproj src/Services/Files/*.csproj)" >programs.slnx
@@ -26,21 +26,27 @@ public static class ReleaseBuild
         echo "$sources" >"./$project/built"
         """;
 
-    /// <summary>Builds ccr-node, ccrctl and the services. Returns the directory of all projects' outputs.</summary>
-    public static Task<string> ProgramsOfAsync(string commit) => BuildAsync(commit, "");
-
-    /// <summary>Builds a program's current source with the libraries of a release. Returns its assembly.</summary>
+    /// <summary>Returns the path of a program's assembly.</summary>
     /// <param name="commit">The release.</param>
-    /// <param name="project">The project's directory.</param>
-    /// <param name="name">The name of the project and its assembly.</param>
-    public static async Task<string> WithLibrariesOfAsync(string commit, string project, string name) =>
-        Path.Combine(await BuildAsync(commit, project), name, "release", $"{name}.dll");
+    /// <param name="project">The project's directory: "src/Node".</param>
+    /// <param name="assembly">The file that it builds.</param>
+    /// <param name="isCurrent">True: the program's current source, with the libraries of the release.</param>
+    public static async Task<string> OfAsync(string commit, string project, string assembly, bool isCurrent = false)
+    {
+        string copy = await BuildAsync(commit, project, isCurrent);
+        string name = Path.GetFileNameWithoutExtension(Directory.GetFiles(Path.Combine(copy, project), "*.csproj")[0]);
+        return Path.Combine(copy, "artifacts", "bin", name, "release", assembly);
+    }
 
-    private static async Task<string> BuildAsync(string commit, string project)
+    /// <summary>Builds ccr-node, ccrctl and the services. Returns the directory of all projects' outputs.</summary>
+    public static async Task<string> ProgramsOfAsync(string commit) =>
+        Path.Combine(await BuildAsync(commit, project: "", isCurrent: false), "artifacts", "bin");
+
+    private static async Task<string> BuildAsync(string commit, string project, bool isCurrent)
     {
         string copy = Path.Combine(ThisBuild.Artifacts, "releases", $"{commit}-checkout");
         using Process shell = Process.Start(
-            new ProcessStartInfo("sh", ["-ec", Script, "sh", commit, copy, project])
+            new ProcessStartInfo("sh", ["-ec", Script, "sh", commit, copy, project, isCurrent ? "yes" : ""])
             {
                 WorkingDirectory = ThisBuild.RepositoryRoot,
             })!;
@@ -52,6 +58,6 @@ public static class ReleaseBuild
                 : new InvalidOperationException(await File.ReadAllTextAsync(Path.Combine(copy, "build.log")));
         }
 
-        return Path.Combine(copy, "artifacts", "bin");
+        return copy;
     }
 }

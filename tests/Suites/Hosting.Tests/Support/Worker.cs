@@ -21,9 +21,7 @@ public sealed class Worker : IAsyncDisposable
 
     /// <summary>The same program with the libraries of a release.</summary>
     public static async Task<string[]> CommandOfAsync(string release) =>
-    [
-        "dotnet", await ReleaseBuild.WithLibrariesOfAsync(release, "tests/Programs/HostingWorker", "Ccr.HostingWorker"),
-    ];
+        ["dotnet", await ReleaseBuild.OfAsync(release, "tests/Programs/HostingWorker", "Ccr.HostingWorker.dll", true)];
 
     public static Task<Worker> StartAsync(
         IEnumerable<string> settings, params (string Name, string Value)[] environment) =>
