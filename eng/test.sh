@@ -147,8 +147,6 @@ export VSTEST_TESTHOST_SHUTDOWN_TIMEOUT=20000
 # Most processes of the tests live for seconds, so the runtime spends less on compiling. This changes only their speed.
 export DOTNET_EnableWriteXorExecute=0
 short_lived=(env DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=2000) # hexadecimal
-# Idle pool threads do not spin, as in Ccr's services. The default run keeps the default of .NET.
-[ -z "$long" ] || short_lived+=(DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0)
 TIMEFORMAT='%U %S'
 
 report() { printf '%-28s %8s %8s %8s %8s %12s\n' "$@"; }
