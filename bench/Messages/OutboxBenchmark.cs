@@ -80,7 +80,7 @@ internal sealed class OutboxBenchmark : IBenchmark
         bool hasLeftSome = await servers.Orders.TryQueryAsync(AnyRow) is [_];
         long start = Stopwatch.GetTimestamp();
         replica.Kill();
-        await Until.TrueAsync(async () => await servers.Orders.TryQueryAsync(AnyRow) is [], "all are sent", 60_000);
+        await Until.PromptlyAsync(async () => await servers.Orders.TryQueryAsync(AnyRow) is [], "all are sent", 60_000);
         double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
         return new Figure(
             "from a replica's kill until its messages are confirmed", Math.Round(seconds, 2), "s", null, null,

@@ -94,8 +94,9 @@ internal sealed class ClusterBenchmark : IBenchmark
             },
             "a branch is in doubt");
         coordinator.Kill();
-        await Until.TrueAsync(
-            async () => (await osaka.ActionsAsync(null, false, 1, cancel)).Items is [], "osaka has ended all branches");
+        await Until.PromptlyAsync(
+            async () => (await osaka.ActionsAsync(null, false, 1, cancel)).Items is [], "osaka has ended all branches",
+            30_000);
         return Stopwatch.GetElapsedTime(pausedAt);
     }
 
