@@ -60,7 +60,9 @@ public sealed class FailoverNeedsTests : IDisposable
         await Tokyo.SignalAsync("USR2", "groups/shop/member");
         await ReportsAsync("^protected");
 
+        await Tokyo.RunAsync($"cd {Tokyo.Mounted}/groups/shop; mkdir -p connections; ln -s /a.so connections/code-1");
         Assert.True(await Tokyo.ArtemisAsync("switchover") == 0, _cluster.Said);
+        Assert.Contains("stayed on this node. The code in '/a.so'", Tokyo.Said, StringComparison.Ordinal);
         Assert.True(await Osaka.ArtemisAsync("status", "--wait", "90s") == 0, _cluster.Said);
         await ReportsAsync("'up' on osaka has --files");
         Assert.Equal(0, await Osaka.ArtemisAsync("stop", "--terminate"));
