@@ -34,8 +34,11 @@ public sealed class KilledProgramTests(ITestOutputHelper output)
             steps.Add(kill.Step);
         }
 
+        // Until the server reads the end of the killed program's connection, that program counts as arrived.
         kill.Set(0);
+        await Until.TrueAsync(() => program.Folder.Member is null, "the killed program is gone");
         program.Launch("-- " + Stepping.Command);
+        await Until.TrueAsync(() => program.Folder.Member is not null, "the new program has connected");
         await program.ArrivedAsync();
         await CheckpointAsync(program, second, committed: true);
         for (int k = 1; k <= StepsOfCheckpoint; k++)
