@@ -172,6 +172,41 @@ public sealed class MovedFilesTests
     }
 
     [Fact]
+    public async Task Access_and_default_ACLs_are_replicated()
+    {
+        await using Scripted script = new() { HasBackup = true, Files = "data" };
+        await ShellAsync(script, "mkdir -p data/dir; touch data/file data/dir/plain outside");
+        await script.StartAsync(Tools + """
+            import struct
+            def grant(path, kind, OWNER=1, USER=2, GROUP=4, MASK=16, OTHER=32):
+                entries = (OWNER, 5, -1), (USER, 6, os.getuid()), (GROUP, 0, -1), (MASK, 6, -1), (OTHER, 0, -1)
+                acl = struct.pack("<I" + "HHi" * 5, 2, *sum(entries, ()))
+                os.setxattr(path, "user.type", b"text"); os.setxattr(path, "system.posix_acl_" + kind, acl)
+            def acls(path): return os.stat(path).st_mode, sorted((n, os.getxattr(path, n)) for n in os.listxattr(path))
+            """);
+        await script.AskAsync("grant('data/file', 'access'), grant('data/dir', 'default'), grant('outside', 'access')");
+        const string Look = "list(map(acls, ['data/file', 'data/dir', 'data/dir/plain', 'outside']))";
+        string before = await script.AskAsync(Look);
+
+        await MoveAsync(script, "rm -rf data/* outside");
+        Assert.Equal(before, await script.AskAsync(Look));
+
+        await MoveAsync(script, "rm data/dir/plain"); // the new file inherits an ACL
+        Assert.Equal(before, await script.AskAsync(Look));
+    }
+
+    [Fact]
+    public void An_ACL_entry_is_matched_by_its_name()
+    {
+        byte[] forRoot = [2, 0, 0, 0, 2, 0, 6, 0, 0, 0, 0, 0];
+        byte[] saved = PosixAcl.FromKernel(forRoot);
+
+        saved[8] = 77; // the account's number on the other machine
+
+        Assert.Equal(forRoot, PosixAcl.ToKernel(saved));
+    }
+
+    [Fact]
     public async Task Code_that_binds_directly_to_the_C_library_is_replicated_before_and_after_a_move()
     {
         await using Scripted script = new() { HasBackup = true };

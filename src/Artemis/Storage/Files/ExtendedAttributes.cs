@@ -1,7 +1,7 @@
 namespace Ccr.Artemis;
 
 /// <summary>
-/// Captures and restores the "user." attributes of files. The other namespaces depend on the machine's users and
+/// Captures and restores the "user." attributes and the POSIX ACLs of files. The others depend on the machine's
 /// security policy. A file that has not changed costs no system call.
 /// </summary>
 internal sealed class ExtendedAttributes
@@ -46,6 +46,7 @@ internal sealed class ExtendedAttributes
         while (reader.BaseStream.Position < attributes.Length)
         {
             (string name, byte[] value) = (reader.ReadPath(), reader.ReadCounted());
+            value = PosixAcl.IsAttribute(name) ? PosixAcl.ToKernel(value) : value;
             isRestored &= Libc.lsetxattr(path, name, value, value.Length, 0) == 0;
         }
 
@@ -53,9 +54,11 @@ internal sealed class ExtendedAttributes
         return isRestored;
     }
 
+    /// <summary>ACLs come last, because they can take away the permission to set the others.</summary>
     private string[] NamesAt(string path) => (int)Libc.llistxattr(path, _buffer, BytesMax) is > 0 and int length
         ? [.. FileNames.Read(_buffer.AsSpan(0, length)).Split('\0')
-            .Where(name => name.StartsWith("user.", StringComparison.Ordinal)).Order(StringComparer.Ordinal)]
+            .Where(name => name.StartsWith("user.", StringComparison.Ordinal) || PosixAcl.IsAttribute(name))
+            .OrderBy(PosixAcl.IsAttribute).ThenBy(name => name, StringComparer.Ordinal)]
         : [];
 
     private byte[] At(string path)
@@ -66,8 +69,9 @@ internal sealed class ExtendedAttributes
         {
             if ((int)Libc.lgetxattr(path, name, _buffer, BytesMax) is >= 0 and int length)
             {
+                byte[] value = _buffer[..length];
                 writer.WritePath(name);
-                writer.WriteCounted(_buffer.AsSpan(0, length));
+                writer.WriteCounted(PosixAcl.IsAttribute(name) ? PosixAcl.FromKernel(value) : value);
             }
         }
 
