@@ -47,6 +47,10 @@ $(OUT)/objects/stub: $(OUT)/objects/traps/stub.o
 $(OUT)/objects/run/launcher/relocation.o: $(OUT)/objects/relocator.so $(OUT)/objects/restorer $(OUT)/objects/stub
 $(OUT)/objects/run/launcher/relocation.o: LAUNCHER_FLAGS += -Wa,-I$(OUT)/objects
 
+# hooks/interposers.h needs a hook's return address. Two files jump to the program's code, which may unwind past them.
+$(filter-out %/handlers.o %/stacks.o,$(filter $(OUT)/objects/hooks/%,$(OBJECTS))): \
+  JACKET_FLAGS += -fno-optimize-sibling-calls
+
 $(OUT)/objects/%.o: %.c $(HEADERS) Makefile
 	@mkdir -p $(dir $@)
 	@$(CC) $(JACKET_FLAGS) $(call seen_by,$*) -c -o $@ $<

@@ -208,6 +208,7 @@ __attribute__((constructor)) static void begin(int count, char **arguments, char
         traps_require_supervisor();
     start_note(arguments, environment);
     read_surroundings(environment);
+    traps_watch_code();
     if (is_child)
         return run_as_child();
     tracking_probe(ARENA->tracks_whole);

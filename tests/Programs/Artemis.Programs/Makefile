@@ -8,17 +8,19 @@ FLAGS = -std=gnu11 -Wall -Wextra -Werror -O1 -g -pthread
 PROGRAMS = $(patsubst %.c,$(OUT)/%,$(wildcard *.c))
 STATIC = $(patsubst static/%.c,$(OUT)/%,$(wildcard static/*.c))
 ALSO_STATIC = $(patsubst %,$(OUT)/%-static,files folders waits masks threads signals close_all births memory \
-  altstack filtered)
+  altstack filtered generated_code)
 PRELOADED = $(patsubst preloaded/%.c,$(OUT)/%.so,$(wildcard preloaded/*.c))
 JACKET = ../../../src/Artemis/jacket
 JACKET_SOURCES = $(wildcard $(JACKET)/*.[ch] $(JACKET)/base/*.[ch] $(JACKET)/save/*.[ch] $(JACKET)/before/*.[ch] \
   $(JACKET)/restore/*.[ch] $(JACKET)/hooks/*.[ch] $(JACKET)/traps/*.[ch] $(JACKET)/group/*.[ch])
 JACKETS = $(patsubst jackets/%.h,$(OUT)/%/libjacket.so,$(wildcard jackets/*.h))
-INLINE = $(patsubst %,$(OUT)/inline-%.so,optimized debug tableless reading)
+INLINE = $(patsubst %,$(OUT)/inline-%.so,optimized debug tableless reading bare)
 optimized_FLAGS = -O2
 debug_FLAGS = -O0
 tableless_FLAGS = -fno-asynchronous-unwind-tables
 reading_FLAGS = -DREADS_ONLY
+bare_FLAGS = -nostartfiles
+interposer_FLAGS = -O2
 claims_LINK = -Wl,--wrap=slab_write_head
 moved_LINK = -Wl,--wrap=restore_keeps_vdso
 
@@ -54,7 +56,7 @@ $(OUT)/inline-%.so: inline_calls.c Makefile
 
 $(OUT)/%.so: preloaded/%.c Makefile
 	@mkdir -p $(OUT)
-	$(CC) $(FLAGS) -fPIC -shared -o $@ $< -ldl
+	$(CC) $(FLAGS) $($*_FLAGS) -fPIC -shared -o $@ $< -ldl
 
 $(OUT)/%/libjacket.so: jackets/%.h $(wildcard jackets/*.h) $(JACKET_SOURCES) Makefile
 	@rm -rf $(OUT)/$*

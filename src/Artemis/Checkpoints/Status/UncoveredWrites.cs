@@ -101,7 +101,8 @@ internal sealed class UncoveredWrites
             return;
         }
 
-        string found = $"The code in {UncoveredPaths.Quoted(files)} has system calls that bypass the jacket. ";
+        string found = $"The code in {UncoveredPaths.Quoted(files)} has system calls that bypass the jacket, or "
+            + "generates code that may have them. ";
         if (hasBackup)
         {
             Problems.Add(new(

@@ -5,7 +5,7 @@
 
 enum { HAS_RESTORER = 0x04000000 };
 
-bool calls_are_trapped, bypasses_library;
+bool calls_are_trapped, bypasses_library, sigsys_is_reserved;
 static struct signal_action installed, wanted_for_sigsys, wanted_for_jacket;
 
 /* Unwinders recognize a signal frame by exactly these instructions. */
@@ -18,11 +18,13 @@ __attribute__((naked)) static void return_from_trap(void)
 void reserve_sigsys(void (*handler)(int, siginfo_t *, void *))
 {
     uint64_t sigsys = 1ull << (SIGSYS - 1);
+    if (sigsys_is_reserved)
+        return;
     installed = (struct signal_action){.handler = (uint64_t)handler, .restorer = (uint64_t)return_from_trap,
                                        .flags = SA_SIGINFO | SA_NODEFER | SA_RESTART | HAS_RESTORER};
     RAW(SYS_rt_sigaction, SIGSYS, &installed, &wanted_for_sigsys, 8);
     RAW(SYS_rt_sigprocmask, SIG_UNBLOCK, &sigsys, 0, 8);
-    calls_are_trapped = true;
+    sigsys_is_reserved = true;
 }
 
 void reserved_action(int number, const struct signal_action *wanted, struct signal_action *old)

@@ -4,6 +4,7 @@
 #include "keeper.h"
 #include "note.h"
 #include "presence.h"
+#include "reserved_signals.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -12,7 +13,7 @@ struct change change_begin(void)
     struct change change = {0};
     if (!jacket_is_on())
         return change;
-    uint64_t all = ~0ull;
+    uint64_t all = ~(reserved_signals() & 1ull << (SIGSYS - 1)); /* the program's malloc may make a trapped call */
     RAW(SYS_rt_sigprocmask, SIG_SETMASK, &all, &change.mask, 8);
     change.is_held = true;
     return change;

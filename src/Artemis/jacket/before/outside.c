@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/un.h>
+#include "change.h"
 #include "common.h"
 #include "keeper.h"
 #include "known.h"
@@ -56,7 +57,7 @@ static bool record(const char *direction, const char *name)
     return error == 0 || error == -EEXIST;
 }
 
-void outside_code(const char *path)
+static void record_code(const char *path)
 {
     if (!record("code-", path))
         lose();
@@ -68,6 +69,15 @@ void outside_code(const char *path)
         copy_octets(code_paths + code_bytes, path, bytes);
         code_bytes += bytes;
     }
+}
+
+void outside_code(const char *path)
+{
+    struct change change = change_begin();
+    keeper_lock();
+    record_code(find_path(AT_FDCWD, path) ? KEEPER->path : path);
+    keeper_unlock();
+    change_end(&change);
 }
 
 void outside_program(const char *name)
@@ -178,5 +188,5 @@ void outside_restored(void)
     for (unsigned i = 0; i < CREATED_WORDS; i++)
         __atomic_fetch_or(&KEEPER->created[i], saved_names[i], __ATOMIC_SEQ_CST);
     for (size_t at = 0; at < code_bytes; at += text_length(code_paths + at) + 1)
-        outside_code(code_paths + at);
+        record_code(code_paths + at);
 }

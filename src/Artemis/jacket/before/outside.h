@@ -20,7 +20,7 @@ void outside_created(const char *path);
 void outside_sending(const struct sockaddr *address, socklen_t length);
 void outside_pipe_opened(int directory, const char *path);
 
-/* An executable or library with system calls that the jacket does not see. Call it under the keeper's lock. */
+/* An executable or library with system calls that the jacket does not see. */
 void outside_code(const char *path);
 /* A program that runs without the jacket. */
 void outside_program(const char *name);

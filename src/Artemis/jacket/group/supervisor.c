@@ -14,11 +14,11 @@
 #include <sys/prctl.h>
 #include <sys/user.h>
 #include <sys/wait.h>
-#include "../traps/filter.h"
 #include "common.h"
 #include "helper.h"
 #include "names.h"
 #include "note.h"
+#include "reserved_signals.h"
 #include "supervision.h"
 #include "syscalls.h"
 

@@ -5,13 +5,20 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "generated_code.h"
 
 #include <stdarg.h>
+
+static void begin_child(void)
+{
+    jacket_in_child();
+    generated_code_add_thread();
+}
 
 /* In a program without a jacket nothing is asked for, and nothing is given up. */
 __attribute__((constructor)) static void ask_fork(void)
 {
-    pthread_atfork(NULL, NULL, jacket_in_child);
+    pthread_atfork(NULL, NULL, begin_child);
 }
 
 /* The variant for signal handlers calls nobody by itself. */
@@ -19,7 +26,7 @@ HOOK pid_t _Fork(void)
 {
     pid_t pid = real()->_Fork();
     if (pid == 0)
-        jacket_in_child();
+        begin_child();
     return pid;
 }
 
@@ -32,7 +39,7 @@ struct child_start {
 static int start_child(void *start)
 {
     struct child_start child = *(struct child_start *)start;
-    jacket_in_child();
+    begin_child();
     return child.function(child.argument);
 }
 
@@ -45,6 +52,8 @@ HOOK int clone(int (*function)(void *), void *stack, int flags, void *argument, 
     pid_t *child_tid = va_arg(rest, pid_t *);
     va_end(rest);
     struct child_start start = {function, argument};
+    if ((flags & (CLONE_VM | CLONE_VFORK)) == CLONE_VM)
+        generated_code_stop_trapping();
     if (flags & CLONE_VM)
         return real()->clone(function, stack, flags, argument, parent_tid, tls, child_tid);
     return real()->clone(start_child, stack, flags, &start, parent_tid, tls, child_tid);

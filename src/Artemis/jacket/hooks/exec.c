@@ -18,7 +18,7 @@ extern char **environ;
     do { \
         jacket_before_exec(); \
         struct next_program next; \
-        bool is_permitted = next_program(&next, directory, name, programs, jacket_is_first()); \
+        bool is_permitted = next_program(&next, directory, name, arguments, programs, jacket_is_first()); \
         char *const *environment = next_environment(&next, alloca(next.room), programs, jacket_is_first()); \
         errno = EPERM; \
         int result = !is_permitted ? -1 \

@@ -6,6 +6,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "generated_code.h"
 #include "shared_with_traps.h"
 #include "hints.h"
 #include "notes.h"
@@ -50,6 +51,7 @@ HOOK void *mmap(void *address, size_t octets, int protection, int flags, int des
 {
     if (flags & (MAP_GROWSDOWN | MAP_LOCKED))
         hooks_note_advice();
+    generated_code_before_call(SYS_mmap, (long)address, 0, protection, flags);
     long result = RAW(SYS_mmap, address, octets, protection, flags, descriptor, offset);
     if (result > 0)
         hints_forget((uint64_t)result, octets);

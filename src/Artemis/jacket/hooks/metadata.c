@@ -1,5 +1,6 @@
 /* Owners, permissions, times and extended attributes. A backup needs a file even if only these have changed. */
 #define _GNU_SOURCE
+#define FILE_HOOKS
 #include "real.h"
 #include "keep.h"
 

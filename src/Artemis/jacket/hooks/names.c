@@ -1,5 +1,6 @@
 /* Names that are given, taken and moved: what they led to at the last checkpoint is kept before. */
 #define _GNU_SOURCE
+#define FILE_HOOKS
 #include "real.h"
 #include "keep.h"
 #include "links.h"

@@ -16,6 +16,7 @@
 #include "allowances.h"
 #include "common.h"
 #include "keep.h"
+#include "loader_command.h"
 #include "outside.h"
 #include "preload.h"
 #include "presence.h"
@@ -107,6 +108,18 @@ static bool is_library_tool(const char *name)
     return text_starts(basename(name), "ldconfig") || text_starts(basename(name), "ld-linux");
 }
 
+/* The loader preloads the jacket, except into a static program. Returns the name of such a program, or null. */
+static const char *static_argument(char *const *arguments, char *const *environment, int directory)
+{
+    const char *name = loader_program(arguments, environment);
+    if (!name || !strchr(name, '/')) /* the loader searches the library path for that */
+        return name;
+    long fd = RAW_SPARE(SYS_openat, directory, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0);
+    bool is_static = is_static_program(fd);
+    RAW(SYS_close, fd);
+    return is_static ? name : NULL;
+}
+
 static bool leaves_room_for_arena(int resource)
 {
     struct rlimit limit = {0};
@@ -168,8 +181,8 @@ static void name_for_stub(struct next_program *next, int directory, const char *
     RAW(SYS_close, fd);
 }
 
-bool next_program(struct next_program *next, int directory, const char *name, char *const *environment,
-                  bool replaces_command)
+bool next_program(struct next_program *next, int directory, const char *name, char *const *arguments,
+                  char *const *environment, bool replaces_command)
 {
     next->room = jacket_environment_octets(environment);
     next->descriptor = -1;
@@ -213,10 +226,13 @@ bool next_program(struct next_program *next, int directory, const char *name, ch
         tell_denial(name, fit);
         return false;
     }
-    /* The cache of ldconfig belongs to each machine's installation. The loader gives the jacket to its program. */
-    if (!text_starts(basename(name), "ldconfig") && !(is_library_tool(name) && has_jacket && fit == IGNORES_IT)) {
+    /* The cache of ldconfig belongs to each machine's installation. */
+    const char *untracked = text_starts(basename(name), "ldconfig") ? NULL : name;
+    if (untracked && is_library_tool(name) && has_jacket && fit == IGNORES_IT)
+        untracked = static_argument(arguments, environment, directory);
+    if (untracked) {
         keep_unseen();
-        outside_program(name);
+        outside_program(untracked);
     }
     if (is_go || fit == IS_FOREIGN)
         next->room = 0;

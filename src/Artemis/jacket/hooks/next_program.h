@@ -19,8 +19,8 @@ struct next_program {
  * How to execute a file, which is named as for execveat. One that cannot be read gets the jacket's variables. False: it
  * is denied, and the reason is printed. replaces_command: it takes the place of the process that was launched.
  */
-bool next_program(struct next_program *next, int directory, const char *name, char *const *environment,
-                  bool replaces_command);
+bool next_program(struct next_program *next, int directory, const char *name, char *const *arguments,
+                  char *const *environment, bool replaces_command);
 /* The same for the shell of system and popen, which is never denied. */
 void next_shell(struct next_program *next);
 /* The environment to execute it with. room has next->room bytes. */

@@ -3,6 +3,7 @@
  * opens for reading costs a comparison. The C library's own calls of open are not seen here: fopen is.
  */
 #define _GNU_SOURCE
+#define FILE_HOOKS
 #include "real.h"
 #include "ccr_guard.h"
 #include "keep.h"

@@ -28,6 +28,7 @@
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/msg.h>
+#include <sys/prctl.h>
 #include <sys/select.h>
 #include <sys/sem.h>
 #include <sys/shm.h>
@@ -41,7 +42,16 @@
 #include <unistd.h>
 #include <utime.h>
 
+/* A source file defines FILE_HOOKS if its hooks record file changes, and may run twice for one call (interposers.h). */
+#ifdef FILE_HOOKS
+#define HOOK __attribute__((visibility("default"), section("file_hooks")))
+#else
 #define HOOK __attribute__((visibility("default")))
+#endif
+
+/* Around a call in a hook that is written in assembly. They keep the stack aligned. */
+#define SAVE_ARGUMENTS "push %rax\n push %rdi\n push %rsi\n push %rdx\n push %rcx\n push %r8\n push %r9\n"
+#define RESTORE_ARGUMENTS "pop %r9\n pop %r8\n pop %rcx\n pop %rdx\n pop %rsi\n pop %rdi\n pop %rax\n"
 
 typedef void (*signal_function)(int);
 
@@ -63,7 +73,7 @@ int __openat_2(int folder, const char *path, int flags);
     X(open) X(openat) X(__open_2) X(__openat_2) X(fopen) X(freopen) X(mkostemps) X(mkdtemp) X(truncate) X(ftruncate) \
     X(unlink) X(unlinkat) X(remove) X(rmdir) X(rename) X(renameat) X(renameat2) X(link) X(linkat) X(symlink) \
     X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(mknodat) X(bind) \
-    X(chown) X(lchown) X(fchown) X(fchownat) X(dlopen) X(dlmopen) \
+    X(chown) X(lchown) X(fchown) X(fchownat) X(dlopen) X(dlmopen) X(mprotect) X(pkey_mprotect) X(prctl) \
     X(chmod) X(lchmod) X(fchmod) X(fchmodat) X(utime) X(utimensat) X(futimens) X(futimesat) X(utimes) \
     X(lutimes) X(futimes) X(setxattr) X(lsetxattr) X(fsetxattr) X(removexattr) X(lremovexattr) X(fremovexattr) \
     X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(readdir64) X(readdir64_r) X(scandirat64)
@@ -80,9 +90,15 @@ struct real_functions {
 
 extern struct real_functions real_functions;
 void find_real_functions(void);
+/* If set, the file hooks of this thread call these instead. */
+extern __thread const struct real_functions *file_functions __attribute__((tls_model("initial-exec")));
 
 static inline const struct real_functions *real(void)
 {
+#ifdef FILE_HOOKS
+    if (file_functions)
+        return file_functions;
+#endif
     if (__builtin_expect(!real_functions.ready, 0))
         find_real_functions();
     return &real_functions;

@@ -53,7 +53,7 @@ static int keep_what_is_opened(const posix_spawn_file_actions_t *actions)
         int entered = actions ? keep_what_is_opened(actions) : AT_FDCWD; \
         bool searches = directory == IN_PATH && !strchr(path, '/'); \
         struct next_program next; \
-        bool is_permitted = next_program(&next, searches ? IN_PATH : entered, path, programs, false); \
+        bool is_permitted = next_program(&next, searches ? IN_PATH : entered, path, arguments, programs, false); \
         RAW(SYS_close, entered); \
         char *const *environment = next_environment(&next, alloca(next.room), programs, false); \
         path = *next.stub ? next.stub : path; \

@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "generated_code.h"
 #include "reserved_signals.h"
 #include "notes.h"
 #include "stacks.h"
@@ -72,6 +73,7 @@ static void *start_thread(void *given)
     struct thread_start start = *(struct thread_start *)given;
     free(given);
     give_stack();
+    generated_code_add_thread();
     return start.function(start.argument);
 }
 
@@ -88,10 +90,10 @@ HOOK int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, voi
 {
     note_guard_of_stack();
     struct thread_start *start = has_key && jacket_is_on() && !bypasses_library ? malloc(sizeof *start) : NULL;
-    if (!start)
-        return real()->pthread_create(thread, attributes, function, argument);
-    *start = (struct thread_start){function, argument};
-    int error = real()->pthread_create(thread, attributes, start_thread, start);
+    if (start)
+        *start = (struct thread_start){function, argument};
+    volatile int error = /* no tail call: interposers.h */
+        real()->pthread_create(thread, attributes, start ? start_thread : function, start ?: argument);
     if (error)
         free(start);
     return error;

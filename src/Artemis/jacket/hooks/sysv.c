@@ -4,6 +4,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "generated_code.h"
 #include "change.h"
 #include "keeper.h"
 #include "syscalls.h"
@@ -53,6 +54,7 @@ HOOK int msgget(key_t key, int flags)
 HOOK void *shmat(int id, const void *address, int flags)
 {
     note_use(SYSV_MEMORY, id, 0);
+    generated_code_before_call(SYS_shmat, id, (long)address, flags, 0);
     return real()->shmat(id, address, flags);
 }
 

@@ -8,6 +8,7 @@
 #include "arena.h"
 #include "capabilities.h"
 #include "end_restart.h"
+#include "generated_code.h"
 #include "plan.h"
 #include "restore_steps.h"
 #include "signals.h"
@@ -67,6 +68,7 @@ __attribute__((noreturn, used)) static void continue_thread(const struct thread 
 {
     const struct process_state *state = PLAN_AT(SECTION_PROCESS, struct process_state);
     dress(thread, state);
+    generated_code_add_thread();
     give_up_rights(thread);
     signals_restore(state->pid, thread->tid);
     struct context context = thread->context;

@@ -2,6 +2,7 @@
 #include "code_scan.h"
 #include <emmintrin.h>
 #include <fcntl.h>
+#include <sys/mman.h>
 #include "call.h"
 #include "instruction.h"
 
@@ -36,6 +37,8 @@ static bool may_write(const struct state *state)
     uint32_t number = (uint32_t)state->value[RAX];
     if (!is_known(state, RAX) || number == SYS_connect || number == SYS_execve || number == SYS_execveat)
         return true;
+    if (number == SYS_mmap || number == SYS_mprotect) /* it may unpack more code */
+        return is_known(state, RDX) && (state->value[RDX] & PROT_EXEC);
     for (const struct rule *rule = file_rules; rule->handler; rule++) {
         if (rule->number != number || rule->condition == IF_FILES_MOVED || number == SYS_inotify_add_watch)
             continue;

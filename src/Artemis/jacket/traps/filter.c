@@ -6,17 +6,10 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include "call.h"
-#include "common.h"
-#include "identity.h"
-#include "presence.h"
+#include "arena.h"
+#include "handler.h"
 #include "reserved_signals.h"
-
-enum {
-    TAG = 716,                     /* tells this filter from others. The server knows it too: SandboxCheck.cs */
-    FROM_SECCOMP = 1,              /* si_code */
-    SYSCALL_BYTES = 2,             /* the instruction */
-    POSITION_INDEPENDENT = 0x5555, /* the upper half of such an executable's addresses, without randomization */
-};
+#include "text.h"
 
 #define LOAD(offset) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offset)
 #define FIELD(name) offsetof(struct seccomp_data, name)
@@ -26,40 +19,6 @@ enum {
 #define RETURN(verdict) BPF_STMT(BPF_RET | BPF_K, verdict)
 #define EMIT(program, ...) \
     emit(program, (const struct sock_filter[]){__VA_ARGS__}, sizeof((const struct sock_filter[]){__VA_ARGS__}))
-
-static const struct rule *const lists[] = {
-    wait_rules, socket_rules, file_rules, signal_rules, descriptor_rules, process_rules, 0,
-};
-
-long filter_dispatch(struct call *call)
-{
-    for (const struct rule *const *list = lists; *list; list++)
-        for (const struct rule *rule = *list; rule->handler; rule++)
-            if (rule->number == call->number)
-                return rule->handler(call);
-    return perform(call);
-}
-
-static void handle(int signal, siginfo_t *info, void *context)
-{
-    (void)signal;
-    if (info->si_code != FROM_SECCOMP || info->si_errno != TAG)
-        return forward_sigsys(info, context);
-    if (arena_stands && !ARENA_OWNER)
-        jacket_in_child();
-    ucontext_t *caller = context;
-    greg_t *r = caller->uc_mcontext.gregs;
-    struct call call = {.number = info->si_syscall, .mask = (uint64_t *)&caller->uc_sigmask,
-                        .argument = {r[REG_RDI], r[REG_RSI], r[REG_RDX], r[REG_R10], r[REG_R8], r[REG_R9]}};
-    r[REG_RAX] = filter_dispatch(&call);
-    if (call.is_repeated)
-        r[REG_RIP] -= SYSCALL_BYTES;
-}
-
-bool filter_covers(uint64_t address)
-{
-    return address >> 32 == 0 || address >> 32 == POSITION_INDEPENDENT;
-}
 
 static void emit(struct sock_fprog *program, const struct sock_filter *code, size_t bytes)
 {
@@ -78,8 +37,7 @@ static void emit_rule(struct sock_fprog *program, const struct rule *rule)
         EMIT(program, SKIP_UNLESS(BPF_JEQ, rule->number, 6), LOAD_ARGUMENT(rule->argument),
              SKIP_UNLESS(BPF_JSET, rule->value, 3), LOAD_ARGUMENT(3), SKIP_IF(BPF_JEQ, 0, 1),
              BPF_STMT(BPF_JMP | BPF_JA, 0), LOAD(FIELD(nr)));
-    else if (rule->condition == ALWAYS || (rule->condition == IF_PORTS_MOVED && COMMON->has_aliases) ||
-             (rule->condition == IF_FILES_MOVED && identity_has_table()))
+    else if (rule_always_applies(rule))
         EMIT(program, SKIP_UNLESS(BPF_JEQ, rule->number, 1), BPF_STMT(BPF_JMP | BPF_JA, 0));
 }
 
@@ -89,8 +47,8 @@ static struct sock_fprog compile(void)
     struct sock_fprog program = {.filter = TABLE_AT(SCRATCH_SORT, struct sock_filter)};
     EMIT(&program, LOAD(FIELD(arch)), SKIP_IF(BPF_JEQ, AUDIT_ARCH_X86_64, 1), RETURN(SECCOMP_RET_ALLOW),
          LOAD(FIELD(nr)), SKIP_UNLESS(BPF_JEQ, SYS_close, 4), LOAD_ARGUMENT(0),
-         SKIP_UNLESS(BPF_JEQ, (uint32_t)-TAG, 1), RETURN(SECCOMP_RET_ERRNO | TAG), LOAD(FIELD(nr)));
-    for (const struct rule *const *list = lists; *list; list++)
+         SKIP_UNLESS(BPF_JEQ, (uint32_t)-FILTER_TAG, 1), RETURN(SECCOMP_RET_ERRNO | FILTER_TAG), LOAD(FIELD(nr)));
+    for (const struct rule *const *list = rule_lists; *list; list++)
         for (const struct rule *rule = *list; rule->handler; rule++)
             emit_rule(&program, rule);
     EMIT(&program, RETURN(SECCOMP_RET_ALLOW));
@@ -98,7 +56,8 @@ static struct sock_fprog compile(void)
         if (program.filter[i].code == (BPF_JMP | BPF_JA))
             program.filter[i].k = program.len - i - 1;
     EMIT(&program, LOAD(FIELD(instruction_pointer) + sizeof(uint32_t)), SKIP_IF(BPF_JEQ, 0, 1),
-         SKIP_UNLESS(BPF_JEQ, POSITION_INDEPENDENT, 1), RETURN(SECCOMP_RET_TRAP | TAG), RETURN(SECCOMP_RET_ALLOW));
+         SKIP_UNLESS(BPF_JEQ, POSITION_INDEPENDENT, 1), RETURN(SECCOMP_RET_TRAP | FILTER_TAG),
+         RETURN(SECCOMP_RET_ALLOW));
     return program;
 }
 
@@ -110,17 +69,18 @@ static struct rlimit tag_process(void)
 {
     struct rlimit before = {0};
     RAW(SYS_prlimit64, 0, RLIMIT_RSS, 0, &before);
-    struct rlimit tagged = {(before.rlim_max - TAG) / 1024 * 1024 + TAG, before.rlim_max};
+    struct rlimit tagged = {(before.rlim_max - FILTER_TAG) / 1024 * 1024 + FILTER_TAG, before.rlim_max};
     RAW(SYS_prlimit64, 0, RLIMIT_RSS, &tagged, 0);
     return before;
 }
 
 void filter_adopt(void)
 {
-    if (RAW(SYS_close, -TAG) != -TAG) /* only the filter gives this answer */
+    if (RAW(SYS_close, -FILTER_TAG) != -FILTER_TAG) /* only the filter gives this answer */
         return;
     tag_process();
-    reserve_sigsys(handle);
+    reserve_sigsys(handle_trap);
+    calls_are_trapped = true;
 }
 
 long filter_install(void)
@@ -133,7 +93,8 @@ long filter_install(void)
         error = RAW(SYS_prctl, PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program);
     if (error)
         RAW(SYS_prlimit64, 0, RLIMIT_RSS, &untagged, 0);
-    else if (!calls_are_trapped) /* a restart has restored the handler */
-        reserve_sigsys(handle);
+    else
+        reserve_sigsys(handle_trap);
+    calls_are_trapped = !error;
     return error;
 }

@@ -1,11 +1,10 @@
 #define _GNU_SOURCE
 #include "inline_calls.h"
-#include <fcntl.h>
 #include <link.h>
 #include <sys/auxv.h>
 #include <sys/stat.h>
 #include "code_scan.h"
-#include "filter.h"
+#include "generated_code.h"
 #include "keeper.h"
 #include "note.h"
 #include "outside.h"
@@ -74,6 +73,14 @@ static bool has_inline_calls(const struct dl_phdr_info *object)
     return entry & 1;
 }
 
+/* Code can be generated in these segments without a system call. */
+static void check_writable_code(const struct dl_phdr_info *object)
+{
+    for (const Elf64_Phdr *segment = object->dlpi_phdr; segment < object->dlpi_phdr + object->dlpi_phnum; segment++)
+        if ((segment->p_type == PT_LOAD || segment->p_type == PT_GNU_STACK) && !(~segment->p_flags & (PF_W | PF_X)))
+            generated_code_expect(segment->p_type == PT_LOAD ? object->dlpi_addr + segment->p_vaddr : 0);
+}
+
 /* The loader holds its lock, and appends new objects to its list. */
 static int check_object(struct dl_phdr_info *object, size_t size, void *count)
 {
@@ -89,13 +96,11 @@ static int check_object(struct dl_phdr_info *object, size_t size, void *count)
     if (index < checked)
         return 0;
     checked++;
+    check_writable_code(object);
     if ((index == 0 && calls_are_trapped && filter_covers(object->dlpi_addr)) || !has_inline_calls(object))
         return 0;
-    struct change change = change_begin();
-    keeper_lock();
-    outside_code(find_path(AT_FDCWD, path_of(object)) ? KEEPER->path : path_of(object));
-    keeper_unlock();
-    change_end(&change);
+    outside_code(path_of(object));
+    generated_code_stop_trapping(); /* such code may block SIGSYS, or have no stack for a handler */
     return 0;
 }
 
@@ -113,13 +118,7 @@ bool executable_has_inline_calls(void)
     return result;
 }
 
-/*
- * The _init function of every library calls this symbol, which is meant for profilers, before its constructors. A hook
- * of dlopen would change the search path, which depends on the caller.
- */
-__attribute__((visibility("default"))) void library_is_loaded(void) __asm__("__gmon_start__");
-
-void library_is_loaded(void)
+void inline_calls_check(void)
 {
     if (is_on)
         dl_iterate_phdr(check_object, &(uint64_t){0});
@@ -128,5 +127,5 @@ void library_is_loaded(void)
 void inline_calls_begin(void)
 {
     is_on = true;
-    dl_iterate_phdr(check_object, &(uint64_t){0});
+    inline_calls_check();
 }

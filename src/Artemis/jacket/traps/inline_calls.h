@@ -8,7 +8,9 @@
 #include <stdbool.h>
 
 bool executable_has_inline_calls(void);
-/* Checks the code that is loaded, and from now on each new library. Call it when the filter is installed, or not. */
+/* Checks the code that is loaded. Call it when the filter is installed, or not. */
 void inline_calls_begin(void);
+/* Checks the libraries that were loaded since. */
+void inline_calls_check(void);
 
 #endif

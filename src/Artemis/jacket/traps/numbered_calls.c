@@ -5,12 +5,12 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
-#include "call.h"
-#include "filter.h"
+#include "handler.h"
 
 #define TEXT(number) #number
 #define PASS(number) "cmp $" TEXT(number) ", %edi\n je 1f\n"
 #define DIVERT(number) "cmp $" TEXT(number) ", %edi\n je diverted_call\n"
+#define ANNOUNCE(number) "cmp $" TEXT(number) ", %edi\n je 2f\n"
 
 static __attribute__((used)) long failed_call(long result)
 {
@@ -20,7 +20,7 @@ static __attribute__((used)) long failed_call(long result)
 
 static __attribute__((used)) long diverted_call(int number, long a, long b, long c, long d, long e)
 {
-    long result = filter_dispatch(&(struct call){.number = number, .argument = {a, b, c, d, e}});
+    long result = handle_call(&(struct call){.number = number, .argument = {a, b, c, d, e}});
     return result < 0 ? failed_call(result) : result;
 }
 
@@ -42,8 +42,13 @@ __asm__(".pushsection .text\n .globl syscall\n .type syscall, @function\n syscal
         DIVERT(SYS_utimes) DIVERT(SYS_futimesat) DIVERT(SYS_utimensat) DIVERT(SYS_setxattr) DIVERT(SYS_lsetxattr)
         DIVERT(SYS_fsetxattr) DIVERT(SYS_removexattr) DIVERT(SYS_lremovexattr) DIVERT(SYS_fremovexattr)
         DIVERT(SYS_chown) DIVERT(SYS_lchown) DIVERT(SYS_fchown) DIVERT(SYS_fchownat)
+        DIVERT(SYS_execve) DIVERT(SYS_execveat)
+        ANNOUNCE(SYS_mmap) ANNOUNCE(SYS_mprotect) ANNOUNCE(SYS_pkey_mprotect) ANNOUNCE(SYS_shmat) ANNOUNCE(SYS_prctl)
+        ANNOUNCE(SYS_seccomp) ANNOUNCE(SYS_clone) ANNOUNCE(SYS_clone3) ANNOUNCE(SYS_fork) ANNOUNCE(SYS_vfork)
         "1: mov %rdi, %rax\n mov %rsi, %rdi\n mov %rdx, %rsi\n mov %rcx, %rdx\n"
         "mov %r8, %r10\n mov %r9, %r8\n mov 8(%rsp), %r9\n"
         "syscall\n"
         "mov %rax, %rdi\n cmp $-4095, %rax\n jae failed_call\n ret\n"
-        ".cfi_endproc\n .size syscall, . - syscall\n .popsection");
+        ".cfi_endproc\n"
+        "2: " SAVE_ARGUMENTS "call generated_code_before_call\n" RESTORE_ARGUMENTS "jmp 1b\n"
+        ".size syscall, . - syscall\n .popsection");

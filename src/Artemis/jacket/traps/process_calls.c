@@ -8,10 +8,12 @@
 #include <time.h>
 #include <unistd.h>
 #include "call.h"
+#include "generated_code.h"
 #include "keep.h"
 #include "next_program.h"
 #include "notes.h"
 #include "presence.h"
+#include "reserved_signals.h"
 #include "shared_with_traps.h"
 #include "supervision.h"
 
@@ -41,7 +43,7 @@ static long execute(struct call *call)
     struct next_program next;
     jacket_before_exec();
     bool is_permitted = next_program(&next, is_at ? (int)call->argument[0] : AT_FDCWD, (const char *)given[0],
-                                     (char *const *)given[2], jacket_is_first());
+                                     (char *const *)given[1], (char *const *)given[2], jacket_is_first());
     long error = is_permitted ? execute_as(&next, call, given) : -EPERM;
     next_program_end(&next);
     jacket_exec_failed();
@@ -78,6 +80,24 @@ static long set_attributes(struct call *call)
     return perform(call);
 }
 
+static long protect_memory(struct call *call)
+{
+    const long *a = call->argument;
+    generated_code_before_call((int)call->number, a[0], a[1], a[2], a[3]);
+    return perform(call);
+}
+
+/* In a Go or static program only the filter can trap generated code. It covers the low addresses. */
+static long map_memory(struct call *call)
+{
+    const long *a = call->argument;
+    if (a[3] & (MAP_GROWSDOWN | MAP_LOCKED))
+        hooks_note_advice();
+    bool prefers_low = !a[0] && (a[2] & PROT_EXEC) && bypasses_library && generated_code_is_watched();
+    long low = prefers_low ? RAW(SYS_mmap, 0, a[1], a[2], a[3] | MAP_32BIT, a[4], a[5]) : -1;
+    return low >= 0 ? low : protect_memory(call);
+}
+
 static long lock_all(struct call *call)
 {
     if (call->number == SYS_mlockall)
@@ -111,6 +131,7 @@ static long use_system_v(struct call *call)
 static long enter_sandbox(struct call *call)
 {
     const long *a = call->argument;
+    generated_code_before_call((int)call->number, a[0], a[1], a[2], a[3]);
     bool is_for_all = call->number == SYS_seccomp && (a[1] & SECCOMP_FILTER_FLAG_TSYNC);
     bool is_helper = jacket_is_on() && !COMMON->has_own_network && (!jacket_is_first() || COMMON->command_has_executed);
     if (!a[2] /* a test for support */ || !is_helper || !tracer_attach(is_for_all ? TRACE_PROCESS : TRACE_THREAD))
@@ -123,7 +144,9 @@ static long enter_sandbox(struct call *call)
 const struct rule process_rules[] = {
     TRAP(execve, execute), TRAP(execveat, execute), TRAP(set_robust_list, notice_fork), TRAP(rseq, hide_rseq),
     TRAP_IF(madvise, give_advice, IF_ANY_BIT, 2, ~(uint32_t)(MADV_DONTNEED | MADV_FREE)),
-    TRAP_IF(mmap, set_attributes, IF_ANY_BIT, 3, MAP_GROWSDOWN | MAP_LOCKED),
+    TRAP_IF(mmap, map_memory, IF_ANY_BIT, 3, MAP_GROWSDOWN | MAP_LOCKED),
+    TRAP_IF(mmap, map_memory, IF_ANY_BIT, 2, PROT_EXEC), TRAP_IF(mprotect, protect_memory, IF_ANY_BIT, 2, PROT_EXEC),
+    TRAP_IF(pkey_mprotect, protect_memory, IF_ANY_BIT, 2, PROT_EXEC),
     TRAP(mlock, set_attributes), TRAP(mlock2, set_attributes), TRAP(mlockall, lock_all), TRAP(munlockall, lock_all),
     TRAP_IF(mremap, map_twice, IF_EQUAL, 1, 0), TRAP_IF(mremap, map_twice, IF_ANY_BIT, 3, MREMAP_DONTUNMAP),
     TRAP(timer_settime, set_timer), TRAP(pkey_alloc, hide_keys),

@@ -5,6 +5,8 @@
 #include "common.h"
 #include "end_restart.h"
 #include "filter.h"
+#include "generated_code.h"
+#include "handler.h"
 #include "inline_calls.h"
 #include "keep.h"
 #include "loader.h"
@@ -12,6 +14,7 @@
 #include "reserved_signals.h"
 #include "static_program.h"
 #include "supervision.h"
+#include "symbols.h"
 
 enum { EXIT_FORBIDDEN = 69 /* as the launcher's */, EXIT_NOT_EXECUTED = 126 /* as a shell's */ };
 enum { GO_RUNTIME_BYTES_MIN = 400 << 10 };
@@ -87,12 +90,11 @@ static bool has_stub(void)
 }
 
 /* Such a program also runs without the filter. So it gets one only if its descendants keep working. */
-static void watch_inline_calls(void)
+static void trap_inline_calls(void)
 {
     if (!calls_are_trapped && executable_has_inline_calls() && keep_is_for_backup() && has_stub() &&
         (COMMON->has_own_network || tracer_is_possible()))
         filter_install();
-    inline_calls_begin();
 }
 
 bool traps_begin(char **arguments, char **environment, bool is_child)
@@ -102,7 +104,7 @@ bool traps_begin(char **arguments, char **environment, bool is_child)
         if (calls_are_trapped) /* a program without the jacket may have handed it on */
             tracer_detach();
         if (vector) /* not at a restart */
-            watch_inline_calls();
+            trap_inline_calls();
         return true;
     }
     /* Without a door, a helper that cannot be tracked may run, as in hooks/next_program.c. */
@@ -121,6 +123,36 @@ bool traps_begin(char **arguments, char **environment, bool is_child)
     return false;
 }
 
+struct span {
+    uint64_t start, end;
+};
+
+static int add_library(struct dl_phdr_info *loaded, size_t size, void *result)
+{
+    (void)size;
+    struct span *span = result;
+    if (*loaded->dlpi_name && !text_equal(loaded->dlpi_name, "linux-vdso.so.1")) {
+        struct library library = library_read(loaded);
+        span->start = library.start < span->start ? library.start : span->start;
+        span->end = library.end > span->end ? library.end : span->end;
+    }
+    return 0;
+}
+
+void traps_watch_code(void)
+{
+    struct span libraries = {.start = ~0ull};
+    if (!vector) /* a restart */
+        return;
+    if (keep_is_for_backup()) {
+        if (!bypasses_library) /* else nearly every call would be trapped */
+            dl_iterate_phdr(add_library, &libraries);
+        reserve_sigsys(handle_trap);
+        generated_code_begin(libraries.start, libraries.end);
+    }
+    inline_calls_begin();
+}
+
 void traps_require_supervisor(void)
 {
     if (calls_are_trapped || RAW(SYS_geteuid) == 0)
@@ -129,6 +161,7 @@ void traps_require_supervisor(void)
 
 void traps_restore(void)
 {
+    generated_code_add_thread();
     if (!calls_are_trapped)
         return;
     calls_are_trapped = has_stub(); /* an older server would take the filter for a sandbox */

@@ -13,6 +13,8 @@
 void traps_recognize(char **environment);
 /* Loads a static program, and installs the filter if one is needed. False: the process runs without the jacket. */
 bool traps_begin(char **arguments, char **environment, bool is_child);
+/* After the memory map is read: looks after the system calls of all code that the filter does not cover. */
+void traps_watch_code(void);
 /* For a process that has the filter, or may change its user. */
 void traps_require_supervisor(void);
 /* At a restart, before the threads are created. */
