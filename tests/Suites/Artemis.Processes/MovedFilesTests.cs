@@ -227,6 +227,23 @@ public sealed class MovedFilesTests
         Assert.Empty(Uncovered(script).Problems);
     }
 
+    /// <summary>ext4 and XFS give the inode number of a removed file to the next new one.</summary>
+    [Fact]
+    public async Task Files_that_others_create_with_reused_inode_numbers_are_replicated()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await ShellAsync(script, "mkdir state");
+        await script.StartAsync(Tools);
+        await script.AskAsync("sh('cd state; touch $(seq 20); mkdir $(seq 21 40); rm $(seq 10); sleep 0.02')");
+        await ShellAsync(script, "cd state; rm -r *; touch $(seq -f f%g 20); mkdir $(seq -f d%g 20)");
+        await ShellAsync(script, "cp -a state backup");
+        await script.AskAsync("sh('cd state; echo done | tee f* $(seq -f d%g/new 20)')");
+
+        await MoveAsync(script, "mv state first; mv backup state");
+
+        Assert.Equal("40\n", await script.AskAsync("sh('grep -r done state | wc -l')"));
+    }
+
     [Fact]
     public async Task A_new_hard_link_to_an_old_file_outside_stays_the_same_file()
     {

@@ -15,20 +15,21 @@
 void keep_folder(struct change *change, int folder, const char *path, const struct found *there)
 {
     keeper_lock();
-    if (known_of(there->inode, there->device) != KNOWN_WHOLE && split(path)) {
+    if (known_of_file(there, there->device) != KNOWN_WHOLE && split(path)) {
         begin_note();
         if (find_name(folder))
             note_of(change, "-folder-", there, there->mode & PERMISSIONS);
         else
             lose();
     }
+    known_before_removal(there);
     keeper_unlock();
 }
 
 static void has_part(const struct found *folder)
 {
-    if (known_of(folder->inode, folder->device) == KNOWN_WHOLE)
-        known_add(folder->inode, folder->device, KNOWN_MOVED);
+    if (known_of_file(folder, folder->device) == KNOWN_WHOLE)
+        known_add_file(folder, folder->device, KNOWN_MOVED);
 }
 
 /* The whole name to KEEPER->path; its folder has a part in the move. False: the call will fail, or it is lost. */

@@ -14,6 +14,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <time.h>
 #include "common.h"
 #include "folders.h"
 #include "identity.h"
@@ -44,7 +45,7 @@ bool keep_is_for_backup(void)
 /* What stands under a name goes on existing; where another file system is in the way, a copy does, if one is needed. */
 static bool keep_file(const struct found *there)
 {
-    return RAW(SYS_link, KEEPER->path, KEEPER->kept) == 0 || known_of(there->inode, there->device) == KNOWN_WHOLE ||
+    return RAW(SYS_link, KEEPER->path, KEEPER->kept) == 0 || known_of_file(there, there->device) == KNOWN_WHOLE ||
            (S_ISREG(there->mode) && copy_apart());
 }
 
@@ -78,12 +79,14 @@ void keep_name(struct change *change, int folder, const char *path, enum name_ch
     if (split(path) && find(folder, KEEPER->above, 0, &above) == 0) {
         uint64_t name = known_name(above.device, KEEPER->name);
         /* Whatever is in a folder that was made since goes with it, but a folder that comes from elsewhere. */
-        bool goes = what != NAME_FOR_OLD && known_of(above.inode, above.device);
-        if (!goes && !known_of(above.inode, name)) {
+        bool goes = what != NAME_FOR_OLD && known_of_file(&above, above.device);
+        if (!goes && !known_of_file(&above, name)) {
             keep_standing(folder, is_there ? &there : 0);
-            known_add(above.inode, name, KNOWN_WHOLE);
+            known_add_file(&above, name, KNOWN_WHOLE);
         }
     }
+    if (is_there)
+        known_before_removal(&there);
     keeper_unlock();
 }
 
@@ -94,7 +97,7 @@ static bool kernel_makes_it(const char *path)
 
 static void keep_octets(int folder, const char *path, const struct found *file, bool goes_on)
 {
-    enum known known = known_of(file->inode, file->device);
+    enum known known = known_of_file(file, file->device);
     if (known == KNOWN_WHOLE || (known == KNOWN_LENGTH && goes_on))
         return;
     if (file->links && find_path(folder, path) && !kernel_makes_it(KEEPER->path)) {
@@ -106,7 +109,7 @@ static void keep_octets(int folder, const char *path, const struct found *file, 
         else
             lose();
     }
-    known_add(file->inode, file->device, goes_on && file->size ? KNOWN_LENGTH : KNOWN_WHOLE);
+    known_add_file(file, file->device, goes_on && file->size ? KNOWN_LENGTH : KNOWN_WHOLE);
 }
 
 bool keep_opened(struct change *change, int folder, const char *path, int flags)
@@ -153,12 +156,12 @@ void keep_metadata(int descriptor, const char *path, int flags)
     numbered_path(own, sizeof own, "/proc/thread-self/fd/", (uint64_t)descriptor, "");
     uint64_t key = known_name(file.device, "/"); /* no entry of a directory has this name */
     keeper_lock();
-    if (!known_of(file.inode, file.device) && !known_of(file.inode, key) && keep_is_for_backup() &&
+    if (!known_of_file(&file, file.device) && !known_of_file(&file, key) && keep_is_for_backup() &&
         (S_ISLNK(file.mode) && path && *path ? split(path) && find_name(descriptor)
                                              : find_path(descriptor, path && *path ? path : own))) {
         begin_note();
         note("-metadata-", &file, 0);
-        known_add(file.inode, key, KNOWN_WHOLE);
+        known_add_file(&file, key, KNOWN_WHOLE);
     }
     keeper_unlock();
 }
@@ -189,7 +192,7 @@ void keep_made(int folder, const char *path)
     keeper_lock();
     if (KEEPER->follows_link && !*path)
         keep_link_target(folder);
-    known_add(file.inode, file.device, KNOWN_WHOLE);
+    known_add_file(&file, file.device, KNOWN_WHOLE);
     keeper_unlock();
 }
 
@@ -223,7 +226,8 @@ void keep_from_here(void)
 void keep_held(uint64_t inode, uint64_t device)
 {
     keeper_lock();
-    known_add(inode, device_of(device), KNOWN_WHOLE);
+    struct found file = {.inode = inode, .born_ns = clock_ns(CLOCK_REALTIME)};
+    known_add_file(&file, device_of(device), KNOWN_WHOLE);
     keeper_unlock();
 }
 

@@ -2,7 +2,7 @@
 #ifndef CCR_JACKET_KNOWN_H
 #define CCR_JACKET_KNOWN_H
 
-#include <stdint.h>
+#include "note.h"
 
 enum known {
     KNOWN_NOT = 0,
@@ -15,6 +15,12 @@ enum known {
 enum known known_of(uint64_t inode, uint64_t other);
 void known_add(uint64_t inode, uint64_t other, enum known what);
 void known_forget_all(void);
+
+/* The same for a file that was found. An entry does not count for a later file that has the same inode number. */
+enum known known_of_file(const struct found *file, uint64_t other);
+void known_add_file(const struct found *file, uint64_t other, enum known what);
+/* Before a file may be removed. Forgets it if a later file could get the same time of birth. */
+void known_before_removal(const struct found *file);
 
 /* That number: of the name and the device of its folder. */
 uint64_t known_name(uint64_t device, const char *name);
