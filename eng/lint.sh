@@ -70,7 +70,7 @@ lint_c() {
   mapfile -t found < <(files '*.c' '*.h')
   prepare c "${found[@]}" || return 0
   check clang-tidy clang-tidy --quiet "${found[@]}" -- -xc -std=gnu11 -D_GNU_SOURCE \
-    -Isrc/Artemis/jacket{,/base,/before,/hooks,/save,/restore}
+    -iquotesrc/Artemis/jacket{,/base,/before,/hooks,/save,/restore}
 }
 
 lint_shell() {

@@ -27,9 +27,10 @@ RELOCATOR_OBJECTS = $(patsubst %.c,$(OUT)/objects/%.o,$(filter-out %/restorer.c,
 
 all: $(OUT)/libjacket.so $(OUT)/jacket-run
 
+# A hook that calls another hook must not reach the executable's function of that name, which may be its caller.
 $(OUT)/libjacket.so: $(OBJECTS)
 	@$(CC) -shared -Wl,-z,now -Wl,-z,relro -Wl,-z,nodelete -Wl,-z,initfirst -Wl,-soname,libjacket.so \
-	  -Wl,-z,nopack-relative-relocs -o $@ $(OBJECTS)
+	  -Wl,-z,nopack-relative-relocs -Wl,-Bsymbolic-functions -o $@ $(OBJECTS)
 
 $(OUT)/jacket-run: $(LAUNCHER_OBJECTS)
 	@$(CC) -o $@ $(LAUNCHER_OBJECTS)

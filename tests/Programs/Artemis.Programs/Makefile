@@ -20,6 +20,7 @@ debug_FLAGS = -O0
 tableless_FLAGS = -fno-asynchronous-unwind-tables
 reading_FLAGS = -DREADS_ONLY
 bare_FLAGS = -nostartfiles
+registers_FLAGS = -nostdlib
 interposer_FLAGS = -O2
 claims_LINK = -Wl,--wrap=slab_write_head
 moved_LINK = -Wl,--wrap=restore_keeps_vdso
@@ -39,7 +40,7 @@ $(OUT)/%: %.c program.h holds.h Makefile
 
 $(OUT)/%: static/%.c program.h Makefile
 	@mkdir -p $(OUT)
-	$(CC) $(FLAGS) -static -o $@ $<
+	$(CC) $(FLAGS) $($*_FLAGS) -static -o $@ $<
 
 $(OUT)/%-static: %.c program.h Makefile
 	@mkdir -p $(OUT)

@@ -23,6 +23,8 @@ static void generate(const char *how)
     static volatile unsigned char code[] = {0x89, 0xd0, 0x0f, 0x05, 0xc3}; /* mov %edx, %eax; syscall; ret */
     unsigned char *page;
     if (strcmp(how, "mmap") == 0) {
+        char *taken = (char *)stdin - (size_t)stdin % PAGE; /* Ruby looks for room near its library in this way */
+        MUST(mmap(taken, PAGE, DATA | PROT_EXEC, PRIVATE | MAP_FIXED_NOREPLACE, -1, 0) == MAP_FAILED);
         page = mmap(NULL, PAGE, DATA | PROT_EXEC, PRIVATE, -1, 0);
     } else if (strcmp(how, "syscall") == 0) {
         page = (unsigned char *)syscall(SYS_mmap, 0L, PAGE, DATA | PROT_EXEC, PRIVATE, -1L, 0L);

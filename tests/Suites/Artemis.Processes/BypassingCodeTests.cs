@@ -119,6 +119,48 @@ public sealed class BypassingCodeTests
         Assert.Equal(before, await script.AskAsync(Look));
     }
 
+    [Fact]
+    public async Task An_executable_may_wrap_functions_through_their_other_names()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await script.StartAsync(Tools);
+
+        Assert.Equal("0", await script.AskAsync($"subprocess.call('{Programs}/wrapping')"));
+
+        Assert.Equal(["wrapped"], await MoveAsync(script));
+    }
+
+    [Fact]
+    public async Task Seldom_used_functions_are_replicated_or_reported()
+    {
+        await using Scripted script = new() { HasBackup = true };
+        await script.StartAsync(Tools + """
+            libc, room = ctypes.CDLL(None), ctypes.create_string_buffer(512)
+            libc.setmntent.restype = ctypes.c_void_p
+            """);
+
+        await script.AskAsync("libc.endmntent(ctypes.c_void_p(libc.setmntent(b'state/table', b'w')))");
+        await script.AskAsync("libc.__xmknod(0, b'state/node', 0o600, room), libc.wordexp(b'$HOME', room, 0)");
+        await File.WriteAllTextAsync(script.PathOf("state/utmp"), "");
+        await File.WriteAllTextAsync(script.PathOf("state/wtmp"), "");
+        await script.AskAsync(
+            "libc.updwtmp(b'state/wtmp', room), libc.utmpxname(b'state/utmp'), libc.pututline(room), libc.endutent()");
+        Assert.Equal(["node", "table", "utmp", "wtmp"], await MoveAsync(script));
+        Assert.Empty(Problems(script));
+
+        await script.AskAsync("libc.wordexp(b'$(touch state/unseen)', room, 0)");
+        Assert.Contains("wordexp", Assert.Single(Problems(script)).Text);
+    }
+
+    [Fact]
+    public async Task A_static_program_starts_with_zeros_in_its_registers()
+    {
+        await using Scripted script = new();
+        await script.StartAsync(Tools);
+
+        Assert.Equal("0", await script.AskAsync($"subprocess.call('{Programs}/registers')"));
+    }
+
     private static List<StatusProblem> Problems(Scripted script, params string[] ignored) =>
         new UncoveredWrites(script.Program.Folder, new() { Backup = "osaka", Ignored = ignored }).Problems;
 

@@ -24,7 +24,8 @@ static void add_state(unsigned bits)
         return;
     if (!((state | bits) & CANNOT_TRAP))
         selector = SYSCALL_DISPATCH_FILTER_BLOCK;
-    unsigned now = state |= bits;
+    state |= bits;
+    unsigned now = state;
     if (now == (HAS_CODE | CANNOT_TRAP))
         outside_code("/proc/self/exe");
     if (now & CANNOT_TRAP)
@@ -94,8 +95,10 @@ static bool ends_trapping(int number, int command, long argument)
 
 bool generated_code_before_call(int number, long a, long b, long c, long d)
 {
+    /* Ruby tries addresses among the libraries with MAP_FIXED_NOREPLACE. None of them is free. */
+    bool has_address = number != SYS_mmap || (d & MAP_FIXED) || ((d & MAP_FIXED_NOREPLACE) && filter_covers(a));
     if ((number == SYS_mmap || number == SYS_mprotect || number == SYS_pkey_mprotect) && (c & PROT_EXEC))
-        generated_code_expect(number != SYS_mmap || (d & (MAP_FIXED | MAP_FIXED_NOREPLACE)) ? a : 0);
+        generated_code_expect(has_address ? a : 0);
     if (number == SYS_shmat && (c & SHM_EXEC))
         generated_code_expect(b);
     if (!ends_trapping(number, (int)a, c))

@@ -94,13 +94,18 @@ static int flags_of(const char *mode)
     return *mode == 'r' ? access : access | exclusive | O_CREAT | (*mode == 'a' ? O_APPEND : O_TRUNC);
 }
 
-HOOK FILE *fopen(const char *path, const char *mode)
-{
-    struct change change = opening(AT_FDCWD, path, flags_of(mode));
-    FILE *file = real()->fopen(path, mode);
-    opened(&change, file ? fileno(file) : -1);
-    return file;
-}
+#define OPENS_STREAM(name) \
+    HOOK FILE *name(const char *path, const char *mode) \
+    { \
+        struct change change = opening(AT_FDCWD, path, flags_of(mode)); \
+        FILE *file = real()->name(path, mode); \
+        opened(&change, file ? fileno(file) : -1); \
+        return file; \
+    }
+
+OPENS_STREAM(fopen)
+OPENS_STREAM(_IO_fopen)
+OPENS_STREAM(setmntent)
 
 /* Without a path the same file is opened anew. */
 HOOK FILE *freopen(const char *path, const char *mode, FILE *before)

@@ -12,6 +12,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <mntent.h>
 #include <mqueue.h>
 #include <poll.h>
 #include <pthread.h>
@@ -41,6 +42,8 @@
 #include <time.h>
 #include <unistd.h>
 #include <utime.h>
+#include <utmp.h>
+#include <wordexp.h>
 
 /* A source file defines FILE_HOOKS if its hooks record file changes, and may run twice for one call (interposers.h). */
 #ifdef FILE_HOOKS
@@ -58,6 +61,8 @@ typedef void (*signal_function)(int);
 /* What programs built with _FORTIFY_SOURCE call for open without a mode. */
 int __open_2(const char *path, int flags);
 int __openat_2(int folder, const char *path, int flags);
+/* An older name of fopen. */
+FILE *_IO_fopen(const char *path, const char *mode);
 
 #define REAL_FUNCTIONS(X) \
     X(sigprocmask) X(pthread_sigmask) X(sigaction) X(signal) X(sigset) X(sigsuspend) X(sigwait) X(sigwaitinfo) \
@@ -74,6 +79,7 @@ int __openat_2(int folder, const char *path, int flags);
     X(unlink) X(unlinkat) X(remove) X(rmdir) X(rename) X(renameat) X(renameat2) X(link) X(linkat) X(symlink) \
     X(symlinkat) X(mkdirat) X(mkfifo) X(mkfifoat) X(mknodat) X(bind) \
     X(chown) X(lchown) X(fchown) X(fchownat) X(dlopen) X(dlmopen) X(mprotect) X(pkey_mprotect) X(prctl) \
+    X(_IO_fopen) X(setmntent) X(open_by_handle_at) X(wordexp) X(updwtmp) X(utmpname) X(pututline) \
     X(chmod) X(lchmod) X(fchmod) X(fchmodat) X(utime) X(utimensat) X(futimens) X(futimesat) X(utimes) \
     X(lutimes) X(futimes) X(setxattr) X(lsetxattr) X(fsetxattr) X(removexattr) X(lremovexattr) X(fremovexattr) \
     X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(readdir64) X(readdir64_r) X(scandirat64)

@@ -168,9 +168,12 @@ void loader_enter(char **arguments, char **environment, Elf64_auxv_t *vector)
     next = append_list(next, script_word_count && *arguments ? arguments + 1 : arguments);
     stack[0] = next - stack - 2;
     copy_octets(append_list(next, environment), vector, end - (const char *)vector);
-    __asm__ volatile("mov %0, %%rsp\n xor %%ebp, %%ebp\n jmp *%1"
+    /* The kernel starts a program with zeros in its registers, and UPX relies on that. */
+    __asm__ volatile("mov %0, %%rsp\n mov %1, -8(%%rsp)\n"
+                     ".irp name, rax, rbx, rcx, rdx, rsi, rdi, rbp, r8, r9, r10, r11, r12, r13, r14, r15\n"
+                     "xor %%\\name, %%\\name\n .endr\n jmp *-8(%%rsp)"
                      :
-                     : "c"(stack), "a"(auxiliary_entry(vector, AT_ENTRY)->a_un.a_val), "d"(0)
+                     : "c"(stack), "a"(auxiliary_entry(vector, AT_ENTRY)->a_un.a_val)
                      : "memory");
     __builtin_unreachable();
 }
