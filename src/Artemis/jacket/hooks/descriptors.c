@@ -50,7 +50,7 @@ HOOK int close(int descriptor)
 
 HOOK int __close(int descriptor)
 {
-    return close(descriptor);
+    return ALIAS_TARGET(close)(descriptor);
 }
 
 HOOK int dup(int from)
@@ -67,7 +67,7 @@ HOOK int dup2(int from, int to)
 
 HOOK int __dup2(int from, int to)
 {
-    return dup2(from, to);
+    return ALIAS_TARGET(dup2)(from, to);
 }
 
 HOOK int dup3(int from, int to, int flags)

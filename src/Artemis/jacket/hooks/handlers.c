@@ -124,5 +124,5 @@ HOOK signal_function sigset(int number, signal_function disposition)
 
 HOOK int __sigaction(int number, const struct sigaction *action, struct sigaction *old)
 {
-    return sigaction(number, action, old);
+    return ALIAS_TARGET(sigaction)(number, action, old);
 }

@@ -14,6 +14,9 @@ __attribute__((constructor)) void find_real_functions(void)
 #define FIND(name) *(void **)&real_functions.name = dlsym(RTLD_NEXT, #name);
     REAL_FUNCTIONS(FIND)
 #undef FIND
+#define FIND(name) *(void **)&real_functions.alias_of_##name = dlsym(RTLD_NEXT, "__" #name);
+    ALIASED_FUNCTIONS(FIND)
+#undef FIND
     real_functions.ready = true;
     errno = error;
 }

@@ -6,6 +6,7 @@
 #define CCR_JACKET_REAL_H
 
 #include "presence.h"
+#include "reserved_signals.h"
 #include "wire.h"
 
 #include <dirent.h>
@@ -84,12 +85,18 @@ FILE *_IO_fopen(const char *path, const char *mode);
     X(lutimes) X(futimes) X(setxattr) X(lsetxattr) X(fsetxattr) X(removexattr) X(lremovexattr) X(fremovexattr) \
     X(stat) X(lstat) X(fstat) X(fstatat) X(statx) X(readdir64) X(readdir64_r) X(scandirat64)
 
+/* The C library also exports these with two underscores in front. */
+#define ALIASED_FUNCTIONS(X) X(close) X(dup2) X(sigaction) X(nanosleep) X(sigsuspend) X(poll) X(select)
+
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations" /* sigset is old, and is still called */
 struct real_functions {
     bool ready;
 #define DECLARE(name) __typeof__(&name) name;
     REAL_FUNCTIONS(DECLARE)
+#undef DECLARE
+#define DECLARE(name) __typeof__(&name) alias_of_##name;
+    ALIASED_FUNCTIONS(DECLARE)
 #undef DECLARE
 };
 #pragma GCC diagnostic pop
@@ -109,6 +116,12 @@ static inline const struct real_functions *real(void)
         find_real_functions();
     return &real_functions;
 }
+
+/* What the hook of such an alias calls. A library that wraps the function and calls the alias has passed its hook. */
+#define ALIAS_TARGET(name) \
+    (real()->name == real()->alias_of_##name || filter_covers((uint64_t)__builtin_return_address(0)) \
+         ? name \
+         : real()->alias_of_##name)
 
 /*
  * Whether an interruption was a checkpoint's and nothing else's: the jacket's generation has changed, and no handler

@@ -60,7 +60,7 @@ HOOK int nanosleep(const struct timespec *wanted, struct timespec *rest)
 
 HOOK int __nanosleep(const struct timespec *wanted, struct timespec *rest)
 {
-    return nanosleep(wanted, rest);
+    return ALIAS_TARGET(nanosleep)(wanted, rest);
 }
 
 HOOK int usleep(useconds_t microseconds)
@@ -93,7 +93,7 @@ HOOK int sigsuspend(const sigset_t *mask)
 
 HOOK int __sigsuspend(const sigset_t *mask)
 {
-    return sigsuspend(mask);
+    return ALIAS_TARGET(sigsuspend)(mask);
 }
 
 HOOK int __xpg_sigpause(int number)

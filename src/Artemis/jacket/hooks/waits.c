@@ -120,10 +120,10 @@ HOOK int __ppoll_chk(struct pollfd *entries, nfds_t count, const struct timespec
 
 HOOK int __poll(struct pollfd *entries, nfds_t count, int timeout_ms)
 {
-    return poll(entries, count, timeout_ms);
+    return ALIAS_TARGET(poll)(entries, count, timeout_ms);
 }
 
 HOOK int __select(int count, fd_set *reads, fd_set *writes, fd_set *errors, struct timeval *timeout)
 {
-    return select(count, reads, writes, errors, timeout);
+    return ALIAS_TARGET(select)(count, reads, writes, errors, timeout);
 }

@@ -16,6 +16,13 @@ int open(const char *path, int flags, int mode)
     return NEXT("open64")(path, flags, mode);
 }
 
+int alias_of_close(int fd) __asm__("__close");
+
+int close(int fd)
+{
+    return alias_of_close(fd);
+}
+
 /* Each of these ends with a jump. */
 #define PASS(name) \
     int pass_##name(const void *a, long b, long c, long d, long e) __asm__(#name); \
