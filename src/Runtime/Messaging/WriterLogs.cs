@@ -8,8 +8,8 @@ using Ccr.Resources.Databases;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Learns from a writer's log that its transaction has finished: its slot is free, or its manager says so. That manager
-/// is the program's own, a node's, or one that recovers a slot in this process.
+/// Learns from a writer's log that its transaction has finished: its slot was freed, or its manager says so. That
+/// manager is the program's own, a node's, or one that recovers a slot in this process.
 /// </summary>
 /// <param name="parts">Has the managers.</param>
 /// <param name="isScanned">True if the caller scans all of a transaction's databases itself.</param>
@@ -23,8 +23,9 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
         foreach (IGrouping<ManagerIdentity, OutboxAction> alike in
             actions.Where(one => !one.Has(OutboxAction.NoLog)).GroupBy(one => one.Writer))
         {
-            writers[alike.Key] =
-                IsSlotFree(alike.First()) ? _ => null : await AskAsync([.. alike], stop).ConfigureAwait(false);
+            bool isFinished =
+                IsSlotFree(alike.First()) || await WasSlotFreeAsync(alike.First(), stop).ConfigureAwait(false);
+            writers[alike.Key] = isFinished ? _ => null : await AskAsync([.. alike], stop).ConfigureAwait(false);
         }
 
         return action => action.Has(OutboxAction.NoLog) ? Unknown(action) : writers[action.Writer](action);
@@ -46,6 +47,16 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
         NodeLayout layout = new(Path.Combine(Path.GetDirectoryName(parts.Layout.Root)!, action.Writer.Node.Value));
         return LogInspector.CleanStop(layout.LogDirectory)?.StartsWith($"{action.Writer.Log}", StringComparison.Ordinal)
             == true && !DirectorySlot.IsUnsettled(layout);
+    }
+
+    /// <summary>The next owner may take a free slot, and replace its log, before any sweep has seen it.</summary>
+    private async Task<bool> WasSlotFreeAsync(OutboxAction action, CancellationToken stop)
+    {
+        ManagerIdentity writer = action.Writer;
+        return parts.Manager?.Runner.Store is SqlSlotStore store
+            && store.Seen.Any(slot => slot.Identity.Node == writer.Node && slot.Identity.Epoch > writer.Epoch)
+            && await Task.Run(() => store.ReadFinishedStarts(writer.Node.Value, stop).Any(action.IsKnownTo), stop)
+                .ConfigureAwait(false);
     }
 
     private async Task<WhyUnfinished> AskAsync(OutboxAction[] actions, CancellationToken stop)

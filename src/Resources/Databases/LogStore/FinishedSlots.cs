@@ -24,13 +24,19 @@ internal sealed class FinishedSlots(TimeProvider time)
     public static string NoteOf(ManagerIdentity owner) => Convert.ToBase64String(
         Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"1 {owner.Log} {owner.Epoch}")));
 
+    /// <summary>The start that the row's note names, or null.</summary>
+    public static ManagerIdentity? NotedIn(SlotRow row) =>
+        row.WordsOf(StateName) is ["1", string log, string epoch, ..] && log == row.Log.ToString()
+        && uint.TryParse(epoch, CultureInfo.InvariantCulture, out uint number)
+            ? row.Identity with { Epoch = number }
+            : null;
+
     /// <summary>Takes the note from a row that is not trusted.</summary>
     public void Read(SlotRow row)
     {
-        if (row.WordsOf(StateName) is ["1", string log, string epoch, ..] && log == row.Log.ToString()
-            && uint.TryParse(epoch, CultureInfo.InvariantCulture, out uint number))
+        if (NotedIn(row) is { } last)
         {
-            _notes[row.Node] = (row.Version, row.Identity with { Epoch = number });
+            _notes[row.Node] = (row.Version, last);
         }
     }
 

@@ -190,6 +190,12 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
     public ManagerIdentity? FinishedStartOf(string node) => Finished.Of(node);
 
+    /// <summary>Reads the starts after which a slot was free. It may have another owner or another log now.</summary>
+    public IEnumerable<ManagerIdentity> ReadFinishedStarts(string node, CancellationToken cancel) =>
+        Table.Find(node, cancel) is { IsUsable: true } row
+            ? ReplacedLogs.Of(row).Prepend(FinishedSlots.NotedIn(row)).OfType<ManagerIdentity>()
+            : [];
+
     public bool IsWanted(SlotRow row) =>
         _wanted.GetValueOrDefault(row.Node)?.Mark == row.Mark && !Finished.Suffices(row);
 

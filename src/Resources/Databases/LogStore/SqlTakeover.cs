@@ -238,7 +238,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         Log = LogIdentity.Read(RandomNumberGenerator.GetBytes(LogIdentity.Octets)),
         FirstPosition = 0,
         Resources = new Dictionary<string, string>(),
-        State = new Dictionary<string, string>(),
+        State = ReplacedLogs.StateAfter(row),
         Takeovers = isTrusted ? row.Takeovers : [],
     };
 

@@ -165,6 +165,27 @@ public sealed class ChangedReplicaMessageTests(Servers servers, ITestOutputHelpe
         await Broker.HasAsync("left");
     }
 
+    /// <summary>A version that lacks a database gives the free slot a new log. No sweep sees the slot before.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task The_proof_of_a_free_slot_outlasts_its_next_owners_and_logs(int newLogs)
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock", isMariaDb: true);
+        await LeaveAsync(DefaultsOf(orders, stock), orders);
+        if (newLogs > 0)
+        {
+            await (await StartReplicaAsync(DefaultsOf(orders, stock with { Name = "warehouse" }))).StopAsync();
+        }
+
+        await StartReplicaAsync(newLogs > 0 ? DefaultsOf(orders) : DefaultsOf(orders, stock));
+        Assert.Equal(newLogs, Seen.Values(1411, "Node").Length);
+
+        await StartAsync(Broker, DefaultsOf(orders));
+
+        await Broker.HasAsync("left");
+    }
+
     [Fact]
     public async Task Without_the_log_a_replica_with_a_renamed_and_an_added_database_sends()
     {
