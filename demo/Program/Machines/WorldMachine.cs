@@ -32,7 +32,8 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     internal GroupFolder Group => new(Disk, GroupName);
 
     /// <summary>What its processes have printed, and the group's log.</summary>
-    internal string Said => string.Concat(new[] { Log, Path.Combine(Group.Root, "server.log") }.Where(File.Exists)
+    internal string Said => string.Concat(new[] { Log, ProgramLog, Path.Combine(Group.Root, "server.log") }
+        .Where(File.Exists)
         .SelectMany(file => File.ReadLines(file).TakeLast(25).Prepend($"--- {file}")).Select(line => line + "\n"));
 
     /// <summary>Variables for its manager, as "NAME=VALUE".</summary>
@@ -47,6 +48,12 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     internal bool IsOn => _shell is not null;
 
     private string Log => Path.Combine(world.Folder, name + ".log");
+
+    /// <summary>
+    /// The output of commands that start the program. All machines see this file, so a restore on any of them truncates
+    /// it to its length at the checkpoint. Other commands must not write to it.
+    /// </summary>
+    private string ProgramLog => Path.Combine(world.Folder, name + ".program.log");
 
     /// <summary>Starts it with nothing running; its disk has what it had.</summary>
     internal async Task PowerOnAsync()
@@ -90,8 +97,9 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
         StartServiceAsync("location", 7401, peers, []);
 
     /// <summary>Starts ccrctl for its node, in the folder "work" of its disk; the task ends with that.</summary>
-    internal Task<int> CcrctlAsync(params IEnumerable<string> words) =>
-        StartAsync("ccrctl", [.. Ccrctl, "--data", Mounted + "/node", .. words]);
+    internal Task<int> CcrctlAsync(params IEnumerable<string> words) => StartAsync(
+        "ccrctl", words.ToArray() is ["artemis", "run" or "up" or "join", ..] ? ProgramLog : Log,
+        [.. Ccrctl, "--data", Mounted + "/node", .. words]);
 
     /// <summary>As <see cref="CcrctlAsync"/>, for a command about the group.</summary>
     internal Task<int> ArtemisAsync(string verb, params IEnumerable<string> words)
@@ -123,14 +131,14 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     }
 
     private Task<int> StartServiceAsync(string kind, int port, IEnumerable<WorldMachine> peers, string[] variables) =>
-        StartAsync(kind,
+        StartAsync(kind, Log,
         [
             .. variables, .. ServiceProcess.CommandOf(kind), "--node", name, "--data", Mounted + "/node", "--listen",
             $"{Address}:{port}", .. peers.SelectMany(peer => new[] { "--peer", $"{peer.Name}={peer.Address}:{port}" }),
             .. Arguments,
         ]);
 
-    private Task<int> StartAsync(string what, string[] command)
+    private Task<int> StartAsync(string what, string log, string[] command)
     {
         string dotnet = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
         return _shell!.StartAsync(
@@ -138,6 +146,6 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
             [
                 "setpriv", "--inh-caps", Rights, "--ambient-caps", Rights, "env", $"HOME={Mounted}",
                 $"DOTNET_ROOT={dotnet}", $"PATH={dotnet}:/usr/bin:/bin", "DOTNET_EnableDiagnostics=0", .. command,
-            ]));
+            ]) + $" >>{Shell.Line(log)} 2>&1");
     }
 }

@@ -62,8 +62,8 @@ public sealed class FailoverNeedsTests : IDisposable
 
         await Tokyo.RunAsync($"cd {Tokyo.Mounted}/groups/shop; mkdir -p connections; ln -s /a.so connections/code-1");
         Assert.True(await Tokyo.ArtemisAsync("switchover") == 0, _cluster.Said);
-        Assert.Contains("stayed on this node. The code in '/a.so'", Tokyo.Said, StringComparison.Ordinal);
         Assert.True(await Osaka.ArtemisAsync("status", "--wait", "90s") == 0, _cluster.Said);
+        Assert.Contains("stayed on this node. The code in '/a.so'", Tokyo.Said, StringComparison.Ordinal);
         await ReportsAsync("'up' on osaka has --files");
         Assert.Equal(0, await Osaka.ArtemisAsync("stop", "--terminate"));
         Assert.Equal(0, await osaka.WaitAsync(Doored.Patience));
