@@ -9,6 +9,12 @@ namespace Ccr.Databases.Testing;
 /// </summary>
 public sealed class PostgreSqlCluster : IAsyncDisposable
 {
+    /// <summary>
+    /// DROP DATABASE waits for a checkpoint, which flushes 300 files for each database that tests have created since
+    /// the last one. On a busy disk that takes longer than the driver's 30 s.
+    /// </summary>
+    private const string Administrator = "Pooling=false;Enlist=false;Command Timeout=300";
+
     private readonly string _folder;
     private readonly string[] _settings;
     private string _programs = PostgreSqlPrograms.Directory;
@@ -57,7 +63,7 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
     /// <summary>Executes statements on a connection of its own.</summary>
     public async Task ExecuteAsync(string sql, string database = "postgres")
     {
-        await using NpgsqlConnection connection = new(ConnectionString(database, "Pooling=false;Enlist=false"));
+        await using NpgsqlConnection connection = new(ConnectionString(database, Administrator));
         await connection.OpenAsync();
         await using NpgsqlCommand command = new(sql, connection);
         await command.ExecuteNonQueryAsync();
@@ -66,7 +72,7 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
     /// <summary>The first column of the first row, as text; "" for none.</summary>
     public async Task<string> ScalarAsync(string sql, string database = "postgres")
     {
-        await using NpgsqlConnection connection = new(ConnectionString(database, "Pooling=false;Enlist=false"));
+        await using NpgsqlConnection connection = new(ConnectionString(database, Administrator));
         await connection.OpenAsync();
         await using NpgsqlCommand command = new(sql, connection);
         return Convert.ToString(await command.ExecuteScalarAsync(), CultureInfo.InvariantCulture) ?? "";
