@@ -59,18 +59,20 @@ analyze() {
 }
 
 lint_csharp() {
+  # shellcheck source=/dev/null
+  . eng/compiler-settings.sh
   check "C# analyzers" analyze
   check "dotnet format whitespace" \
     dotnet format whitespace . --folder --verify-no-changes --include src tests bench demo samples
-  check "dotnet format style" env Configuration=Release DOTNET_TieredPGO=0 \
+  check "dotnet format style" env Configuration=Release \
     dotnet format style Ccr.sln --no-restore --verify-no-changes --diagnostics IMPORTS
 }
 
 lint_c() {
   mapfile -t found < <(files '*.c' '*.h')
   prepare c "${found[@]}" || return 0
-  check clang-tidy clang-tidy --quiet "${found[@]}" -- -xc -std=gnu11 -D_GNU_SOURCE \
-    -iquotesrc/Artemis/jacket{,/base,/before,/hooks,/save,/restore}
+  check clang-tidy xargs -d '\n' -P "$(nproc)" -I FILE clang-tidy --quiet FILE -- -xc -std=gnu11 -D_GNU_SOURCE \
+    -iquotesrc/Artemis/jacket{,/base,/before,/hooks,/save,/restore} < <(printf '%s\n' "${found[@]}")
 }
 
 lint_shell() {

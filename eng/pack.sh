@@ -115,7 +115,9 @@ if ! mkdir -p "$target" 2>/dev/null || [ ! -w "$target" ]; then fail "cannot wri
 version=$(sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' eng/Common.props)
 # Without a history all files are dated 2000-01-01.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 946684800)}
-export SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC DOTNET_TieredPGO=0
+export SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC
+# shellcheck source=/dev/null
+. eng/compiler-settings.sh
 umask 022
 # shellcheck source=/dev/null
 . eng/changed.sh

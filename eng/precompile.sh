@@ -13,8 +13,9 @@ runtime=$(dotnet --list-runtimes | sed -n 's:^Microsoft.NETCore.App \(10\.[^ ]*\
 # compile "CHECKSUM  FILE"
 compile() {
   local sum=${1%% *} file=${1#*  }
-  [ ! -f "$kept/$sum" ] || return 0
-  "$compiler" -O -r "$runtime/*.dll" -r "${file%/*}/*.dll" -o "$kept/$sum.$$" "$file"
+  [ ! -d "$kept/$sum" ] || return 0
+  rm -f "$kept/$sum" && mkdir -p "$kept/$sum.$$"
+  "$compiler" -O -r "$runtime/*.dll" -r "${file%/*}/*.dll" -o "$kept/$sum.$$/${file##*/}" "$file"
   mv "$kept/$sum.$$" "$kept/$sum"
 }
 export -f compile
@@ -26,13 +27,20 @@ programs+=("$built"/Ccr.{Embedded,Health,Hosting,Http}Worker/release/*.dll)
 sums=$(sha256sum "${programs[@]}" </dev/null | grep -v '/System\.[A-Za-z.]*Async\.dll$' | sort -u -k 1,1) # unused, big
 xargs -d '\n' -n 1 -P "$(nproc)" bash -ec "compile \"\$1\"" compile <<<"$sums"
 for file in "$kept"/*; do
-  grep -q "^${file##*/} " <<<"$sums" || rm "$file"
+  grep -q "^${file##*/} " <<<"$sums" || rm -r "$file"
 done
 
 rm -rf "$copy"
 cp -al "$built" "$copy"
+# The build's copies of an assembly keep its name, size and time.
+declare -A compiled
 while read -r sum file; do
-  for twin in "$copy"/*/release/"${file##*/}"; do
-    if cmp -s "$file" "$twin"; then ln -f "$kept/$sum" "$twin"; fi
-  done
+  compiled[$(find "$file" -printf '%f %s %T@')]=$kept/$sum/${file##*/}
 done <<<"$sums"
+for directory in "$copy"/*/release; do
+  files=()
+  while read -r key; do
+    [ -z "${compiled[$key]:-}" ] || files+=("${compiled[$key]}")
+  done < <(find "$directory" -maxdepth 1 -name '*.dll' -printf '%f %s %T@\n')
+  [ ${#files[@]} = 0 ] || ln -f -t "$directory" "${files[@]}"
+done

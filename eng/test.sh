@@ -23,10 +23,10 @@ second_half="MixedRelease OldStore OnePhaseRecovery Outage StandaloneRecovery Sw
 last=Windows
 # Their long tests only compute, so they run at low priority and use the idle CPU time.
 background=" Explorer.Tests Model Simulation.Tests Teeth.Tests "
-# Their long tests start Ccr's programs many times, so they get a copy that is compiled ahead of time.
+# Their tests start Ccr's programs many times, so they get a copy that is compiled ahead of time.
 starting=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests "
 starting+="Cluster.Tests Embedded.Tests Health.Tests Hosting.Tests Http.Tests Services.Tests "
-starting+="Brokers.Tests LogDamage "
+starting+="Brokers.Tests LogDamage Contract Engines.Tests Monitoring.Tests Osi.Tests Released "
 # The long run repeats their default tests with MySQL and another PostgreSQL, as GROUP@conda: see CondaServers.cs.
 repeated=" Hosting.Tests SystemTransactions.Tests Databases.Tests Xa.Tests Load.Tests "
 # Their long tests run in the soak, or when --group names them.
@@ -68,7 +68,8 @@ if [ -n "$long" ]; then
   results=$artifacts/test-long filter='Category=Long&Category!=Smoke&Category!=Soak'
 else
   results=$artifacts/test filter='Category!=Long|Category=Smoke' # as in tests/default.runsettings
-  queued='' halved='' last='' background='' starting='' repeated=''
+  queued='' halved='' last='' background='' repeated=''
+  [ -z "$only" ] || starting='' # for a few groups, compiling takes longer than it saves
 fi
 
 project_of() { ls "tests/Suites/$1"/*.csproj 2>/dev/null; }
@@ -152,6 +153,18 @@ TIMEFORMAT='%U %S'
 report() { printf '%-28s %8s %8s %8s %8s %12s\n' "$@"; }
 counter() { sed -n "s/.*<Counters.* $2=\"\([0-9]*\)\".*/\1/p" "$results/$1.trx" 2>/dev/null | grep . || echo 0; }
 
+# failures_of GROUP: each failed test in a few lines, with the start of its message and the line that failed.
+failures_of() {
+  awk -v group="$1" '
+    /^  Failed / { print substr($0, 3); lines = 4; place = 1; next }
+    /^The group ended with code/ { print group ": " $0 }
+    /^  Error Message:/ { next }
+    /^  Stack Trace:/ { lines = 0 }
+    lines-- > 0 { print substr($0, 1, 300) }
+    place && /^ +at .*Tests\.cs:line/ { sub(/.*\/tests\//, ""); print "   tests/" $0; place = 0 }
+  ' "$results/$1.log"
+}
+
 # run_group NAME PREFIX...: writes NAME.log, NAME.trx, and NAME.row with "passed failed skipped seconds".
 run_group() {
   local group=$1 began=$SECONDS log=$results/$1.log code=0 name built=$artifacts/bin passed failed skipped
@@ -165,6 +178,8 @@ run_group() {
   elif [ "$group" = "$halved@2" ]; then
     local filter="$filter&($(printf '|FullyQualifiedName~.%sTests.' $second_half | cut -c 2-))"
   fi
+  # Idle threads that spin take the processors from the other groups. The README's program keeps the default.
+  [[ $group == Load.Tests* || $group == Packages ]] || local -x DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
   name=$(basename "$(project_of "${group%@*}")" .csproj)
   case $starting in *" ${group%@*} "*) built=${precompiled:-$built} ;; esac
   {
@@ -180,6 +195,7 @@ run_group() {
   echo "$passed $failed $skipped" >"$results/$group.row"
   report "$group" "$passed" "$failed" "$skipped" "$(minutes $((SECONDS - began)))" \
     "$(minutes "$(awk '{ print $1 + $2 }' "$results/$group.time")")"
+  [ "$failed" = 0 ] || failures_of "$group" # at once, because the run may be stopped before its summary
 }
 
 # run_list GROUPS PREFIX...: runs those of them that were chosen, one by one. Several of these can share a list.
@@ -225,18 +241,6 @@ done
 [ ${#running[@]} = 0 ] || wait "${running[@]}"
 (run_list "$last" "${short_lived[@]}")
 wait
-
-# failures_of GROUP: each failed test in a few lines, with the start of its message and the line that failed.
-failures_of() {
-  awk -v group="$1" '
-    /^  Failed / { print substr($0, 3); lines = 4; place = 1; next }
-    /^The group ended with code/ { print group ": " $0 }
-    /^  Error Message:/ { next }
-    /^  Stack Trace:/ { lines = 0 }
-    lines-- > 0 { print substr($0, 1, 300) }
-    place && /^ +at .*Tests\.cs:line/ { sub(/.*\/tests\//, ""); print "   tests/" $0; place = 0 }
-  ' "$results/$1.log"
-}
 
 passed=0 failed=0 skipped=0
 for group in "${groups[@]}"; do
