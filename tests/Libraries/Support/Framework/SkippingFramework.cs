@@ -11,6 +11,19 @@ namespace Ccr.TestSupport;
 /// </summary>
 public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {
+    /// <summary>VSTest and xunit's adapter each block a thread of the pool until the run ends.</summary>
+    private const int RunnerThreads = 2;
+
+    /// <summary>
+    /// Gives the tests as many threads as an application has. On two cores they would have none, and every
+    /// continuation could wait seconds for the pool to grow.
+    /// </summary>
+    static SkippingFramework()
+    {
+        ThreadPool.GetMinThreads(out int workers, out int completions);
+        ThreadPool.SetMinThreads(workers + RunnerThreads, completions);
+    }
+
     /// <inheritdoc/>
     protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
         new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
