@@ -83,9 +83,9 @@ layers=(
 
 # Tests with the category Soak get a layer for their group, unless a layer above runs all of its long tests.
 while read -r group; do
-  [[ " Attack DatabaseAttack Explorer.Tests Packages Simulation.Tests " == *" $group "* ]] ||
+  [[ " Attack DatabaseAttack Explorer.Tests LogDamage Model Packages Simulation.Tests Tidy " == *" $group "* ]] ||
     layers+=("extra-$group $group -")
-done < <(grep -rlF --include='*.cs' '"Category", "Soak"' tests/Suites | cut -d / -f 3 | sort -u)
+done < <(grep -rlF --include='*.cs' -e '"Category", "Soak"' -e '[SoakData(' tests/Suites | cut -d / -f 3 | sort -u)
 
 target=Ccr.sln
 for row in "${layers[@]}"; do
@@ -134,7 +134,7 @@ for row in "${layers[@]}"; do
   [ "$layer" = artemis ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~Killed_twice_it'
   [ "$layer" = groups ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~is_lost_or'
   [ "$layer" = doors ] && filter='FullyQualifiedName~at_whichever_step'
-  [[ $layer != extra-* ]] || filter=Category=Soak
+  [[ $layer != extra-* ]] || filter='Category=Soak|Cases=Soak'
   [ "$layer" = log-space ] && filter='FullyQualifiedName~in_doubt_for_ever'
   export CCR_EVIDENCE=$results/evidence/$layer
   if [ -n "$tests" ]; then

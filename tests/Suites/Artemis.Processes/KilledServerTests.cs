@@ -58,6 +58,7 @@ public sealed class KilledServerTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task At_each_step_of_a_restart()
     {
         using Stepping stepping = await Stepping.PrepareAsync();

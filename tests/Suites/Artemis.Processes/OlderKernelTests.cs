@@ -44,8 +44,8 @@ public sealed class OlderKernelTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData("older", true)]
     [InlineData("oldest", false)]
+    [SoakData("older", true)]
     public async Task Older_kernels_serve_too(string kernel, bool knowsChanges)
     {
         await CProgramTests.KillTwiceAsync("memory", 200, output, kernel);

@@ -11,8 +11,8 @@ public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
 {
     [Theory]
     [InlineData(Product.PostgreSql, Victim.Broker)]
-    [InlineData(Product.MariaDb, Victim.OrdersServer)]
     [InlineData(Product.MySql, Victim.OrdersServer)]
+    [SoakData(Product.MariaDb, Victim.OrdersServer)]
     public async Task Each_order_takes_effect_once_and_its_reply_follows_its_data(Product product, Victim server)
     {
         Campaign campaign = new(await shared.GetAsync(), product, output.WriteLine) { IsSmall = true };

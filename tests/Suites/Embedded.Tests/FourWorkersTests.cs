@@ -31,6 +31,7 @@ public sealed class FourWorkersTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task AnyOfThemIsKilledUntilOneIsLeft()
     {
         string[] points = ["after-force:log-commit@40", "after-send:prepare@45", "after-send:commit@51"];

@@ -37,6 +37,7 @@ public sealed partial class CoreExplorationTests
     [Theory]
     [Trait("Category", "Long")]
     [MemberData(nameof(NodesWithTwoFaults))]
+    [Trait("Category", "Soak")]
     public void WithOneFaultMoreOneOrderFindsTheEndsThatAllOrdersFind(int nodes)
     {
         var options = new WorldOptions { Name = $"{nodes - 1} subordinates, one order, 3 faults", Nodes = nodes };
@@ -57,6 +58,7 @@ public sealed partial class CoreExplorationTests
     [InlineData(Mistake.NothingWaits, 3)]
     [InlineData(Mistake.PromisesAreUndone, 2)]
     [InlineData(Mistake.PromisesAreUndone, 3)]
+    [Trait("Category", "Soak")]
     public void OneOrderSeesEveryRuleBrokenThatAllOrdersSeeBroken(Mistake mistake, int nodes)
     {
         SortedSet<string> all = RulesBroken(mistake, nodes, reduced: false);

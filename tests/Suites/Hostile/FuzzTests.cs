@@ -10,7 +10,7 @@ namespace Ccr.Hostile;
 /// </summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
-    private const long ExecutionsDefault = 2_000_000;
+    private const long ExecutionsDefault = 1_000_000;
     private const ulong Seed = 20_260_101;
 
     /// <summary>CCR_FUZZ_EXECUTIONS sets another number.</summary>

@@ -24,11 +24,11 @@ public sealed class CopiedLogTests(Servers servers, ITestOutputHelper output) : 
     private string Copy => Path.Combine(Folder, "b");
 
     [Theory]
-    [InlineData("postgresql", false)]
     [InlineData("mariadb", false)]
     [InlineData("pgbouncer", false)]
     [InlineData("postgresql", true)]
-    [InlineData("mariadb", true)]
+    [SoakData("postgresql", false)]
+    [SoakData("mariadb", true)]
     public async Task The_second_copy_starts_with_a_new_log_and_the_first_goes_on(string kind, bool isCopiedRunning)
     {
         Db orders = await DatabaseAsync("orders", kind == "mariadb");

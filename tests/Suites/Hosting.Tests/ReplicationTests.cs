@@ -19,12 +19,12 @@ public sealed class ReplicationTests(Servers servers, ITestOutputHelper output) 
 
     [Theory]
     [InlineData(false, true, "timeout")]
-    [InlineData(false, true, "pg_terminate_backend")]
     [InlineData(false, true, "pg_cancel_backend")]
-    [InlineData(false, false, "timeout")]
     [InlineData(false, false, "synchronous_commit")]
-    [InlineData(true, true, "timeout")]
     [InlineData(true, false, "pg_cancel_backend")]
+    [SoakData(false, true, "pg_terminate_backend")]
+    [SoakData(false, false, "timeout")]
+    [SoakData(true, true, "timeout")]
     public async Task A_failover_splits_no_transaction_whose_wait_for_the_standby_was_ended(
         bool isAssisted, bool decides, string endedBy)
     {
@@ -59,8 +59,8 @@ public sealed class ReplicationTests(Servers servers, ITestOutputHelper output) 
 
     [Theory]
     [InlineData(false, "SET statement_timeout = '2s';")]
-    [InlineData(false, "SET synchronous_commit = off;")]
     [InlineData(true, "SET synchronous_commit = off;")]
+    [SoakData(false, "SET synchronous_commit = off;")]
     public async Task The_log_keeps_its_decision_until_the_standby_has_the_second_phase(bool isAssisted, string setting)
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();

@@ -34,12 +34,12 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
     }
 
     [Theory]
-    [InlineData("never", "before:PREPARE TRANSACTION", 0)]
     [InlineData("never", "after:PREPARE TRANSACTION", 0)]
     [InlineData("never", "before:COMMIT PREPARED", 1)]
     [InlineData("after:PREPARE TRANSACTION", "never", 0)]
     [InlineData("before:COMMIT PREPARED", "never", 1)]
-    [InlineData("after:COMMIT PREPARED", "never", 1)]
+    [SoakData("never", "before:PREPARE TRANSACTION", 0)]
+    [SoakData("after:COMMIT PREPARED", "never", 1)]
     public async Task A_service_or_its_caller_killed_at_a_step_leaves_nothing_mixed(
         string ordersDies, string billingDies, int orders)
     {

@@ -13,6 +13,7 @@ public sealed class FenceTests(ITestOutputHelper output)
     public void The_fence_keeps_the_invariants() => Searches.Holds(new("the fence", "", "", Small, Model), output);
 
     [Fact]
+    [Trait("Category", "Soak")]
     public void Every_seeded_mistake_is_found()
     {
         Assert.Equal(

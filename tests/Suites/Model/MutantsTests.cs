@@ -7,6 +7,7 @@ public sealed class MutantsTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
     public void Every_seeded_mistake_is_found() => Searches.FindAll("ccr.pml", Mutant.All, "mutants", output);
 
     [Fact]

@@ -14,6 +14,7 @@ public sealed class StandaloneTests(ITestOutputHelper output)
         Searches.Holds(new("standalone transactions", "", "", Small, Model), output);
 
     [Fact]
+    [Trait("Category", "Soak")]
     public void Every_seeded_mistake_is_found()
     {
         Assert.Equal(

@@ -40,6 +40,7 @@ public sealed class WiresharkTests : IDisposable
     [Fact]
     [Needs("tshark")]
     [Needs(Prerequisites.Root)]
+    [Trait("Category", "Soak")]
     public async Task The_demo_survives_its_kills_and_every_APDU_of_its_capture_is_found()
     {
         string demo = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");

@@ -9,6 +9,7 @@ namespace Ccr.Processes;
 public sealed class ReplicasDemoTests
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_ledger_agrees_with_all_databases_and_no_lock_is_left()
     {
         string demo = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");

@@ -5,6 +5,7 @@ public sealed class ClusterScaleTests
 {
     [Fact]
     [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
     public void Messages_grow_with_the_transactions_and_not_with_the_square_of_the_nodes()
     {
         ClusterTotals few = Run(250, 1_000), many = Run(1_000, 1_000), busy = Run(1_000, 4_000);

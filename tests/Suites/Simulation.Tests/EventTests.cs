@@ -38,6 +38,7 @@ public sealed class EventTests
     [InlineData(nameof(StoreFault.ProofIsNotRecorded), "^V1: ")]
     [InlineData(nameof(StoreFault.RetirementDoesNothing), "^V1: ")]
     [InlineData(nameof(StoreFault.ScanShowsNothing), "^V1: ")]
+    [Trait("Category", "Soak")]
     public void A_seeded_fault_is_found(string fault, string rule)
     {
         StoreTotals totals =

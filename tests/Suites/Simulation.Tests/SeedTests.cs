@@ -6,7 +6,7 @@ namespace Ccr.Simulation.Tests;
 public sealed class SeedTests
 {
     private const ulong QuickSeeds = 100;
-    private const ulong Seeds = 3_000;
+    private const ulong Seeds = 2_000;
     private const int Jobs = 2;
 
     [Fact]

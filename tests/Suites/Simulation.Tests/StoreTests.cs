@@ -37,6 +37,7 @@ public sealed class StoreTests
     [InlineData(nameof(StoreFault.TakeoverIgnoresWrites))]
     [InlineData(nameof(StoreFault.TakeoverIgnoresTakeovers))]
     [InlineData(nameof(StoreFault.TakeoverNotesEarlierPosition))]
+    [Trait("Category", "Soak")]
     public void A_seeded_fault_is_found(string fault)
     {
         StoreTotals totals = StoreTotals.Run(1, 500, Enum.Parse<StoreFault>(fault), endsAtFailure: true);

@@ -7,6 +7,7 @@ namespace Ccr.Windows;
 public sealed class DemoTests(Wine wine) : IClassFixture<Wine>
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_demonstration_loses_no_money_in_seven_kills()
     {
         using Running demo = wine.Start(["ccr-demo", "--json"], ("CCR_NATIVE", Wine.OnWindows(Published.Node)));

@@ -8,6 +8,7 @@ namespace Ccr.Artemis.Groups.Doors;
 public sealed class ShopDemoTests
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Every_acknowledged_order_is_in_the_database_once()
     {
         string demo = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");

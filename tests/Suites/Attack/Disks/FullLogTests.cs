@@ -22,7 +22,7 @@ public sealed class FullLogTests(ITestOutputHelper output)
     /// <summary>The root's manager, and the subordinate's.</summary>
     [Theory]
     [InlineData("tokyo")]
-    [InlineData("osaka")]
+    [SoakData("osaka")]
     public Task A_manager_whose_log_has_no_room_stops_in_words_and_nothing_is_lost(string at) =>
         Evidence.Evidence.OfAsync("processes", $"full disk of the log of {at}", evidence => FillAsync(at, evidence));
 

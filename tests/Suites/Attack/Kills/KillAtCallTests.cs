@@ -7,17 +7,17 @@ namespace Ccr.Attack;
 public sealed class KillAtCallTests(ITestOutputHelper output)
 {
     private static readonly (string Action, string Victim)[] Few =
-        [("commit", "tokyo manager"), ("commit", "osaka manager"), ("two", "tokyo manager")];
+        [("commit", "tokyo manager"), ("commit", "osaka manager")];
 
     private static readonly (string Action, string Victim)[] Others =
     [
         ("one-phase", "tokyo manager"), ("one-phase", "tokyo files"), ("two", "tokyo files"),
         ("commit", "tokyo files"), ("commit", "osaka files"), ("refusal", "tokyo manager"),
         ("refusal", "osaka manager"), ("no-change", "tokyo manager"), ("no-change", "osaka manager"),
-        ("recovery", "osaka manager"),
+        ("recovery", "osaka manager"), ("two", "tokyo manager"),
     ];
 
-    /// <summary>Two actions and their managers; all six and the file Servers where CCR_ATTACK_KILLS is set.</summary>
+    /// <summary>One action and its managers; all six and the file Servers where CCR_ATTACK_KILLS is set.</summary>
     public static TheoryData<string, string> Kills()
     {
         bool all = Environment.GetEnvironmentVariable("CCR_ATTACK_KILLS") is { Length: > 0 };

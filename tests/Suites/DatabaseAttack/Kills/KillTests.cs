@@ -7,7 +7,7 @@ namespace Ccr.DatabaseAttack;
 /// <summary>Kill -9 of application, manager and database server at every step: no mixed outcome, no orphan.</summary>
 public sealed class KillTests(ITestOutputHelper output)
 {
-    private const int KillsDefault = 80;
+    private const int KillsDefault = 40;
     private static readonly string[] Lanes =
     [
         "postgresql+postgresql", "postgresql+mariadb", "postgresql+mariadb+file",

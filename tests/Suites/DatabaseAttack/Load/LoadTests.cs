@@ -15,6 +15,7 @@ public sealed class LoadTests(ITestOutputHelper output)
     private const int IdsOfOne = 1_000_000;
 
     [Fact]
+    [Trait("Category", "Soak")]
     public Task Kills_under_load_lose_nothing_and_leave_nothing() =>
         Evidence.Evidence.OfAsync("databases", "load", evidence => KillAsync(evidence, decides: false));
 

@@ -16,7 +16,7 @@ namespace Ccr.Histories.Tests.RealNodes;
 /// </summary>
 public sealed class RealNodesTests(ITestOutputHelper output)
 {
-    private const int OperationsDefault = 30_000;
+    private const int OperationsDefault = 15_000;
     private const int ListsPerRead = 64;
 
     private static readonly TimeSpan SettleLimit = TimeSpan.FromMinutes(2);

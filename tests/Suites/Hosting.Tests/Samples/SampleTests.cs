@@ -12,7 +12,7 @@ public sealed class SampleTests(Servers servers, ITestOutputHelper output) : Hos
 {
     [Theory]
     [InlineData("WebShop.PostgreSql", false)]
-    [InlineData("WebShop.MariaDb", true)]
+    [SoakData("WebShop.MariaDb", true)]
     public async Task The_web_shop(string project, bool isMariaDb)
     {
         Db orders = await EmptyAsync("orders"), stock = await EmptyAsync("stock", isMariaDb);

@@ -12,10 +12,10 @@ public sealed class OldStoreTests(Servers servers, ITestOutputHelper output) : R
     private const string OldCopy = "is an old copy";
 
     [Theory]
-    [InlineData("tables", false)]
     [InlineData("tables", true)]
     [InlineData("rows", false)]
     [InlineData("nothing", false)]
+    [SoakData("tables", false)]
     public async Task After_a_restore_a_decision_that_is_missing_rolls_nothing_back(string restored, bool isMariaDb)
     {
         Db logs = await DatabaseAsync("logs", isMariaDb);

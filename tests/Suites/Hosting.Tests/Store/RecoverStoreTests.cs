@@ -18,7 +18,7 @@ public sealed class RecoverStoreTests(Servers servers, ITestOutputHelper output)
 
     [Theory]
     [InlineData(AfterDecision, "commit", false)]
-    [InlineData(BeforeDecision, "roll back", true)]
+    [SoakData(BeforeDecision, "roll back", true)]
     public async Task The_advised_command_shows_the_decision_and_carries_it_out_only_when_confirmed(
         string failpoint, string decision, bool isMariaDb)
     {

@@ -55,7 +55,7 @@ public sealed class SessionNameTests(Servers servers, ITestOutputHelper output) 
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [SoakData(true)]
     [Trait("Category", "Long")]
     public async Task The_named_sessions_of_a_paused_replica_are_ended_and_no_others(bool isPooled)
     {

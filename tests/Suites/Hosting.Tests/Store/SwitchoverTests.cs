@@ -40,8 +40,8 @@ public sealed class SwitchoverTests(Servers servers, ITestOutputHelper output) :
     }
 
     [Theory]
-    [InlineData(true)]
     [InlineData(false)]
+    [SoakData(true)]
     public async Task An_ordinary_user_rolls_an_undecided_branch_back_only_after_a_clean_stop(bool isClean)
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
@@ -74,8 +74,8 @@ public sealed class SwitchoverTests(Servers servers, ITestOutputHelper output) :
     }
 
     [Theory]
-    [InlineData(true)]
     [InlineData(false)]
+    [SoakData(true)]
     public async Task A_decision_that_has_survived_a_failover_is_committed(bool databasesDecide)
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();

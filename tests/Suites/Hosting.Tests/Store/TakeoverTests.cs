@@ -189,7 +189,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
     /// <summary>Under load one replica is paused and wakes up, and another one is killed.</summary>
     [Theory]
     [InlineData(false, true)]
-    [InlineData(true, false)]
+    [SoakData(true, false)]
     public async Task Under_load_no_transaction_is_split_or_lost(bool isMariaDb, bool databasesDecide)
     {
         Db orders = await DatabaseAsync("orders", isMariaDb), stock = await DatabaseAsync("stock");

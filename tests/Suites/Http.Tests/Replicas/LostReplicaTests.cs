@@ -58,7 +58,7 @@ public sealed class LostReplicaTests(World world, ITestOutputHelper output) : Re
 
     [Theory]
     [InlineData(Decided, 1)]
-    [InlineData("before-force:log-commit", 0)]
+    [SoakData("before-force:log-commit", 0)]
     [Needs("etcd")]
     public async Task Both_die_with_their_logs_in_etcd_and_new_replicas_finish(string failpoint, int rows)
     {

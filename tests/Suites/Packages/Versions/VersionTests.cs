@@ -40,6 +40,7 @@ public sealed class VersionTests : IDisposable
 
     [Fact]
     [Needs("mariadbd")]
+    [Trait("Category", "Soak")]
     public async Task Managed_and_assisted_mode_work_on_the_next_runtime()
     {
         const string Pack = "microsoft.netcore.app.runtime.linux-x64";
@@ -68,6 +69,7 @@ public sealed class VersionTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_trimmed_program_with_only_PostgreSQL_commits()
     {
         await using PostgreSqlCluster server = await ShopAsync();
