@@ -23,7 +23,7 @@ second_half="MixedRelease OldStore OnePhaseRecovery Outage StandaloneRecovery Sw
 last=Windows
 # Their long tests only compute, so they run at low priority and use the idle CPU time.
 background=" Explorer.Tests Model Simulation.Tests Teeth.Tests "
-# Their tests start Ccr's programs many times, so they get a copy that is compiled ahead of time.
+# Their long tests start Ccr's programs many times, so they get a copy that is compiled ahead of time.
 starting=" Artemis.Processes Artemis.Groups Processes Files.Tests Attack DatabaseAttack Histories.Tests "
 starting+="Cluster.Tests Embedded.Tests Health.Tests Hosting.Tests Http.Tests Services.Tests "
 starting+="Brokers.Tests LogDamage Contract Engines.Tests Monitoring.Tests Osi.Tests Released "
@@ -68,8 +68,7 @@ if [ -n "$long" ]; then
   results=$artifacts/test-long filter='Category=Long&Category!=Smoke&Category!=Soak'
 else
   results=$artifacts/test filter='Category!=Long|Category=Smoke' # as in tests/default.runsettings
-  queued='' halved='' last='' background='' repeated=''
-  [ -z "$only" ] || starting='' # for a few groups, compiling takes longer than it saves
+  queued='' halved='' last='' background='' starting='' repeated=''
 fi
 
 project_of() { ls "tests/Suites/$1"/*.csproj 2>/dev/null; }

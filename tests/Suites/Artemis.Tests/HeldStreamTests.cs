@@ -4,19 +4,21 @@ namespace Ccr.Artemis.Tests;
 public sealed class HeldStreamTests
 {
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Whatever_is_cut_committed_and_killed_the_outside_sees_one_run_of_the_program(bool leadsIn)
+    [InlineData(true, 300)]
+    [InlineData(false, 300)]
+    [SoakData(true, 2_000)]
+    [SoakData(false, 2_000)]
+    public void Whatever_is_cut_committed_and_killed_the_outside_sees_one_run_of_the_program(bool leadsIn, int seeds)
     {
         int restarts = 0;
-        for (int seed = 0; seed < 2_000; seed++)
+        for (int seed = 0; seed < seeds; seed++)
         {
             Play play = new(leadsIn, new Random(seed));
             play.Run();
             restarts += play.Restarts;
         }
 
-        Assert.True(restarts > 5_000, $"only {restarts} restarts");
+        Assert.True(restarts > seeds * 5 / 2, $"only {restarts} restarts");
     }
 
     [Fact]

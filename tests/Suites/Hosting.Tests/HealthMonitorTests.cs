@@ -5,6 +5,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>A check that cannot run is a problem, and hides no other.</summary>
+[Trait("Servers", "MariaDB")]
 public sealed class HealthMonitorTests
 {
     [Fact]

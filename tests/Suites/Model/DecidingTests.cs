@@ -28,6 +28,7 @@ public sealed class DecidingTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
     public void Every_seeded_mistake_is_found() =>
         Searches.FindAll(Model, Mutant.Deciding, "deciding mutants", output, Small);
 

@@ -43,7 +43,8 @@ public sealed class SystemCallTests : IDisposable
             bool changes = !Harmless.Contains(name);
             List<int> turns = all ? [.. Enumerable.Range(1, atStart)] : later > atStart ? [] : [Math.Max(1, atStart)];
             turns.AddRange(later > atStart ? [atStart + 1] : []);
-            foreach (string error in Errors.Where(error => all || changes || error is "EIO" or "EINTR"))
+            foreach (string error in Errors.Where(
+                error => all || error is "EIO" or "EINTR" || (changes && error is "ENOSPC")))
             {
                 foreach (int turn in turns)
                 {
