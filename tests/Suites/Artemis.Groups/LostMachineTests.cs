@@ -71,7 +71,8 @@ public sealed class LostMachineTests
         await here.StartAsync(null);
         await backup.StartAsync(here);
         string asked = Path.Combine(stepping.Work.Folder, "fenced.again");
-        await backup.KeepBackupAsync("--take-over", "2s", "--fence", $"test -e {asked} || ! touch {asked}");
+        await backup.KeepBackupAsync(
+            "--take-over", "2s", "--fence", $"{stepping.Fence} && (test -e {asked} || ! touch {asked})");
         await here.RunAsync(Stepping.Command, backup);
         await HasCommittedAsync(backup);
 
@@ -93,8 +94,10 @@ public sealed class LostMachineTests
         await using Machine backup = new("m1", stepping.Work.Folder);
         await here.StartAsync(null, failpoint: "before-force:log-commit@10"); // both have said Ready by then
         await backup.StartAsync(here);
-        await backup.KeepBackupAsync("--take-over", "1s", "--fence", "true");
+        await backup.KeepBackupAsync("--take-over", "1s", "--fence", stepping.Fence);
         await here.RunAsync(Stepping.Command, backup);
+        await HasCommittedAsync(backup);
+        await here.StallAsync(until: () => backup.Said.Contains("fencing", StringComparison.Ordinal));
         await here.ManagerEndedAsync();
         await here.LoseAsync();
         stepping.LoseFiles();

@@ -22,7 +22,7 @@ public sealed class PartsBackupTests : IAsyncLifetime, IDisposable
     public async Task A_ring_goes_on_at_the_backup_when_its_home_is_lost_and_the_part_that_is_left_ends()
     {
         string ring = $"exec python3 {Rounds.Named("far_ring.py")}";
-        await _osaka.KeepBackupAsync("--take-over", "2s", "--fence", "true");
+        await _osaka.KeepBackupAsync("--take-over", "2s", "--fence", _tokyo.Fence);
         await RunAsync("--", "sh", "-c", $"{ring} home > output 2>&1");
         _nara.Begin("join", "p", "--", "sh", "-c", $"{ring} part > far 2>&1");
         await Rounds.GoOnAsync(_work);

@@ -10,10 +10,11 @@ namespace Ccr.Artemis.Groups;
 public sealed class ReleaseTests : IAsyncLifetime
 {
     private const string Warning = "ccrctl: The backup needs an upgrade: m1 has an earlier release";
-    private static readonly string[] TakesOver = ["--take-over", "2s", "--fence", "true"];
     private Stepping _stepping = null!;
     private Machine _here = null!;
     private Machine _backup = null!;
+
+    private string[] TakesOver => ["--take-over", "2s", "--fence", _stepping.Fence];
 
     [Theory]
     [InlineData(Release.First)]

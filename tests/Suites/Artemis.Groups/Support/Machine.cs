@@ -45,6 +45,9 @@ internal sealed partial class Machine : IAsyncDisposable
             Group.Exists ? new DirectoryInfo(Group.Root).EnumerateFiles("server.log") : [])
         .SelectMany(file => File.ReadLines(file.FullName).TakeLast(5).Prepend($"--- {Name} {file.Name}")));
 
+    /// <summary>A fence command that succeeds only when it is lost. A busy machine can be silent too.</summary>
+    internal string Fence => $"test ! -e {_disk.FullName}";
+
     private NodeLayout Node { get; }
 
     /// <summary>Starts the node's services.</summary>
@@ -81,7 +84,7 @@ internal sealed partial class Machine : IAsyncDisposable
     }
 
     /// <summary>Keeps the checkpoints of a program that runs on another machine.</summary>
-    /// <param name="how">More words, as "--take-over", "1s", "--fence", "true".</param>
+    /// <param name="how">More words, as "--take-over", "1s".</param>
     internal async Task KeepBackupAsync(params string[] how)
     {
         Serve("backup", ["p", .. how]);
@@ -96,6 +99,15 @@ internal sealed partial class Machine : IAsyncDisposable
         await _serving.WaitForExitAsync().WaitAsync(EndPatience);
         Serve("restart", "p", "--backup", backup.Name);
         await IsThereAsync();
+    }
+
+    /// <summary>Pauses the process that takes the checkpoints, as a busy machine can.</summary>
+    internal async Task StallAsync(Func<bool> until)
+    {
+        const int Stop = 19, Continue = 18;
+        _ = Signals.Send(_serving!.Id, Stop);
+        await Until.TrueAsync(until, $"the silence of {Name} is noticed", limitMs: 60_000);
+        _ = Signals.Send(_serving.Id, Continue);
     }
 
     /// <summary>kill -9 of everything, and the disk is gone.</summary>

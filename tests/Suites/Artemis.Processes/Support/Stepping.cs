@@ -44,6 +44,11 @@ internal sealed class Stepping : IDisposable
     /// <summary>The step that it has told last.</summary>
     internal int Told => File.Exists(Output) ? File.ReadLines(Output).Count() : 0;
 
+    /// <summary>A fence command that succeeds only after <see cref="LoseFiles"/>.</summary>
+    internal string Fence => $"test -e {LostFile}";
+
+    private string LostFile => Path.Combine(Work.Folder, "lost.again");
+
     private string Output => Path.Combine(Work.Folder, Jacketed.Output);
 
     /// <summary>Lets it run once without interruption, and slowly from then on.</summary>
@@ -67,6 +72,8 @@ internal sealed class Stepping : IDisposable
         {
             File.Delete(Path.Combine(Work.Folder, written));
         }
+
+        File.WriteAllText(LostFile, "");
     }
 
     /// <summary>What it has left behind is what it leaves without interruption.</summary>
