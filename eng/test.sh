@@ -29,6 +29,9 @@ starting+="Cluster.Tests Embedded.Tests Health.Tests Hosting.Tests Http.Tests Se
 starting+="Brokers.Tests LogDamage Contract Engines.Tests Monitoring.Tests Osi.Tests Released "
 # The long run repeats their default tests with MySQL and another PostgreSQL, as GROUP@conda: see CondaServers.cs.
 repeated=" Hosting.Tests SystemTransactions.Tests Databases.Tests Xa.Tests Load.Tests "
+# Of Hosting.Tests it repeats only the classes that depend most on the server, unless --group names it.
+repeated_classes="MariaDbDecider MariaDbMessage MySqlService OidReservation OldSnapshot Restart SessionState"
+repeated_classes+=" SqlStore StoreContract Takeover"
 # Their long tests run in the soak, or when --group names them.
 on_request=" Teeth.Tests "
 long='' only='' jobs=3 seed=${CCR_TEST_SEED:-0}
@@ -172,6 +175,8 @@ run_group() {
   if [[ $group == *@conda ]]; then
     local -x CCR_TEST_SERVERS=conda
     local filter='(Category!=Long|Servers=All)&Servers!=MariaDB'
+    [[ -n $only || $group != Hosting.Tests@* ]] ||
+      filter+="&($(printf '|FullyQualifiedName~.%sTests.' $repeated_classes | cut -c 2-))"
   elif [ "$group" = "$halved" ]; then
     local filter=$filter$(printf '&FullyQualifiedName!~.%sTests.' $second_half)
   elif [ "$group" = "$halved@2" ]; then

@@ -63,6 +63,7 @@ public sealed class LostMachineTests
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_backup_takes_over_by_itself_once_the_machine_is_surely_off()
     {
         using Stepping stepping = await Stepping.PrepareAsync();

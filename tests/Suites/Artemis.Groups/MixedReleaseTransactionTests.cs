@@ -13,6 +13,7 @@ public sealed class MixedReleaseTransactionTests
     [Theory]
     [InlineData(Release.First, true)]
     [InlineData(Release.First, false)]
+    [Trait("Category", "Soak")]
     public async Task Old_and_new_nodes_commit_roll_back_and_recover_together(string commit, bool superiorIsOld)
     {
         Release release = await Release.OfAsync(commit);

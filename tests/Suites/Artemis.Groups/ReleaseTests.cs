@@ -18,6 +18,7 @@ public sealed class ReleaseTests : IAsyncLifetime
 
     [Theory]
     [InlineData(Release.First)]
+    [Trait("Category", "Soak")]
     public async Task A_new_backup_takes_over_from_an_old_primary(string commit)
     {
         await RunAsync(commit, old: _here, Stepping.Command, TakesOver);
@@ -58,6 +59,7 @@ public sealed class ReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task An_old_backup_is_told_of_and_goes_on_with_what_it_has_kept_once_it_is_upgraded()
     {
         await RunAsync(Release.First, old: _backup, Stepping.Command);

@@ -13,7 +13,7 @@ public sealed class LargeFileTests
     /// <param name="inMemory">On tmpfs, which does not date all that is written to a file.</param>
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [SoakData(true)]
     public Task It_comes_back_whatever_way_it_is_changed(bool inMemory)
     {
         Random random = TestSeed.Random(1);

@@ -11,7 +11,7 @@ public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
 {
     [Theory]
     [InlineData(Product.PostgreSql, Victim.Broker)]
-    [InlineData(Product.MySql, Victim.OrdersServer)]
+    [SoakData(Product.MySql, Victim.OrdersServer)]
     [SoakData(Product.MariaDb, Victim.OrdersServer)]
     public async Task Each_order_takes_effect_once_and_its_reply_follows_its_data(Product product, Victim server)
     {

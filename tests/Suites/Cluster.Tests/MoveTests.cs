@@ -6,6 +6,7 @@ namespace Ccr.Clustering.Tests;
 public sealed class MoveTests(ITestOutputHelper output) : NodeTest(output)
 {
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_decision_survives_the_way_in_and_out_and_a_peer_that_missed_both_accepts_the_log()
     {
         await NewEtcd().StartAsync();

@@ -14,6 +14,7 @@ public sealed partial class CoreExplorationTests
     [Trait("Category", "Long")]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Soak")]
     public void WithOneFaultOneOrderFindsTheEndsThatAllOrdersFind(int nodes)
     {
         var options = new WorldOptions { Name = $"{nodes - 1} subordinates, 1 fault", Nodes = nodes, Faults = 1 };
@@ -71,6 +72,7 @@ public sealed partial class CoreExplorationTests
     [Trait("Category", "Long")]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Soak")]
     public void AnOldCopyThatIsBelievedBreaksRulesInOneOrderToo(int nodes)
     {
         SortedSet<string> one = RulesBroken(Mistake.OldCopyIsBelieved, nodes, reduced: true);

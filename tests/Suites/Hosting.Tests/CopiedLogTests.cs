@@ -63,7 +63,7 @@ public sealed class CopiedLogTests(Servers servers, ITestOutputHelper output) : 
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [SoakData(true)]
     public async Task Sessions_that_linger_stop_no_start_and_their_process_stops_if_it_wakes_up(bool isMariaDb)
     {
         Db orders = await DatabaseAsync("orders", isMariaDb);

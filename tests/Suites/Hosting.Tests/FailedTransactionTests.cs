@@ -10,7 +10,6 @@ using Xunit.Abstractions;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>Failures whose errors do not pass through Ccr, and what the log and the metrics say.</summary>
-[Trait("Servers", "MariaDB")]
 public sealed class FailedTransactionTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     private const string FailsAtLastRow = "SELECT 1 / (5000 - n) FROM generate_series(1, 5000) n";
@@ -184,6 +183,7 @@ public sealed class FailedTransactionTests(Servers servers, ITestOutputHelper ou
 
     [Fact]
     [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
     public async Task The_log_and_the_metrics_show_failing_transactions()
     {
         Db stock = await DatabaseAsync("stock");

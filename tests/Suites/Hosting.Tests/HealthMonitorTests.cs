@@ -5,7 +5,6 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>A check that cannot run is a problem, and hides no other.</summary>
-[Trait("Servers", "MariaDB")]
 public sealed class HealthMonitorTests
 {
     [Fact]

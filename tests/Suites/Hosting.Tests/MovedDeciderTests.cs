@@ -8,7 +8,7 @@ public sealed class MovedDeciderTests(Servers servers, ITestOutputHelper output)
     [Theory]
     [Trait("Category", "Long")]
     [InlineData(true)]
-    [InlineData(false)]
+    [SoakData(false)]
     public async Task A_branch_that_names_the_former_identity_is_ended_as_it_was_decided(bool commits)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");

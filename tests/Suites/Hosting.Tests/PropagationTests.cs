@@ -19,7 +19,6 @@ using Xunit.Abstractions;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>Two applications, each with AddCcr alone and an embedded manager.</summary>
-[Trait("Servers", "MariaDB")]
 public sealed class PropagationTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     private readonly ConcurrentQueue<(int Row, object? Visible)> _notified = [];

@@ -10,7 +10,6 @@ using Microsoft.Extensions.Options;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>Programs that use the options and the managers directly.</summary>
-[Trait("Servers", "MariaDB")]
 public sealed class ReloadedOptionsTests
 {
     [Fact]

@@ -8,7 +8,6 @@ using Xunit.Abstractions;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>A manager that has seen a database's decision needs that database no more, across its own death.</summary>
-[Trait("Servers", "MariaDB")]
 public sealed class SeenDecisionTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Theory]

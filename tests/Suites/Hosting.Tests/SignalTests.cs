@@ -5,7 +5,6 @@ using Xunit.Abstractions;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>A program without a host gets SIGTERM within a commit.</summary>
-[Trait("Servers", "MariaDB")]
 public sealed class SignalTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Fact]

@@ -6,7 +6,6 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>When failed transactions are a problem, and what is remembered.</summary>
-[Trait("Servers", "MariaDB")]
 public sealed class TransactionJournalTests
 {
     private readonly Clock _clock = new();

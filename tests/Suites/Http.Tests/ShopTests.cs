@@ -20,8 +20,8 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
     }
 
     [Theory]
-    [InlineData(false)]
     [InlineData(true)]
+    [SoakData(false)]
     public async Task The_same_applications_on_one_node_and_on_two(bool two)
     {
         await using Shop shop = NewShop(parts.Tokyo, two ? parts.Osaka : parts.Tokyo);
@@ -71,7 +71,7 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
 
     [Theory]
     [InlineData("after-send:C-READY-RI", 1)]
-    [InlineData("after-force:log-ready", 0)]
+    [SoakData("after-force:log-ready", 0)]
     public async Task The_services_manager_killed_around_READY_leaves_nothing_mixed(string failpoint, int orders)
     {
         await using NodeProcess kobe = await NodeProcess.StartAsync(

@@ -32,6 +32,7 @@ public sealed class ConsolePageTests
 
     /// <summary>The peers speak the link protocol on real sockets, but have no log and no process.</summary>
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Among_a_hundred_nodes_those_that_are_down_come_first()
     {
         ForeignNode[] peers = [.. Enumerable.Range(1, 99).Select(n => ForeignNode.Start($"store-{n}", _ => []))];

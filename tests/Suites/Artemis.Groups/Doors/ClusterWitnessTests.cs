@@ -11,6 +11,7 @@ public sealed class ClusterWitnessTests : IDisposable
     public void Dispose() => _etcd?.Dispose();
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_failover_needs_no_third_node_and_survives_the_loss_of_a_member()
     {
         using Shopping shop = await Shopping.OpenAsync(prepare: cluster =>

@@ -50,6 +50,7 @@ public sealed partial class RuntimeFailoverTests
 
     [Theory]
     [InlineData(GoPrograms.Current)]
+    [Trait("Category", "Soak")]
     public async Task Go_static(string compiler)
     {
         // A file that is created after the boot may not show through the machines' overlays.

@@ -11,6 +11,7 @@ public sealed class ServiceUnitTests(Site site) : IClassFixture<Site>
     private DebianMachine Osaka => site.Osaka;
 
     [Fact]
+    [Trait("Category", "Soak")]
     public Task A_service_stays_protected_or_says_why_not() => site.TestAsync(async () =>
     {
         await site.StartUnitsAsync(Site.SmallShop);

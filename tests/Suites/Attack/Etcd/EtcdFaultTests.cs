@@ -38,6 +38,7 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public Task Nodes_and_members_are_killed_paused_and_cut_off_and_no_outcome_is_mixed() =>
         Evidence.Evidence.OfAsync("processes", "etcd", RunAsync);
 

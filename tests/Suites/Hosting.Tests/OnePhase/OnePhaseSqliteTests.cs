@@ -10,7 +10,6 @@ using Xunit.Abstractions;
 namespace Ccr.Hosting.Tests;
 
 /// <summary>SQLite with its libraries, and with its single write lock.</summary>
-[Trait("Servers", "MariaDB")]
 public sealed class OnePhaseSqliteTests(Servers servers, ITestOutputHelper output) : OnePhaseTest(servers, output)
 {
     [Fact]

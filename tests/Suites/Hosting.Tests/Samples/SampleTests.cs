@@ -34,6 +34,7 @@ public sealed class SampleTests(Servers servers, ITestOutputHelper output) : Hos
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task An_order_that_crosses_two_services()
     {
         const string AnyPort = "Ccr:Listen=127.0.0.1:0";
@@ -59,6 +60,7 @@ public sealed class SampleTests(Servers servers, ITestOutputHelper output) : Hos
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_port_from_MSDTC()
     {
         Db checking = await EmptyAsync("checking"), savings = await EmptyAsync("savings");

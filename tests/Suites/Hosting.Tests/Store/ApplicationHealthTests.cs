@@ -179,6 +179,7 @@ public sealed class ApplicationHealthTests(Servers servers, ITestOutputHelper ou
     /// <summary>All three need the same 20 seconds.</summary>
     [Fact]
     [Trait("Category", "Long")]
+    [Trait("Category", "Soak")]
     public async Task A_neighbors_branch_a_foreign_branch_that_blocks_and_a_missing_file_Server_are_reported()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");

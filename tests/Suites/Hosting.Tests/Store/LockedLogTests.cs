@@ -19,6 +19,7 @@ public sealed class LockedLogTests(Servers servers, ITestOutputHelper output) : 
 
     [Theory]
     [InlineData(true)]
+    [Trait("Category", "Soak")]
     public async Task A_store_that_takes_no_writes_is_down_and_retries_leave_no_backend(bool isPooled)
     {
         Db logs = await DatabaseAsync("logs");

@@ -11,8 +11,8 @@ public sealed class MixedReleaseTests(Servers servers, ITestOutputHelper output)
 {
     [Theory]
     [InlineData("postgresql")]
-    [InlineData("mariadb")]
-    [InlineData("etcd")]
+    [SoakData("mariadb")]
+    [SoakData("etcd")]
     public async Task Each_takes_over_the_slot_of_the_other_and_finishes_its_commit(string store)
     {
         string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);

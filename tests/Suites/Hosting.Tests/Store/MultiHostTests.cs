@@ -43,6 +43,7 @@ public sealed class MultiHostTests(Servers servers, ITestOutputHelper output) : 
 
     /// <summary>A machine that is switched off does not refuse connections.</summary>
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_store_is_found_behind_a_host_that_does_not_answer()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");

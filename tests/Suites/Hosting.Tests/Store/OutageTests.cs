@@ -50,6 +50,7 @@ public sealed class OutageTests(Servers servers, ITestOutputHelper output) : Rep
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_commit_that_waits_for_the_store_can_be_cancelled()
     {
         (IHost replica, Db logs, Db[] data) = await StartWithOwnStoreAsync("Ccr:RecoveryTimeoutMs=-1");
@@ -121,6 +122,7 @@ public sealed class OutageTests(Servers servers, ITestOutputHelper output) : Rep
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task After_a_failover_to_an_asynchronous_standby_idle_slots_need_nobody()
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();

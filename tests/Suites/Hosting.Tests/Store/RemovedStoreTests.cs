@@ -33,6 +33,7 @@ public sealed class RemovedStoreTests(Servers servers, ITestOutputHelper output)
 
     /// <summary>Such a slot can have a decision that only a service needs.</summary>
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_slot_without_a_prepared_branch_is_taken_over_under_a_tag_of_its_own()
     {
         (Db audit, Db orders, Db stock) = await ThreeDatabasesAsync(isMariaDb: false);

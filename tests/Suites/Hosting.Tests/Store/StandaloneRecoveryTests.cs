@@ -11,8 +11,8 @@ public sealed class StandaloneRecoveryTests(Servers servers, ITestOutputHelper o
     private const int BranchWaits = 1501;
 
     [Theory]
-    [InlineData(false, false)]
     [InlineData(true, true)]
+    [SoakData(false, false)]
     public async Task Another_replica_finishes_them_without_the_store(bool isMariaDb, bool isDecided)
     {
         Db logs = await DownAsync(), orders = await DatabaseAsync("orders", isMariaDb);

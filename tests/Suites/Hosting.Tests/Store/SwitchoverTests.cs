@@ -11,7 +11,7 @@ public sealed class SwitchoverTests(Servers servers, ITestOutputHelper output) :
 {
     [Theory]
     [InlineData(true, false)]
-    [InlineData(false, true)]
+    [SoakData(false, true)]
     public async Task A_dead_replica_is_recovered_after_a_clean_stop_or_a_declaration(bool isClean, bool isDeclared)
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
@@ -42,6 +42,7 @@ public sealed class SwitchoverTests(Servers servers, ITestOutputHelper output) :
     [Theory]
     [InlineData(false)]
     [SoakData(true)]
+    [Trait("Category", "Soak")]
     public async Task An_ordinary_user_rolls_an_undecided_branch_back_only_after_a_clean_stop(bool isClean)
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();

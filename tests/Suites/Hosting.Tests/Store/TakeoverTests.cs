@@ -37,7 +37,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
 
     [Theory]
     [InlineData("managed")]
-    [InlineData("assisted")]
+    [SoakData("assisted")]
     public async Task A_killed_replica_is_recovered_as_the_deciding_database_says(string mode)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
@@ -58,7 +58,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
 
     [Theory]
     [InlineData("mariadb", true)]
-    [InlineData("pgbouncer", false)]
+    [SoakData("pgbouncer", false)]
     public async Task A_paused_replica_is_fenced_learns_the_outcome_and_goes_on(string kind, bool isDecided)
     {
         Db orders = await DatabaseAsync("orders", kind == "mariadb"), stock = await DatabaseAsync("stock");

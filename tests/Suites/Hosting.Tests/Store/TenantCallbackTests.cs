@@ -57,6 +57,7 @@ public sealed class TenantCallbackTests(Servers servers, ITestOutputHelper outpu
         A_replica_recovers_a_tenant_that_it_has_never_used(isMariaDb, isDecided);
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_tenant_waits_while_the_callback_fails_and_its_decision_is_kept()
     {
         Db orders = await DatabaseAsync("orders"), north = await TenantAsync("north");

@@ -12,6 +12,7 @@ public sealed class TenantDatabaseTests(Servers servers, ITestOutputHelper outpu
     private const int DatabaseRemoved = 1103, StoppedBeforeRecovery = 1202;
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_dropped_database_is_forgotten_and_registered_again_when_it_is_back()
     {
         Db orders = await DatabaseAsync("orders"), tenant = await DatabaseAsync("tenant");

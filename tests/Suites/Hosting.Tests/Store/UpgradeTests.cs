@@ -56,6 +56,7 @@ public sealed class UpgradeTests(Servers servers, ITestOutputHelper output) : Re
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task A_log_that_cannot_be_adopted_degrades_the_health()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
@@ -77,6 +78,7 @@ public sealed class UpgradeTests(Servers servers, ITestOutputHelper output) : Re
 
     [Fact]
     [Needs("git")]
+    [Trait("Category", "Soak")]
     public async Task Replicas_with_log_directories_are_replaced_one_by_one_under_load()
     {
         string[] released = await Worker.CommandOfAsync("2f236be");

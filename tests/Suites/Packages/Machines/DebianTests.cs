@@ -51,6 +51,7 @@ public sealed class DebianTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Wrong_settings_do_not_break_dpkg_and_a_disabled_service_stays_so()
     {
         string printed = await _machine.RunAsync($"mkdir /etc/ccr; echo '[' >/etc/ccr/node.json; dpkg -i '{_deb}'");

@@ -10,6 +10,7 @@ public sealed partial class OperatorPageTests
     /// manager once more, for "dotnet publish".
     /// </summary>
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task Every_way_to_install_a_node_gives_one_that_commits()
     {
         await (Checkout.IsSoak ? FetchCompilersAsync() : Task.CompletedTask);
@@ -47,6 +48,7 @@ public sealed partial class OperatorPageTests
 
     /// <summary>The programs of the tar, without .NET; the machine has both addresses of the pages.</summary>
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_commands_for_two_nodes_run_from_the_tar()
     {
         await using ThrowawayMachine machine = await BootAsync();

@@ -59,6 +59,7 @@ public sealed class VersionTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Soak")]
     public async Task The_package_Ccr_with_EF_Core_8_fails_the_build_and_names_the_package_to_use()
     {
         Shell terminal = await ProjectAsync(Reference("Ccr") + Reference(Provider, "8.0.11"), "return 0;");
