@@ -26,7 +26,7 @@ internal sealed partial class ManagerHost
     /// <exception cref="IOException">The store may not be used.</exception>
     public async Task StartAsync(CancellationToken cancellation)
     {
-        _choice = IsChosen ? _choice : await ChooseAsync(isNeeded: false, cancellation).ConfigureAwait(false);
+        _choice = IsChosen ? _choice : await ChooseAtStartAsync(cancellation).ConfigureAwait(false);
         _sockets = _choice.Kind == StoreKind.Directory ? null
             : _choice.Rule == StoreRule.NotNeeded ? SocketDirectory.None()
             : SocketDirectory.Create();
@@ -53,6 +53,24 @@ internal sealed partial class ManagerHost
             HostingLog.NoStoreYet(_setup.Logger, level, SharedOptions.Application, _choice.Reason);
             _ = Task.Run(KeepChoosingAsync, CancellationToken.None);
         }
+    }
+
+    /// <summary>
+    /// The first attempt also loads and compiles the driver, which can use up its timeout on a busy machine. Without a
+    /// second attempt, a short program would end before any recovery.
+    /// </summary>
+    private async Task<StoreChoice> ChooseAtStartAsync(CancellationToken cancel)
+    {
+        long began = TimeProvider.System.GetTimestamp();
+        StoreChoice choice = await ChooseAsync(isNeeded: false, cancel).ConfigureAwait(false);
+        TimeSpan took = TimeProvider.System.GetElapsedTime(began), timeout = DatabaseLimits.ConnectTimeout;
+        int limitMs = _setup.Settings.RecoveryTimeoutMs;
+        bool hasTime = limitMs == Timeout.Infinite || (took + timeout).TotalMilliseconds <= limitMs;
+
+        // Drivers report a timeout in several ways. A refusal comes at once.
+        return hasTime && choice.Rule == StoreRule.Unreachable && took > timeout / 2
+            ? await ChooseAsync(isNeeded: false, cancel).ConfigureAwait(false)
+            : choice;
     }
 
     /// <summary>Asks all databases, and creates the tables in the one that is chosen.</summary>

@@ -146,6 +146,23 @@ public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
+    public async Task A_start_whose_first_connection_times_out_still_opens_its_log()
+    {
+        Db orders = await DatabaseAsync("orders");
+        await (await StartInOrderAsync(orders)).DisposeAsync();
+        Task login = orders.Gate.SwallowAsync(StoreSql.SessionName);
+        Task<CcrRuntime> start = StartInOrderAsync(orders with { User = $"{orders.User};Timeout=5" });
+        await login;
+        orders.Gate.Open();
+
+        await using CcrRuntime ccr = await start;
+
+        Assert.Empty(Seen.Lines("is chosen later"));
+        Assert.Equal("1", await orders.AskAsync("SELECT count(*) FROM ccr.slots WHERE status <> 'free'"));
+    }
+
+    [Fact]
     public async Task A_database_that_comes_up_late_and_cannot_hold_the_log_leaves_it_to_a_directory()
     {
         Db orders = await LimitedAsync("orders", isMariaDb: false), stock = await LimitedAsync("stock", false);
