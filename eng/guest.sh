@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # guest.sh: starts a guest with Debian's own kernel by qemu, which needs no KVM, and lets programs go through
 # checkpoint, kill -9 and restart there (eng/guest-inside.sh). Some 7 minutes. The guest sees this machine's files and
-# cannot change them. Needs the programs of tests/Suites/Artemis.Processes, and installs the rest. Ends with the line
+# cannot change them. Needs the programs of tests/Suites/Artemis/Processes, and installs the rest. Ends with the line
 # "N passed, N failed".
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 guest=$artifacts/guest
-programs=$artifacts/bin/Ccr.Artemis.Processes/release/programs
+programs=$artifacts/bin/Ccr.Artemis.Tests/release/programs
 log=$guest/console.log
 longest=45m
 
@@ -62,7 +62,7 @@ TEXT
 }
 
 mkdir -p "$guest"
-[ -x "$programs/holds_memory" ] || give_up "there is no $programs: build tests/Suites/Artemis.Processes first."
+[ -x "$programs/holds_memory" ] || give_up "there is no $programs: build tests/Suites/Artemis/Processes first."
 missing=$(eng/packages.sh soak-guest)
 [ -z "$missing" ] || give_up "missing: $missing"
 package=$(apt-cache depends linux-image-amd64 | awk '$1 == "Depends:" && $2 ~ /^linux-image/ { print $2; exit }')

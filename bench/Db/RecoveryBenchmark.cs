@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Ccr.Bench.Log;
 using Ccr.Client;
-using Ccr.DatabaseAttack;
+using Ccr.DatabaseCrashes;
 using Ccr.Databases.Testing;
 using Ccr.Demo;
 

@@ -2,6 +2,7 @@
 # The programs know nothing of the jacket. Each takes a count of steps and prints the same whether it is interrupted or
 # not. jackets/ makes jackets out of the product's own sources that do something wrong; preloaded/ is for its server;
 # static/ is linked statically; groups/ has programs of several processes, which "make groups" builds.
+# A jacket takes long to compile, so the test that needs it makes OUT/NAME/libjacket.so (AlteredJacket.cs).
 OUT ?= .
 CC = gcc
 FLAGS = -std=gnu11 -Wall -Wextra -Werror -O1 -g -pthread
@@ -25,7 +26,7 @@ interposer_FLAGS = -O2
 claims_LINK = -Wl,--wrap=slab_write_head
 moved_LINK = -Wl,--wrap=restore_keeps_vdso
 
-all: $(PROGRAMS) $(STATIC) $(ALSO_STATIC) $(PRELOADED) $(INLINE) $(JACKETS)
+all: $(PROGRAMS) $(STATIC) $(ALSO_STATIC) $(PRELOADED) $(INLINE)
 
 groups: $(patsubst groups/%.c,$(OUT)/%,$(wildcard groups/*.c)) $(OUT)/fork_exec $(STATIC) $(OUT)/filtered \
   $(OUT)/foreign

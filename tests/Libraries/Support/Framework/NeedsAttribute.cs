@@ -6,4 +6,7 @@ public sealed class NeedsAttribute(string prerequisites) : Attribute
 {
     /// <summary>Their names, separated by spaces.</summary>
     public string Prerequisites { get; } = prerequisites;
+
+    /// <summary>On an assembly: only the tests whose namespace begins with this need them.</summary>
+    public string Namespace { get; init; } = "";
 }

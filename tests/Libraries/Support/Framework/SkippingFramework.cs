@@ -7,7 +7,7 @@ namespace Ccr.TestSupport;
 
 /// <summary>
 /// xunit, with a missing prerequisite reported as a skip. xunit 2 can skip only by a constant in the test's attribute,
-/// and most prerequisites are found missing by a shared fixture. eng/Test.targets selects this for every group.
+/// and most prerequisites are found missing by a shared fixture. tests/Suites/AssemblyInfo.cs selects this.
 /// </summary>
 public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {
@@ -48,7 +48,8 @@ public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFrame
                 }
             }
 
-            base.RunTestCases(runnable, new SkippingSink(sink, skipped), options);
+            options.SetValue("xunit.execution.SynchronousMessageReporting", (bool?)true); // for the CostRecorder
+            base.RunTestCases(runnable, new SkippingSink(new CostRecorder(sink), skipped), options);
         }
 
         private static string? UnmetNeed(ITestMethod test)
@@ -56,7 +57,9 @@ public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFrame
             Type type = test.TestClass.Class.ToRuntimeType();
             IEnumerable<NeedsAttribute> needs =
             [
-                .. type.Assembly.GetCustomAttributes<NeedsAttribute>(), .. type.GetCustomAttributes<NeedsAttribute>(),
+                .. type.Assembly.GetCustomAttributes<NeedsAttribute>()
+                    .Where(need => type.FullName!.StartsWith(need.Namespace, StringComparison.Ordinal)),
+                .. type.GetCustomAttributes<NeedsAttribute>(),
                 .. test.Method.ToRuntimeMethod().GetCustomAttributes<NeedsAttribute>(),
             ];
             try

@@ -1,2 +1,0 @@
-// Two classes at a time: each runs several processes.
-[assembly: CollectionBehavior(MaxParallelThreads = 2)]

@@ -1,0 +1,126 @@
+using Ccr.Artemis.Processes.Support;
+
+namespace Ccr.Artemis.Groups.Doors;
+
+/// <summary>How a service ends under 'up': terminated, by an exit code, and by crashes that repeat.</summary>
+[Trait("Category", "Long")]
+public sealed class ServiceEndTests : IAsyncLifetime
+{
+    /// <summary>It responds with all words so far. The test's own files are outside its checkpoints.</summary>
+    private const string Server = """
+        import os, resource, signal, socket, time
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        words = open("saved").read().split() if os.path.exists("saved") else []
+        def save(*_):
+            time.sleep(0.5)
+            with open("saved", "w") as file: file.write(" ".join(words))
+            os._exit(0)
+        signal.signal(signal.SIGTERM, save)
+        def check(*_):
+            if "doomed" in words and os.path.exists("trouble"): os.abort()
+        signal.signal(signal.SIGALRM, check); signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
+        listener = socket.create_server(("127.0.0.1", 80)); print("listens", flush=True)
+        while True:
+            with listener.accept()[0] as client:
+                try: word = client.recv(99).decode().strip()
+                except OSError: continue
+                if word == "poison":
+                    client.send(b"uncovered", socket.MSG_MORE); os._exit(3)  # it leaves at the exit
+                if word == "quit": os._exit(4)
+                words += word.split(); client.send(" ".join(words).encode())
+        """;
+
+    private Doored Group { get; } = new();
+
+    public Task InitializeAsync() => File.WriteAllTextAsync(Path.Combine(Group.Work.Folder, "server.py"), Server);
+
+    public async Task DisposeAsync()
+    {
+        _ = Group.Group.Server is { } server ? Signals.Send(server, Signals.Kill) : 0;
+        await Group.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData("/usr/bin/python3 server.py; true")]
+    [InlineData("trap 'exit 3' TERM; setsid -f /usr/bin/python3 server.py; sleep 600 & wait")]
+    public async Task Terminate_signals_every_process_and_waits_for_all(string script)
+    {
+        await UpAsync(script, "--crash-exit-codes", "1-255");
+        Assert.Equal("a", await Group.AskAsync("a"));
+
+        Assert.Equal(0, await Group.CcrctlAsync("stop", "p", "--terminate"));
+
+        Assert.Equal("a", await File.ReadAllTextAsync(Path.Combine(Group.Work.Folder, "saved")));
+        Assert.Equal(0, await Group.Serving.WaitAsync(Doored.Patience));
+        Assert.Equal(ProgramEnd.Exited, Group.Group.LastEnd);
+    }
+
+    /// <summary>The child would outlive the crash, and keep the group from ending.</summary>
+    [Fact]
+    public async Task A_named_exit_code_is_a_crash_and_a_request_that_repeats_it_is_dropped()
+    {
+        await UpAsync("sleep 600 & exec /usr/bin/python3 server.py", "--crash-exit-codes", "2 - 3, 70");
+        Assert.Equal("a", await Group.AskAsync("a"));
+        await Group.UntilAsync(() => GroupStatus.Read(Group.Group, DateTimeOffset.UtcNow).IsProtected, "protected");
+
+        await using Stream client = await Group.CallAsync("poison");
+
+        await Assert.ThrowsAsync<IOException>(() => client.ReadAsync(new byte[9]).AsTask().WaitAsync(Doored.Patience));
+        await Group.UntilAsync(() => Count("resumed from") == 4, "it is resumed without the request");
+        Assert.Equal("a b", await Group.AskAsync("b"));
+    }
+
+    [Fact]
+    public async Task Up_stops_after_repeated_crashes_and_starts_anew_only_when_told()
+    {
+        const string Script = "exec /usr/bin/python3 server.py";
+        await UpAsync(Script);
+        Assert.Equal(1, await Group.CcrctlAsync("reset", "p"));
+        Assert.Equal("doomed", await Group.AskAsync("doomed"));
+        Group.Work.Write("trouble", "");
+
+        Assert.Equal(134, await Group.Serving.WaitAsync(Doored.Patience));
+        Assert.Null(Group.Group.Door);
+        Assert.Matches("--anew.*artemis reset p", GroupStatus.Read(Group.Group, DateTimeOffset.UtcNow).Why);
+        Up(Script);
+        Assert.Equal(117, await Group.Serving.WaitAsync(Doored.Patience));
+
+        Assert.Equal(0, await Group.CcrctlAsync("reset", "p", "--resume"));
+        await UpAsync(Script, "--anew-after-crashes", "--crash-exit-codes", "3");
+        Assert.Equal("b", await Group.AskAsync("b"));
+        Assert.Equal(1, Count("only in memory is lost"));
+        await Group.UntilAsync(
+            () => GroupStatus.Read(Group.Group, DateTimeOffset.UtcNow).Notes
+                .Any(note => note.Contains("memory was lost", StringComparison.Ordinal)),
+            "the status reports the loss");
+
+        await using Stream client = await Group.CallAsync("quit");
+        Assert.Equal(4, await Group.Serving.WaitAsync(Doored.Patience));
+        (Group.Group.LastEnd, Group.Group.Crashes) = (null, GroupFolder.CrashesMax);
+        Assert.Equal(0, await Group.CcrctlAsync("reset", "p"));
+        Assert.Equal(ProgramEnd.Exited, Group.Group.LastEnd);
+    }
+
+    [Theory]
+    [InlineData("0")]
+    [InlineData("1,256")]
+    [InlineData("9-3")]
+    public async Task Other_crash_exit_codes_are_rejected(string codes)
+    {
+        Up("true", "--crash-exit-codes", codes);
+        Assert.Equal(2, await Group.Serving);
+        Assert.Equal(1, Count("from 1 to 255"));
+    }
+
+    private int Count(string text) => Group.Said.Split(text).Length - 1;
+
+    private void Up(string script, params string[] options) =>
+        Group.Up(["--door", $"127.0.0.1:{Group.Port}=80", .. options, "--", "/bin/sh", "-c", script]);
+
+    private Task UpAsync(string script, params string[] options)
+    {
+        int before = Count("listens");
+        Up(script, options);
+        return Group.UntilAsync(() => Count("listens") > before, "the program listens");
+    }
+}

@@ -1,0 +1,32 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+
+namespace Ccr.Artemis.Groups.Doors;
+
+/// <summary>./ccr demo artemis: nginx, Python and PostgreSQL lose a machine, and then the one that took over.</summary>
+[Needs("nginx postgres /usr/lib/python3/dist-packages/psycopg2/__init__.py")]
+[Trait("Category", "Long")]
+public sealed class ShopDemoTests
+{
+    [Fact]
+    public async Task Every_acknowledged_order_is_in_the_database_once()
+    {
+        string demo = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");
+        string losses = Environment.GetEnvironmentVariable("CCR_ARTEMIS_MACHINES") ?? "2";
+        using Process process = Process.Start(
+            new ProcessStartInfo(Environment.ProcessPath!, [demo, "artemis", "--losses", losses, "--json"])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            })!;
+        Task<string> said = process.StandardError.ReadToEndAsync();
+        string json = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+
+        Assert.True(process.ExitCode == 0, await said);
+        JsonNode report = JsonNode.Parse(json)!;
+        Assert.Equal(0, (int)report["wrong"]!);
+        Assert.True((int)report["acknowledged"]! >= 40 && (int)report["reset"]! > 0, json);
+        Assert.Equal(losses, $"{report["pausesMs"]!.AsArray().Count}");
+    }
+}

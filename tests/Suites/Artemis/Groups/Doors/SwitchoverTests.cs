@@ -1,0 +1,53 @@
+using Ccr.Demo;
+
+namespace Ccr.Artemis.Groups.Doors;
+
+/// <summary>Switchovers between 'run' and 'backup', in the setups that the systemd tests do not have.</summary>
+[Trait("Category", "Long")]
+public sealed class SwitchoverTests
+{
+    [Fact]
+    public async Task A_group_on_two_nodes_is_switched_over_as_a_whole()
+    {
+        using Shopping shop = await Shopping.OpenAsync(hasPart: true);
+
+        await SwitchOverAsync(shop.Cluster, shop.Cluster.ServingOf(shop.Cluster.Primary));
+
+        await shop.GoesOnAsync();
+        await shop.SettleAsync();
+    }
+
+    [Fact]
+    public async Task Without_a_witness_nothing_is_fenced_and_the_former_primary_cannot_restart()
+    {
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("ccr-w");
+        try
+        {
+            NamedFiles.SetRights(directory.FullName, 0x1ED);
+            using Cluster cluster = await Cluster.MakeAsync(directory.FullName, TimeSpan.Zero);
+            (WorldMachine tokyo, WorldMachine osaka) = (cluster.Primary, cluster.Backup);
+            await Task.WhenAll(cluster.StartNodeAsync(tokyo), cluster.StartNodeAsync(osaka));
+            _ = osaka.ArtemisAsync(
+                "backup", "--listen", $"{osaka.Address}:7403", "--take-over", "10min", "--fence", "touch fenced",
+                "--on-take-over", "touch promoted");
+            Task<int> running = tokyo.ArtemisAsync("run", "--backup", "osaka", "--every", "1s", "--", "sleep", "600");
+
+            await SwitchOverAsync(cluster, running);
+
+            await osaka.AwaitAsync($"groups/{WorldMachine.GroupName}/member", "there");
+            Assert.Equal(["promoted"], Directory.GetFiles(osaka.Disk + "/work").Select(Path.GetFileName));
+            Assert.Equal(1, await tokyo.ArtemisAsync("restart").WaitAsync(Doored.Patience));
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+
+    private static async Task SwitchOverAsync(Cluster cluster, Task<int> running)
+    {
+        Assert.True(await cluster.Primary.ArtemisAsync("status", "--wait", "90s") == 0, cluster.Said);
+        Assert.True(await cluster.Primary.ArtemisAsync("switchover") == 0, cluster.Said);
+        Assert.Equal(0, await running.WaitAsync(Doored.Patience));
+    }
+}

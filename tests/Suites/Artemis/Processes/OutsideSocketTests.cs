@@ -1,0 +1,53 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using Ccr.Artemis.Processes.Support;
+
+namespace Ccr.Artemis.Processes;
+
+/// <summary>The status names each socket and pipe that leads out of the group, and none of the group's own.</summary>
+[Trait("Category", "Long")]
+public sealed class OutsideSocketTests
+{
+    [Fact]
+    public async Task Each_way_out_is_named()
+    {
+        await using Scripted script = new();
+        using Socket stream = Bound("stream", SocketType.Stream), sent = Bound("sent", SocketType.Dgram),
+            connected = Bound("connected", SocketType.Dgram), client = Bound("client", SocketType.Stream);
+        stream.Listen();
+        using Process mkfifo = Process.Start("mkfifo", [script.PathOf("pipe")]);
+        await mkfifo.WaitForExitAsync();
+        await script.StartAsync("""
+            def unix(kind=socket.SOCK_DGRAM): return socket.socket(socket.AF_UNIX, kind)
+            def write(pipe): return [os.close(one) for one in [os.open(pipe, os.O_RDWR), os.open(pipe, os.O_WRONLY)]]
+            listener, mailbox = unix(socket.SOCK_STREAM), unix()
+            listener.bind("listener"); listener.listen(); mailbox.bind("mailbox"); os.mkfifo("own")
+            """);
+        await script.Program.KillAsync();
+        await script.Program.RestartAsync();
+        GroupSettings behindDoor = new() { Doors = [Door.Parse("127.0.0.1:80=80", "p")] };
+
+        await script.AskAsync(
+            "unix(1).connect('listener'), listener.accept(), unix().sendto(b'x', 'mailbox'), write('own')");
+        Assert.Empty(Problems(behindDoor));
+
+        await client.ConnectAsync(new UnixDomainSocketEndPoint(script.PathOf("listener")));
+        await script.AskAsync(
+            "unix(1).connect('stream'), unix().sendto(b'x', 'sent'), unix().connect('connected'), write('pipe'), "
+            + "listener.accept()");
+        Assert.Matches("/connected'.*/listener'.*/pipe'.*/sent'.*/stream'", Assert.Single(Problems(behindDoor)).Text);
+        Assert.Empty(Problems(behindDoor with { Ignored = [script.PathOf("")] }));
+        Assert.Empty(Problems(new GroupSettings()));
+        Assert.Matches("/stream'", Assert.Single(new UncoveredWrites(script.Program.Folder, new()).Notes));
+
+        List<StatusProblem> Problems(GroupSettings settings) =>
+            new UncoveredWrites(script.Program.Folder, settings).Problems;
+
+        Socket Bound(string name, SocketType type)
+        {
+            Socket socket = new(AddressFamily.Unix, type, ProtocolType.Unspecified);
+            socket.Bind(new UnixDomainSocketEndPoint(script.PathOf(name)));
+            return socket;
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using System.Diagnostics;
+using Ccr.Demo.Messages;
+using Xunit.Abstractions;
+
+namespace Ccr.Brokers.Tests;
+
+/// <summary>Orders arrive by RabbitMQ, change two databases and send a reply, while processes are killed.</summary>
+[Collection(nameof(SharedBroker))]
+[Trait("Category", "Long")]
+public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
+{
+    [Theory]
+    [InlineData(Product.PostgreSql, Victim.Broker)]
+    [InlineData(Product.MySql, Victim.OrdersServer)]
+    [InlineData(Product.MariaDb, Victim.OrdersServer)]
+    public async Task Each_order_takes_effect_once_and_its_reply_follows_its_data(Product product, Victim server)
+    {
+        Campaign campaign = new(await shared.GetAsync(), product, output.WriteLine) { IsSmall = true };
+
+        Tally tally = await campaign.RunAsync([Victim.Worker, server]);
+
+        Assert.True(tally.Holds, $"{tally}");
+    }
+
+    [Fact]
+    public async Task The_demonstration_ends_with_its_checks_passed()
+    {
+        Prerequisites.Require(RabbitMqBroker.Program);
+        using Process demo = Process.Start(
+            new ProcessStartInfo(Worker.Command[0], Worker.Command[1..^1]) { RedirectStandardOutput = true })!;
+
+        string printed = await demo.StandardOutput.ReadToEndAsync();
+
+        await demo.WaitForExitAsync();
+        output.WriteLine(printed);
+        Assert.Equal(0, demo.ExitCode);
+        Assert.Contains("Each order took effect once", printed, StringComparison.Ordinal);
+    }
+
+    /// <summary>A library's own recovery does not wait for the second database, so a reply may be early.</summary>
+    [Theory]
+    [InlineData("cap")]
+    [InlineData("wolverine")]
+    public async Task With_a_library_each_order_takes_effect_once_and_its_reply_arrives(string library)
+    {
+        Campaign campaign = new(await shared.GetAsync(), Product.PostgreSql, output.WriteLine)
+        {
+            WorkerCommand = ["dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.LibraryWorker.dll"), library],
+            WorkerCount = 1,
+            IsSmall = true,
+        };
+
+        Tally tally = await campaign.RunAsync([Victim.Worker]);
+
+        Assert.True((tally with { Early = 0 }).Holds, $"{tally}");
+    }
+}

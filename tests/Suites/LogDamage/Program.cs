@@ -1,1 +1,0 @@
-await HuntingProgram.MainAsync(args);

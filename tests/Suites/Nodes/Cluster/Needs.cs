@@ -1,0 +1,1 @@
+[assembly: Needs("etcd etcdctl", Namespace = "Ccr.Clustering.Tests")]

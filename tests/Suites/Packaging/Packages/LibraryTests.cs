@@ -1,0 +1,90 @@
+namespace Ccr.Packages;
+
+/// <summary>The libraries and tools in an empty folder, with the packed folder as the only extra source.</summary>
+[Trait("Category", "Long")]
+public sealed class LibraryTests : IDisposable
+{
+    private const string Released = "Ccr.Artemis Ccr.Asn1 Ccr.AtomicActionLog Ccr.AtomicActions Ccr.CcrManager "
+        + "Ccr.Client Ccr.Http Ccr.LocationServer Ccr.Protocol Ccr.Resources.Databases Ccr.Resources.Files "
+        + "Ccr.Resources.Xa Ccr.SystemTransactions Ccr.Transport";
+
+    private const string Named = "Ccr.Client Ccr.SystemTransactions Ccr.Http Ccr.Grpc Ccr.Manager Ccr.Databases "
+        + "Ccr.Files Ccr.Artemis Ccr.Runtime Ccr.EntityFrameworkCore Ccr.Etcd";
+
+    private const string Program = """
+        using System.Reflection;
+        using Ccr.Artemis;
+        using Ccr.CcrManager;
+        using Ccr.Client;
+        using Ccr.Resources.Files;
+        using Microsoft.Extensions.Hosting;
+
+        // Every type of every library finds what it depends on.
+        foreach (string file in Directory.GetFiles(AppContext.BaseDirectory, "Ccr.*.dll"))
+            Assembly.LoadFrom(file).GetTypes();
+        Console.WriteLine(JacketFiles.Complaint() ?? JacketFiles.Launcher);
+
+        // The LINQ of .NET stays usable: no package brings another one into sight.
+        await AsyncEnumerable.Range(0, 3).ToListAsync();
+
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder();
+        builder.Services.AddCcrManager(options => (options.Node, options.Data) = ("own", "../own"));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        await host.StopAsync();
+
+        await using CcrClient client = await CcrClient.ConnectAsync("../tokyo/manager.sock");
+        await using CcrFiles files = new();
+        await using AtomicAction action = await client.TransOpenAsync(["tokyo.files"]);
+        await files.ReplaceTextAsync(action, "tokyo.files", "alice", "70\n");
+        return (await action.TransCloseAsync()).IsCommitted ? 0 : 1;
+        """;
+
+    private readonly Newcomer _user = new();
+
+    public void Dispose() => _user.Dispose();
+
+    [Theory]
+    [InlineData(Named, "", "/out/runtimes/linux-x64/native/jacket-run")]
+    [InlineData(Released, "-r linux-x64", "/out/jacket-run")]
+    public async Task A_program_from_packages_commits_at_a_node_from_the_tools(string ids, string build, string jacket)
+    {
+        await InstallToolsAsync();
+        string references = string.Concat(
+            ids.Split(' ').Select(id => $"""<PackageReference Include="{id}" Version="{Checkout.Version}" />"""));
+        string printed = await _user.Project("app", references, Program).RunAsync($"""
+            ~/tools/ccr-node --node tokyo --data ~/tokyo >node.log &
+            dotnet build -v q -o out {build}
+            soon grep 'ccrctl --data .* status' node.log
+            out/app
+            ~/tools/ccrctl --data ~/tokyo run 'tokyo.files:alice add 1'
+            """);
+        Assert.Contains("70 -> 71", printed, StringComparison.Ordinal);
+        Assert.Contains(jacket, printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_tool_restarts_a_killed_program_even_for_a_user_who_may_only_read_the_jacket()
+    {
+        await InstallToolsAsync();
+        await _user.In().RunAsync($$"""
+            find tools/ -name jacket-run -exec chmod a-x {} + # as NuGet leaves it for all but the user who installs
+            set -m
+            tools/ccrctl artemis run --group count --every 200ms --dir a -- \
+              /usr/bin/python3 '{{Checkout.Root}}/samples/count.py' >numbers 2>errors &
+            soon eval 'tools/ccrctl artemis list --dir a | grep committed' || { cat errors; exit 1; }
+            kill -9 %1; wait
+            reached=$(wc -l <numbers)
+            tools/ccrctl artemis restart count --dir a &
+            soon grep -x $((reached + 3)) numbers
+            kill -9 %%; wait
+            diff numbers <(seq $(wc -l <numbers))
+            """);
+    }
+
+    private async Task InstallToolsAsync() => await _user.In().RunAsync($"""
+        dotnet nuget add source '{await Checkout.PackAsync("nuget")}'
+        {Manual.Commands(Manual.Start, "dotnet tool install")}
+        ln -s .dotnet/tools tools
+        """);
+}

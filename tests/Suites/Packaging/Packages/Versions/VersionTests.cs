@@ -1,0 +1,169 @@
+using Ccr.Demo;
+using Ccr.Packages.FirstHour;
+
+namespace Ccr.Packages.Versions;
+
+/// <summary>The packages with other versions of Npgsql, EF Core and .NET than those that the other tests use.</summary>
+[Trait("Category", "Long")]
+public sealed class VersionTests : IDisposable
+{
+    private const string Provider = "Npgsql.EntityFrameworkCore.PostgreSQL";
+    private const string Sales = "SELECT string_agg(id::text, ' ' ORDER BY id) FROM sales";
+    private const string Prepared = "SELECT count(*) FROM pg_prepared_xacts";
+    private const string NextRuntime = "11.0.0";
+
+    private readonly Newcomer _user = new();
+
+    public void Dispose() => _user.Dispose();
+
+    /// <summary>The provider 8.0.4 takes the lowest Npgsql that Ccr.Runtime allows.</summary>
+    [Theory]
+    [Needs("mariadbd")]
+    [InlineData(8, "8.0.4", "8.0.3")]
+    public async Task A_worker_with_an_older_Npgsql_commits_and_recovers_without_AspNetCore(
+        int major, string provider, string pomelo)
+    {
+        await BuildWorkerAsync(Reference(Provider, provider) + Reference("Pomelo.EntityFrameworkCore.MySql", pomelo));
+        Assert.DoesNotContain("AspNetCore", await _user.In("app").RunAsync("cat out/app.runtimeconfig.json"));
+        Assert.Contains($".NET 10, Npgsql {major}, EF {major}\n", await CommitAndRecoverAsync());
+
+        (int code, string printed) = await _user.In("app").TryAsync("Ccr__ServeAs=billing out/app recover");
+        Assert.NotEqual(0, code);
+        Assert.Contains("dotnet add package Ccr.Http", printed);
+    }
+
+    [Theory]
+    [Needs("mariadbd")]
+    [InlineData(9, "9.0.4", "9.0.0")]
+    public Task A_worker_with_Npgsql_9_commits_and_recovers(int major, string provider, string pomelo) =>
+        A_worker_with_an_older_Npgsql_commits_and_recovers_without_AspNetCore(major, provider, pomelo);
+
+    [Fact]
+    [Needs("mariadbd")]
+    public async Task Managed_and_assisted_mode_work_on_the_next_runtime()
+    {
+        const string Pack = "microsoft.netcore.app.runtime.linux-x64";
+        await BuildWorkerAsync(
+            Reference(Provider, "10.0.0") + Reference("Microting.EntityFrameworkCore.MySql", "10.0.11")
+            + $"""<PackageDownload Include="{Pack}" Version="[{NextRuntime}]" />""");
+        await _user.In("dotnet").RunAsync($"""
+            pack=$NUGET_PACKAGES/{Pack}/{NextRuntime}/runtimes/linux-x64
+            mkdir -p host/fxr/{NextRuntime} shared/Microsoft.NETCore.App/{NextRuntime}
+            cp "$pack"/native/libhostfxr.so host/fxr/{NextRuntime}
+            cp "$pack"/native/* "$pack"/lib/*/* shared/Microsoft.NETCore.App/{NextRuntime}
+            """);
+        Assert.Contains(
+            ".NET 11, Npgsql 10, EF 10\n",
+            await CommitAndRecoverAsync($"DOTNET_ROOT_X64={_user.Home}/dotnet", "DOTNET_ROLL_FORWARD=Major"));
+    }
+
+    [Fact]
+    public async Task The_package_Ccr_with_EF_Core_8_fails_the_build_and_names_the_package_to_use()
+    {
+        Shell terminal = await ProjectAsync(Reference("Ccr") + Reference(Provider, "8.0.11"), "return 0;");
+        (int code, string printed) = await terminal.TryAsync("dotnet build -v q");
+        Assert.NotEqual(0, code);
+        Assert.Matches($"error CCR001: {Provider} 8.0.11 .* Replace the package Ccr with Ccr.Runtime", printed);
+        await terminal.RunAsync("dotnet build -v q --no-restore -p:CcrCheckEfCoreProvider=false");
+    }
+
+    [Fact]
+    public async Task A_trimmed_program_with_only_PostgreSQL_commits()
+    {
+        await using PostgreSqlCluster server = await ShopAsync();
+        Shell terminal = await ProjectAsync(Reference("Ccr"), """
+            using System.Data.Common;
+            using System.Transactions;
+
+            await using Ccr.CcrRuntime ccr = await Ccr.CcrRuntime.StartAsync(options => options.UseLog("log")
+                .AddPostgreSql("orders", args[0], source => source.EnableParameterLogging())
+                .AddPostgreSql("stock", args[1]).AddService("billing", args[2]));
+            foreach (int id in new[] { 1, 2 })
+            {
+                using TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled);
+                foreach (string name in new[] { "orders", "stock" })
+                {
+                    await using DbCommand command = (await ccr.OpenAsync(name)).CreateCommand();
+                    command.CommandText = $"INSERT INTO sales VALUES ({id})";
+                    await command.ExecuteNonQueryAsync();
+                }
+
+                if (id == 2)
+                    scope.Complete();
+            }
+            """);
+        string closed = $"http://127.0.0.1:{KeptPort.Take()}/";
+        await terminal.RunAsync($"""
+            dotnet publish -v q -o out -p:PublishTrimmed=true -p:SuppressTrimAnalysisWarnings=true
+            out/app '{server.ConnectionString("orders")}' '{server.ConnectionString("stock")}' {closed}
+            """);
+        Assert.Equal(("2", "2", "0"), await StateOfAsync(server));
+    }
+
+    private static string Reference(string id, string? version = null) =>
+        $"""<PackageReference Include="{id}" Version="{version ?? Checkout.Version}" />""";
+
+    private static async Task<PostgreSqlCluster> ShopAsync()
+    {
+        PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
+        foreach (string name in new[] { "orders", "stock" })
+        {
+            await server.ExecuteAsync($"CREATE DATABASE {name}");
+            await server.ExecuteAsync("CREATE TABLE sales (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)", name);
+        }
+
+        return server;
+    }
+
+    private static async Task<(string Orders, string Stock, string Prepared)> StateOfAsync(PostgreSqlCluster server) =>
+        (await server.ScalarAsync(Sales, "orders"), await server.ScalarAsync(Sales, "stock"),
+            await server.ScalarAsync(Prepared));
+
+    private async Task<Shell> ProjectAsync(string references, string program)
+    {
+        await _user.In().RunAsync($"dotnet nuget add source '{await Checkout.PackAsync("nuget")}'");
+        return _user.Project("app", references, program);
+    }
+
+    private async Task BuildWorkerAsync(string references)
+    {
+        Shell terminal = await ProjectAsync(
+            Reference("Ccr.Runtime") + Reference("Ccr.EntityFrameworkCore") + references, WorkerProgram.Text);
+        await terminal.RunAsync("dotnet build -v q -o out -p:NuGetAudit=false"); // old versions, on purpose
+    }
+
+    /// <summary>Kills the worker between two commits, starts it again, and lets it work. Returns its output.</summary>
+    private async Task<string> CommitAndRecoverAsync(params string[] variables)
+    {
+        await using PostgreSqlCluster server = await ShopAsync();
+        await using MariaDbInstance audit = await MariaDbInstance.StartNewAsync();
+        await audit.ExecuteAsync("CREATE TABLE sales (id int PRIMARY KEY)");
+        using CommitTrap trap = new(commitsToPass: 1);
+        int port = KeptPort.Take();
+        trap.Relay(port, server.Port);
+        Shell terminal = _user.In("app",
+        [
+            $"ConnectionStrings__orders={server.TcpConnectionString("orders", $"Port={port}")}",
+            $"ConnectionStrings__stock={server.TcpConnectionString("stock", $"Port={port}")}",
+            $"ConnectionStrings__audit={audit.ConnectionString(more: "AllowUserVariables=true;UseAffectedRows=false")}",
+            "Logging__LogLevel__Default=Warning", .. variables,
+        ]);
+
+        await trap.KillAsync(terminal, "exec out/app sell");
+        await Until.TrueAsync(
+            async () => await StateOfAsync(server) is ("0", "", "1") or ("", "0", "1"), "one branch is in doubt");
+        trap.Open();
+        await terminal.RunAsync("out/app recover");
+        Assert.Equal(("0", "0", "0"), await StateOfAsync(server));
+
+        string printed = await terminal.RunAsync("out/app");
+        string pooled = string.Join(' ', Enumerable.Range(1, 20).Select(half => 2 * half));
+        Assert.Equal(($"0 {pooled} 100 200 300", "0 100 200 300", "0"), await StateOfAsync(server));
+        Assert.Equal(pooled, await audit.ScalarAsync("SELECT GROUP_CONCAT(id ORDER BY id SEPARATOR ' ') FROM sales"));
+        Assert.Empty(await audit.ScalarAsync("XA RECOVER"));
+        string[] lines = printed.Split('\n');
+        Assert.All(["exist: True", "duplicate: aborted", "Healthy"], line => Assert.Contains(line, lines));
+        Assert.DoesNotContain("does not find the private members", printed);
+        return printed;
+    }
+}

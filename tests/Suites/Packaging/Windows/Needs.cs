@@ -1,0 +1,1 @@
+[assembly: Needs("wine /usr/lib/wine/wine64 script", Namespace = "Ccr.Windows")]

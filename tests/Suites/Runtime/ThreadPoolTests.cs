@@ -1,0 +1,42 @@
+using Xunit.Abstractions;
+
+namespace Ccr.Runtime.Tests;
+
+/// <summary>In a burst of requests, every thread of the pool can be at the end of a scope.</summary>
+public sealed class ThreadPoolTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
+{
+    /// <summary>The pool adds a thread only for one that waits for a task.</summary>
+    private static readonly (string, string)[] OneThread =
+    [
+        ("DOTNET_ThreadPool_ForceMinWorkerThreads", "1"), ("DOTNET_ThreadPool_DisableStarvationDetection", "1"),
+        ("DOTNET_HillClimbing_Disable", "1"),
+    ];
+
+    [Fact]
+    public async Task Assisted_scopes_that_wait_for_one_of_them_leave_it_a_thread()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        await using Worker worker = await Worker.StartAsync(
+            [$"Ccr:LogFolder={Folder}/log", "Replica=burst", .. orders.Settings, .. stock.Settings], OneThread);
+
+        worker.Write(1, orders, stock);
+
+        Assert.Matches("^((manager|database|committed) ?){6}$", await worker.AnswerAsync());
+        await AssertEndedAsync(6, isThere: true, orders, stock);
+    }
+
+    [Fact]
+    [Trait("Servers", "MariaDB")]
+    public async Task A_commit_does_not_wait_until_the_pool_finds_that_it_is_starved()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        await using Worker worker = await Worker.StartAsync(
+            [$"Ccr:LogFolder={Folder}/log", "Ccr:DatabasesDecide=false", .. orders.Settings, .. stock.Settings],
+            OneThread);
+
+        worker.Write(1, orders, stock);
+
+        Assert.Equal("manager", await worker.AnswerAsync());
+        await AssertEndedAsync(1, isThere: true, orders, stock);
+    }
+}

@@ -1,0 +1,33 @@
+namespace Ccr.Style.Tests;
+
+/// <summary>docs/ stays a manual, and does not become a diary again.</summary>
+public sealed class ManualTests
+{
+    [Fact]
+    public void The_manual_has_no_records_of_runs() =>
+        Finding.None(ManualRules.Check([.. Repository.Files.Where(f => f.IsIn("docs"))]));
+
+    [Fact]
+    public void The_map_in_ARCHITECTURE_has_every_folder_of_src()
+    {
+        string map = Repository.Files.Single(f => f.Path == "docs/ARCHITECTURE.md").Text;
+        Finding.None(Repository.Files.Where(f => f.IsIn("src")).Select(FolderOfSrc).Distinct()
+            .Where(folder => folder is not null && !map.Contains($"`{folder}`", StringComparison.Ordinal))
+            .Select(folder => $"docs/ARCHITECTURE.md: say what {folder} holds, and what it may use"));
+    }
+
+    [Theory]
+    [InlineData("docs/evidence.json", "{}")]
+    [InlineData("docs/runs.md", "| explorer | 985 states | 2026-12-21 |")]
+    [InlineData("docs/cures.md", "| a fault | `0123abc` | shown |")]
+    public void What_a_tool_has_left_is_found(string path, string text) =>
+        Assert.Single(ManualRules.Check([new SourceFile(path, text)]));
+
+    /// <summary>src/Client, src/Resources/Xa; null for a file in src itself.</summary>
+    private static string? FolderOfSrc(SourceFile file) => file.Path.Split('/') switch
+    {
+        ["src", "Resources", string resource, _, ..] => $"src/Resources/{resource}",
+        ["src", string folder, _, ..] => $"src/{folder}",
+        _ => null,
+    };
+}

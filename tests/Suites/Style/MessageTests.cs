@@ -1,0 +1,46 @@
+using System.Text.RegularExpressions;
+
+namespace Ccr.Style.Tests;
+
+/// <summary>Messages are for people. Code decides by a kind or a code, so that any message can be reworded.</summary>
+public sealed partial class MessageTests
+{
+    /// <summary>Where text is all that the other side gives.</summary>
+    private static readonly string[] Exceptions =
+    [
+        // The one function that removes a full stop, and the operating system's texts below it.
+        "src/Protocol/Printable.cs",
+        "src/OperatingSystem/SystemError.cs",
+
+        // Servers and libraries that use one code for several errors.
+        "src/Ccrctl/CommandLine.cs",
+        "src/Cluster/Etcd/",
+        "src/Resources/Xa/Drivers/UsualDriver.cs",
+        "src/Resources/Xa/MySql/MySqlDialect.Refusals.cs",
+        "src/Resources/Xa/MySql/MySqlDialect.cs",
+        "src/Resources/Xa/PostgreSql/PostgreSqlDialect.Deciding.cs",
+        "src/Resources/Xa/PostgreSql/PostgreSqlDialect.Refusals.cs",
+
+        // Phrases that released nodes send in place of a code (docs/WIRE.md).
+        "src/Artemis/Checkpoints/Server/CheckpointLock.cs",
+        "src/Ccrctl/Commands/DatabaseCommands.cs",
+        "src/Client/Watching/FailureReason.cs",
+        "src/Resources/Xa/Application/Registration.cs",
+        "src/Runtime/Running/RecoveryProbe.cs",
+    ];
+
+    [Fact]
+    public void No_code_searches_or_trims_a_message() => Finding.None(
+        from file in Repository.CSharp
+        where file.IsIn("src") && !Exceptions.Any(path => file.Path.StartsWith(path, StringComparison.Ordinal))
+        from line in Enumerable.Range(0, file.Lines.Length)
+        where Search().IsMatch(file.Lines[line])
+        select $"{file.At(line)}: pass a kind or a code; Printable.Clause fits a message into a sentence");
+
+    [GeneratedRegex(
+        @"(?i:\b(message|why|reason|refusal|detail|cause|note|objection|wrong|sentence)"
+        + @"|\b(refusal|answer|reason|why)\.Text)[!?]?"
+        + @"\.(Contains|StartsWith|EndsWith|Replace|Trim(End|Start)?|(Last)?IndexOf|Split|Substring)\("
+        + @"|TrimEnd\('\.'|Contains\(WirePhrases")]
+    private static partial Regex Search();
+}

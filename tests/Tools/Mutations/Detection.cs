@@ -1,0 +1,91 @@
+using System.Diagnostics;
+
+namespace Ccr.Mutations;
+
+/// <summary>The result for one fault.</summary>
+/// <param name="Fault">The fault.</param>
+/// <param name="Found">A detector failed while it was switched on.</param>
+/// <param name="Seconds">How long it took.</param>
+/// <param name="By">
+/// What found it, in a line: a seed and its sentence, or a test. Where nothing did, how the detector ended otherwise than
+/// it should.
+/// </param>
+internal sealed record Catch(SeededFault Fault, bool Found, double Seconds, string By);
+
+/// <summary>
+/// Runs a detector of the seeded build with one fault switched on, until it fails or has had its time. A control without
+/// a fault has to pass, or a failure would prove nothing.
+/// </summary>
+internal sealed class Detection(SeededTree tree, int seeds, int limitSeconds)
+{
+    /// <summary>Tests one fault.</summary>
+    public async Task<Catch> ForAsync(SeededFault fault, CancellationToken cancellation)
+    {
+        Stopwatch watch = Stopwatch.StartNew();
+        (int code, string said) = await RunAsync(fault.Detector, fault.Name, cancellation);
+        string by = code switch
+        {
+            0 => "",
+            1 => Verdict(said),
+            _ => $"the detector ended with {code}: {Verdict(said)}",
+        };
+        return new Catch(fault, code == 1, watch.Elapsed.TotalSeconds, by);
+    }
+
+    /// <summary>Runs a detector with no fault; null when it passes, else what it said.</summary>
+    public async Task<string?> ControlAsync(Detector detector, CancellationToken cancellation)
+    {
+        (int code, string said) = await RunAsync(detector, "", cancellation);
+        return code == 0 ? null : Verdict(said);
+    }
+
+    // The first line that names a failure.
+    internal static string Verdict(string said)
+    {
+        string[] lines = said.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        string? line = lines.FirstOrDefault(l => l.StartsWith("seed ", StringComparison.Ordinal) && l.Contains(": "))
+            ?? lines.FirstOrDefault(l => l.StartsWith("Failed ", StringComparison.Ordinal))
+            ?? lines.LastOrDefault();
+        return line ?? "it said nothing";
+    }
+
+    private async Task<(int Code, string Said)> RunAsync(Detector detector, string mutant, CancellationToken cancellation)
+    {
+        ProcessStartInfo start = new("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true };
+        foreach (string argument in Arguments(detector))
+        {
+            start.ArgumentList.Add(argument);
+        }
+
+        start.Environment[SeededTree.Variable] = mutant;
+        start.Environment.Remove("CCR_EVIDENCE");
+        start.Environment["DOTNET_TieredPGO"] = "0"; // most runs are too short to gain from it
+        using Process process = Process.Start(start)!;
+        Task<string> output = process.StandardOutput.ReadToEndAsync(cancellation);
+        Task<string> errors = process.StandardError.ReadToEndAsync(cancellation);
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(TimeSpan.FromSeconds(limitSeconds));
+        try
+        {
+            await process.WaitForExitAsync(limit.Token);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            process.Kill(entireProcessTree: true);
+            await process.WaitForExitAsync(cancellation);
+            return (-1, $"not ended after {limitSeconds} s");
+        }
+
+        return (process.ExitCode, await output + await errors);
+    }
+
+    private string[] Arguments(Detector detector) => detector switch
+    {
+        Detector.Simulator => [Program("Ccr.Simulation"), $"1..{seeds}", "--jobs", "1", "--until-failure"],
+        Detector.Store => [Program("Ccr.Simulation"), "1..10", "--store", "--until-failure"],
+        Detector.Core => [Program("Ccr.Core.Tests"), "Ccr.AtomicActions.Tests."],
+        _ => [Program("Ccr.Storage.Tests"), ".Damage."],
+    };
+
+    private string Program(string name) => Path.Combine(tree.Binaries, name, "release", name + ".dll");
+}
