@@ -6,9 +6,12 @@ namespace Ccr.TestSupport;
 public static class ReleaseBuild
 {
     /// <summary>The latest release.</summary>
-    public const string Last = "53056bd";
+    public const string Last = "84610335";
 
-    // Several groups share one build. The output goes to a file, because the compiler server would keep a pipe open.
+    /// <summary>The second 0.2.0. It lacks standalone transactions, one-phase databases and direct commits.</summary>
+    public const string Third = "53056bd";
+
+    // Several processes share one build. The output goes to a file, because the compiler server would keep a pipe open.
     private const string Script = """
         commit=$1 copy=$2 project=$3 current=$4
         git cat-file -e "$commit^{commit}" || exit 99

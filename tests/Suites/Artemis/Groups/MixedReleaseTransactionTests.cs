@@ -52,6 +52,8 @@ public sealed class MixedReleaseTransactionTests
     [Theory]
     [InlineData(Release.Second, true)]
     [InlineData(Release.Second, false)]
+    [InlineData(Release.Last, true)]
+    [InlineData(Release.Last, false)]
     public Task So_do_the_other_pairs(string commit, bool superiorIsOld) =>
         Old_and_new_nodes_commit_roll_back_and_recover_together(commit, superiorIsOld);
 

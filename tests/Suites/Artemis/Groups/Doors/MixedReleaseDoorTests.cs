@@ -4,16 +4,22 @@ using Ccr.Demo;
 
 namespace Ccr.Artemis.Groups.Doors;
 
-/// <summary>Behind a door, one node has the last release without direct commits.</summary>
+/// <summary>Behind a door, one node has a release. The third one has no direct commits.</summary>
 [Collection(nameof(Release))]
 [Trait("Category", "Long")]
 public sealed class MixedReleaseDoorTests
 {
-    [Fact]
-    public Task An_old_backup_gets_transactions_and_takes_over() => FailOverAsync(cluster => cluster.Backup);
+    [Theory]
+    [InlineData(Release.Third)]
+    [InlineData(Release.Last)]
+    public Task An_old_backup_gets_transactions_and_takes_over(string commit) =>
+        FailOverAsync(commit, cluster => cluster.Backup);
 
-    [Fact]
-    public Task A_new_backup_takes_over_a_program_with_the_old_jacket() => FailOverAsync(cluster => cluster.Primary);
+    [Theory]
+    [InlineData(Release.Third)]
+    [InlineData(Release.Last)]
+    public Task A_new_backup_takes_over_a_program_with_the_old_jacket(string commit) =>
+        FailOverAsync(commit, cluster => cluster.Primary);
 
     /// <summary>The old release would ignore the commit log, and resume from before released responses.</summary>
     [Fact]
@@ -78,9 +84,9 @@ public sealed class MixedReleaseDoorTests
             && status.Why.Contains(problem, StringComparison.Ordinal),
         $"the status says '{problem}'");
 
-    private static async Task FailOverAsync(Func<Cluster, WorldMachine> old)
+    private static async Task FailOverAsync(string commit, Func<Cluster, WorldMachine> old)
     {
-        Release release = await Release.OfAsync(Release.Third);
+        Release release = await Release.OfAsync(commit);
         using Shopping shop = await Shopping.OpenAsync(prepare: made =>
         {
             old(made).Ccrctl = release.CommandOf("ccrctl");
@@ -89,8 +95,11 @@ public sealed class MixedReleaseDoorTests
         Cluster cluster = shop.Cluster;
         await ServeAsync(shop);
         await cluster.PairedAsync();
-        CheckpointRecord[] committed = [.. cluster.Backup.Group.ReadState().Candidates];
-        Assert.Distinct(committed.Select(one => one.Action));
+        if (commit == Release.Third)
+        {
+            CheckpointRecord[] committed = [.. cluster.Backup.Group.ReadState().Candidates];
+            Assert.Distinct(committed.Select(one => one.Action));
+        }
 
         await MachineLoss.OfPrimaryAsync(cluster, shop.Customers);
 

@@ -5,7 +5,8 @@ internal sealed class Release
 {
     internal const string First = "3e8b2c7";
     internal const string Second = "2f236be";
-    internal const string Third = "53056bd";
+    internal const string Third = ReleaseBuild.Third;
+    internal const string Last = ReleaseBuild.Last;
 
     private readonly string _directory;
 

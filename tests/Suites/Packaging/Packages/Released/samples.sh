@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Runs the built samples of the release $1 in their directory. ReleasedSampleTests sources it, and defines "soon".
-# The shop on MariaDB, EfCoreOrder, NpgsqlOrphan, MakeTransfers and Replicas are only built.
+# The shop on MariaDB, EfCoreOrder, NpgsqlOrphan, MakeTransfers, Replicas, Tenants and MassTransitOutbox are
+# only built.
 release=$1
 node=$HOME/$release/node
 export XDG_DATA_HOME=$HOME/$release/data DOTNET_TieredPGO=0
@@ -55,9 +56,15 @@ else
   prints '"inStock":7' get "$url/stock"
   prints Healthy get "$url/health"
 
-  serve Outbox --ConnectionStrings:sales "$(database sales)" --ConnectionStrings:loyalty "$(database loyalty)"
-  prints '"points":25' post "$url/sales/alice/250"
-  soon prints 25 get "$url/points/alice"
+  if [ -d Outbox ]; then
+    serve Outbox --ConnectionStrings:sales "$(database sales)" --ConnectionStrings:loyalty "$(database loyalty)"
+    prints '"points":25' post "$url/sales/alice/250"
+    soon prints 25 get "$url/points/alice"
+  else
+    env "ConnectionStrings__orders=$(database sold 'CREATE TABLE sales (id uuid)')" \
+      "ConnectionStrings__stock=$(database taken 'CREATE TABLE sales (id uuid)')" dotnet "$(program Sales)" 3
+    prints 3 psql -XAt "taken_$release" -c 'SELECT count(*) FROM sales'
+  fi
 
   serve TwoServices/Billing --ConnectionStrings:accounts "$(database accounts)" --Ccr:Listen 127.0.0.1:0
   billing=$url
