@@ -59,6 +59,25 @@ internal sealed class LocalNode : IAsyncDisposable
 
     internal Task<CcrClient> ConnectAsync() => CcrClient.ConnectAsync(Layout.ManagerSocket);
 
+    /// <summary>
+    /// Waits until this node finds a Server. A started Server registers with its Location Server in the background, and
+    /// a started node introduces itself to its peers in the background. Until then "no such Server" is the right reply.
+    /// </summary>
+    internal Task FindsAsync(string server) => Until.TrueAsync(
+        async () =>
+        {
+            try
+            {
+                await ServerAddress.FindAsync(Layout.LocationSocket, server);
+                return true;
+            }
+            catch (CcrRefusedException)
+            {
+                return false;
+            }
+        },
+        $"{Name} finds {server}");
+
     public async ValueTask DisposeAsync()
     {
         await _host.StopAsync();

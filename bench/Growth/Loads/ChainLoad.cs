@@ -24,11 +24,12 @@ internal sealed class ChainLoad : IGrowthLoad
         {
             servers.Add(await Willing.ServeAsync(nodes.All[i], new Willing(next)));
             next = Willing.NameAt(nodes.All[i]);
+            await nodes.All[Math.Max(i - 1, 0)].FindsAsync(next);
         }
 
         await using (CcrClient client = await nodes.All[0].ConnectAsync())
         {
-            await Committed.Async(client, [next!], run, _ => Task.CompletedTask); // until all know each other
+            await Committed.Async(client, [next!], run, _ => Task.CompletedTask); // opens the connections
             await run.MeasureAsync(async () =>
             {
                 for (int i = 0; i < Actions; i++)

@@ -23,7 +23,8 @@ internal sealed class NodesLoad : IGrowthLoad
         string[] servers = [.. nodes.All.Select(node => node.Files)];
         await using CcrClient client = await nodes.All[0].ConnectAsync();
         await using CcrFiles files = new();
-        await ChangeAsync(-1); // until all know each other
+        await Task.WhenAll(servers.Select(nodes.All[0].FindsAsync));
+        await ChangeAsync(-1); // opens the connections
         await run.MeasureAsync(async () =>
         {
             for (int i = 0; i < Actions; i++)
