@@ -63,7 +63,7 @@ TEXT
 
 mkdir -p "$guest"
 [ -x "$programs/holds_memory" ] || give_up "there is no $programs: build tests/Suites/Artemis/Processes first."
-missing=$(eng/packages.sh soak-guest)
+missing=$(eng/packages.sh guest)
 [ -z "$missing" ] || give_up "missing: $missing"
 package=$(apt-cache depends linux-image-amd64 | awk '$1 == "Depends:" && $2 ~ /^linux-image/ { print $2; exit }')
 [ -n "$package" ] || give_up "apt knows no linux-image-amd64: run apt-get update, on a Debian system."

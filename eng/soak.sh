@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `./ccr soak`: the attacks of `./ccr test --long`, larger: a slice of each in about an hour, or as asked.
+# `./ccr soak`: long tests with more seeds and larger sizes, for about an hour or as asked. It adds no other test.
 # Logs and counters go to artifacts/soak.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
@@ -14,9 +14,8 @@ usage() {
 ./ccr soak [--minutes N] [--layer NAME] [--portion K/N] [--tests WORDS]
   --minutes N   about how long all layers together take (60), on two processors. Sizes grow with it, up to the full
                 ones at 390, some six and a half hours; what does not shrink takes some 45 minutes
-  --layer NAME  this layer alone, beside what other layers have left: model explorer simulator teeth log-damage
-                log-space processes databases histories hostile-bytes artemis groups doors kernel packages,
-                or extra-GROUP for the tests of a group that CI leaves to the soak
+  --layer NAME  this layer alone, beside what other layers have left: model explorer simulator mutations log-damage
+                log-space processes databases events histories fuzz artemis groups doors kernel packages
   --portion K/N part K of N of the kills of --layer databases or processes, with seeds of its own: what the other
                 portions left stays, so that a long run can be made piece by piece
   --tests WORDS only those tests of --layer whose names have the words, such as KillAtCall or 'victim: "osaka manager"'
@@ -41,6 +40,11 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
+case $only in # the names of earlier releases
+  teeth) only=mutations ;;
+  hostile-bytes) only=fuzz ;;
+  extra-*) exec eng/test.sh --long --group "${only#extra-}" ;;
+esac
 [[ $minutes =~ ^[1-9][0-9]*$ ]] || { echo "soak: --minutes $minutes is no number of minutes." >&2; exit 2; }
 
 [ "$portion" = 0 ] || [ "$only" = databases ] || [ "$only" = processes ] \
@@ -64,38 +68,33 @@ mkdir -p "$results"
 
 # layer, group of tests, environment; the long layers last
 layers=(
-  "simulator Simulation.Tests CCR_SIM_SEEDS=$(part 300000)"
-  "model Model CCR_MODEL=$depth"
-  "explorer Explorer.Tests CCR_EXPLORER_DEPTH=$depth"
-  "teeth Teeth.Tests -"
-  "log-damage LogDamage CCR_CRASH_STATES=$(part 1000000)"
-  "log-space AtomicActionLog.Tests CCR_LOG_ACTIONS=$(part 5000000 200000)"
-  "hostile-bytes Hostile CCR_FUZZ_EXECUTIONS=$(part 1000000000)"
-  "histories Histories.Tests CCR_HISTORY_OPERATIONS=$(part 5000000 100000)"
-  "artemis Artemis.Processes CCR_ARTEMIS_KILLS=$(part 200 4)"
-  "packages Packages -"
-  "groups Artemis.Groups CCR_ARTEMIS_KILLS=$(part 200 4)"
-  "doors Artemis.Groups CCR_ARTEMIS_STEPS=$(part 88 3)"
-  "kernel Artemis.Processes -"
-  "processes Attack CCR_ATTACK_KILLS=$(piece 20000) CCR_ATTACK_PARTITIONS=$(part 240 12)"
-  "databases DatabaseAttack CCR_DB_KILLS=$(piece 2000)"
+  "simulator Simulation/Simulator CCR_SIM_SEEDS=$(part 300000)"
+  "model Simulation/Model CCR_MODEL=$depth"
+  "explorer Simulation/Explorer CCR_EXPLORER_DEPTH=$depth"
+  "mutations Simulation/Mutations -"
+  "log-damage Storage/LogDamage CCR_CRASH_STATES=$(part 1000000)"
+  "log-space Storage/Log CCR_LOG_ACTIONS=$(part 5000000 200000)"
+  "fuzz Core/Fuzz CCR_FUZZ_EXECUTIONS=$(part 1000000000)"
+  "histories Crashes/Histories CCR_HISTORY_OPERATIONS=$(part 5000000 100000)"
+  "artemis Artemis/Processes CCR_ARTEMIS_KILLS=$(part 200 4)"
+  "packages Packaging/Packages -"
+  "events Runtime/Events -"
+  "groups Artemis/Groups CCR_ARTEMIS_KILLS=$(part 200 4)"
+  "doors Artemis/Groups CCR_ARTEMIS_STEPS=$(part 88 3)"
+  "kernel Artemis/Processes -"
+  "processes Crashes/NodeCrashes CCR_ATTACK_KILLS=$(piece 20000) CCR_ATTACK_PARTITIONS=$(part 240 12)"
+  "databases Crashes/DatabaseCrashes CCR_DB_KILLS=$(piece 2000)"
 )
-
-# Tests with the category Soak get a layer for their group, unless a layer above runs all of its long tests.
-while read -r group; do
-  [[ " Attack DatabaseAttack Explorer.Tests LogDamage Model Packages Simulation.Tests Tidy " == *" $group "* ]] ||
-    layers+=("extra-$group $group -")
-done < <(grep -rlF --include='*.cs' -e '"Category", "Soak"' -e '[SoakData(' tests/Suites | cut -d / -f 3 | sort -u)
 
 target=Ccr.sln
 for row in "${layers[@]}"; do
   read -r layer group _ <<<"$row"
-  [ "$only" != "$layer" ] || target=$(ls "tests/Suites/$group"/*.csproj)
+  [ "$only" != "$layer" ] || target=$(ls "tests/Suites/${group%/*}"/*.csproj)
 done
 [ -z "$only" ] || [ "$target" != Ccr.sln ] || { usage >&2 && exit 2; }
 for row in "${layers[@]}"; do
   read -r layer group _ <<<"$row"
-  [ "${only:-$layer}" != "$layer" ] || eng/packages.sh "$group" "$group:long" "soak-$layer" >/dev/null
+  [ "${only:-$layer}" != "$layer" ] || eng/packages.sh build "${group%/*}"{,:integration,:long} >/dev/null
 done
 echo "building ..."
 build_alone
@@ -127,15 +126,16 @@ for row in "${layers[@]}"; do
   fi
   [ "$setting" = - ] && setting=''
   began=$SECONDS
-  project=$(ls "tests/Suites/$group"/*.csproj)
-  name=$(basename "$project" .csproj)
+  name=Ccr.${group%/*}.Tests
   # The explorer's ordinary tests, the tree of depth 3 among them, grow too.
   filter=Category=Long && [ "$layer" = explorer ] && filter=FullyQualifiedName~Core
   [ "$layer" = artemis ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~Killed_twice_it'
   [ "$layer" = groups ] && filter='FullyQualifiedName~Killed_at_random_times|FullyQualifiedName~is_lost_or'
   [ "$layer" = doors ] && filter='FullyQualifiedName~at_whichever_step'
-  [[ $layer != extra-* ]] || filter='Category=Soak|Cases=Soak'
   [ "$layer" = log-space ] && filter='FullyQualifiedName~in_doubt_for_ever'
+  [ "$layer" = events ] && filter='FullyQualifiedName~EventRunTests'
+  namespace=$(find "tests/Suites/$group" -name '*.cs' -exec sed -n 's/^namespace \(.*\);/\1/p' {} + | sort | head -n 1)
+  filter="($filter)&FullyQualifiedName~${namespace%.Tests*}."
   export CCR_EVIDENCE=$results/evidence/$layer
   if [ -n "$tests" ]; then
     filter="($filter)&DisplayName~$tests"
@@ -145,7 +145,7 @@ for row in "${layers[@]}"; do
     # The first portion has the seed of an undivided run; other tests of the layer belong to that.
     if [ "$layer" = databases ]; then
       export CCR_DB_PORTION=$portion CCR_DB_SEED=$((3 * portion + 1))
-      filter=FullyQualifiedName~KillTests.Whoever kills=kills
+      filter=FullyQualifiedName~.KillTests.Whoever kills=kills
     else
       export CCR_ATTACK_PORTION=$portion CCR_ATTACK_SEED=$((20 + 1000 * (portion - 1)))
       filter=FullyQualifiedName~RandomKillTests kills=random-kills

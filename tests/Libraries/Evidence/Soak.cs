@@ -1,6 +1,6 @@
 namespace Ccr.Evidence;
 
-/// <summary>Some tests have a short form for <c>./ccr test</c>, and a long one for <c>./ccr soak</c>.</summary>
+/// <summary><c>./ccr soak</c> gives long tests more seeds and larger sizes. It has no tests of its own.</summary>
 public static class Soak
 {
     /// <summary>True in the soak, which sets CCR_SOAK=1.</summary>

@@ -15,14 +15,11 @@ public sealed class ProgramTests
     private const int TakesMost = 20;
     private const int MostRefused = 5;
 
-    private static readonly string[] WithFilesOrThreads =
-        ["sqlite3 on disk, delete", "sqlite3 on disk, wal", "python3 with threads", "python3 with logs"];
-
-    /// <summary>They hold nothing that those above do not; <see cref="StressTests"/> kills perl and bash.</summary>
-    private static readonly string[] OfTheSoak =
-        ["python3", "bc", "gawk", "gzip", "perl", "bash", "sqlite3 in memory", "pigz", "xz -T2"];
-
-    public static TheoryData<string> Names => [.. WithFilesOrThreads, .. Evidence.Soak.IsOn ? OfTheSoak : []];
+    public static TheoryData<string> Names =>
+    [
+        "sqlite3 on disk, delete", "sqlite3 on disk, wal", "python3 with threads", "python3 with logs", "python3", "bc",
+        "gawk", "gzip", "perl", "bash", "sqlite3 in memory", "pigz", "xz -T2",
+    ];
 
     [Theory]
     [MemberData(nameof(Names))]

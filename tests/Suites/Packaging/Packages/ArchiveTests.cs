@@ -10,16 +10,17 @@ public sealed class ArchiveTests : IDisposable
 
     private readonly Newcomer _user = new();
 
-    public static TheoryData<string> Runtimes => [.. Checkout.Programs.Split(' ').Except(["deb"])];
-
     public void Dispose() => _user.Dispose();
 
     [Theory]
-    [MemberData(nameof(Runtimes))]
+    [InlineData("linux-x64")]
+    [InlineData("linux-arm64")]
+    [InlineData("win-x64")]
     public async Task An_archive_holds_all_programs_and_dotnet_for_its_system(string runtime)
     {
         string name = $"ccr-{Checkout.Version}-{runtime}";
-        string archive = Path.Combine(await Checkout.PackAsync(Checkout.Programs), name);
+        string parts = runtime == "linux-x64" ? Checkout.Programs : runtime;
+        string archive = Path.Combine(await Checkout.PackAsync(parts), name);
         string folder = Path.Combine(_user.Home, name);
         if (runtime == "win-x64")
         {

@@ -16,11 +16,11 @@ internal static class Checkout
 
     public static string Version { get; } = typeof(Checkout).Assembly.GetName().Version!.ToString(3);
 
-    /// <summary>Set by <c>./ccr soak</c>: all parts and real native code, in place of the cheap forms.</summary>
+    /// <summary>Set by <c>./ccr soak</c>, which compares more parts and more releases.</summary>
     public static bool IsSoak { get; } = Environment.GetEnvironmentVariable("CCR_SOAK") == "1";
 
     /// <summary>The parts that hold the programs, made together because they share a build.</summary>
-    public static string Programs { get; } = IsSoak ? "deb linux-x64 linux-arm64 win-x64" : "deb linux-x64";
+    public static string Programs => "deb linux-x64";
 
     public static Shell Shell { get; } = new(Root);
 

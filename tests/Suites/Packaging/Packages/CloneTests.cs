@@ -13,13 +13,10 @@ public sealed class CloneTests : IDisposable
     [Fact]
     public async Task A_clone_in_another_folder_packs_the_same_bytes()
     {
-        string[] here =
-        [
-            .. Directory.GetFiles(await Checkout.PackAsync("nuget")),
-            .. Checkout.IsSoak ? Directory.GetFiles(await Checkout.PackAsync(Checkout.Programs)) : [],
-        ];
+        string[] parts = Checkout.IsSoak ? ["nuget", Checkout.Programs, "linux-arm64", "win-x64"] : ["nuget"];
+        string[] here = [.. (await Task.WhenAll(parts.Select(Checkout.PackAsync))).SelectMany(Directory.GetFiles)];
 
-        // The cheap form has generated code, shared sources, a former id and the jacket.
+        // The soak packs everything. The small form has generated code, shared sources, a former ID and the jacket.
         await _user.In().RunAsync($"""
             umask 077
             git clone -q 'file://{Checkout.Root}' 'my ccr'
@@ -51,16 +48,16 @@ public sealed class CloneTests : IDisposable
             {Checkout.CarryChangesTo("ccr")}
             """);
         Shell app = _user.Project("app", "", "Console.WriteLine(new Ccr.Resources.Files.CcrFiles());");
-        string printed = await app.RunAsync($"""
+        string printed = await app.RunAsync("""
             dotnet add reference ../ccr/src/Resources/Files
-            dotnet run {(Checkout.IsSoak ? "" : "-p:RunAnalyzers=false")}
+            dotnet run
             """);
         Assert.EndsWith("Ccr.Resources.Files.CcrFiles", printed, StringComparison.Ordinal);
 
         // A member that is gone and a value that has changed, in a package with a new id.
         (int code, printed) = await _user.In("ccr/src/Resources/Files").TryAsync("""
             git ls-files '*.cs' | xargs sed -i 's/ReplaceTextAsync/PutTextAsync/; s/\(int PartOctetsMax =\)/\1 1 +/'
-            dotnet build -v q --no-restore --no-dependencies
+            dotnet build -v q --no-restore --no-dependencies -p:RunAnalyzers=true
             """);
         Assert.NotEqual(0, code);
         Assert.Matches("error RS0017.*ReplaceTextAsync", printed);

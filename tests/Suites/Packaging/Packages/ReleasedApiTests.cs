@@ -1,31 +1,29 @@
 namespace Ccr.Packages;
 
 /// <summary>The libraries offer all that the releases did.</summary>
-[Trait("Category", "Long")]
 public sealed class ReleasedApiTests
 {
-    /// <summary>
-    /// Every build holds the code against the lists, so the cheap form sees that none has shrunk. The soak builds the
-    /// releases themselves, and lets the SDK compare the packages.
-    /// </summary>
+    /// <summary>Each release has all that the one before it had, so only the soak repeats the earlier ones.</summary>
+    public static TheoryData<string> Releases =>
+        Checkout.IsSoak ? ["3e8b2c7", "2f236be", ReleaseBuild.Third, ReleaseBuild.Last] : [ReleaseBuild.Last];
+
+    /// <summary>The lint compares the code with the lists, so no list may shrink.</summary>
     [Fact]
-    public async Task Nothing_that_was_released_is_gone()
+    public void Nothing_that_was_released_is_gone()
     {
-        const int MembersOfRelease = 6721;
+        const int MembersOfRelease = 6935;
         string source = Path.Combine(Checkout.Root, "src");
         string[] Listed(string name) =>
             [.. Directory.GetFiles(source, name, SearchOption.AllDirectories).SelectMany(File.ReadLines)];
         Assert.InRange(Listed("PublicAPI.Shipped.txt").Count(l => !l.StartsWith('#')), MembersOfRelease, int.MaxValue);
         Assert.DoesNotContain(Listed("PublicAPI.*.txt"), l => l.StartsWith("*REMOVED*", StringComparison.Ordinal));
-        if (Checkout.IsSoak)
-        {
-            await CompareWithReleaseAsync("3e8b2c7");
-            await CompareWithReleaseAsync("2f236be");
-            await CompareWithReleaseAsync("53056bd");
-        }
     }
 
-    private static async Task CompareWithReleaseAsync(string commit)
+    /// <summary>The SDK also finds what no list shows, such as a lost base class.</summary>
+    [Theory]
+    [Trait("Category", "Long")]
+    [MemberData(nameof(Releases))]
+    public async Task The_packages_are_compatible_with_those_of_a_release(string commit)
     {
         using Newcomer user = new();
         await user.In("release").RunAsync($"""

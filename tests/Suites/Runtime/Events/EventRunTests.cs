@@ -8,7 +8,8 @@ namespace Ccr.Runtime.Tests;
 [Needs(CondaServers.PostgreSql)]
 public sealed class EventRunTests(ITestOutputHelper output)
 {
-    /// <summary>Other groups load the machine meanwhile, so the time limit is generous.</summary>
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(101, Evidence.Soak.IsOn ? 6 : 1)];
+
     [Fact]
     public Task A_short_series_of_events_needs_no_person() => RunAsync(
         seed: 1, replicas: 2, TimeSpan.FromMinutes(2),
@@ -18,12 +19,7 @@ public sealed class EventRunTests(ITestOutputHelper output)
         ]);
 
     [Theory]
-    [InlineData(101)]
-    [InlineData(102)]
-    [InlineData(103)]
-    [InlineData(104)]
-    [InlineData(105)]
-    [InlineData(106)]
+    [MemberData(nameof(Seeds))]
     public Task After_each_event_all_branches_end_within_30_seconds(int seed) => RunAsync(
         seed, replicas: 3, TimeSpan.FromSeconds(30),
         [

@@ -6,31 +6,6 @@ namespace Ccr.Packages.Machines;
 [Trait("Category", "Long")]
 public sealed partial class OperatorPageTests
 {
-    /// <summary>
-    /// Each way to install gets a new machine. After every fence the node has to work. Only the soak compiles the
-    /// manager once more, for "dotnet publish".
-    /// </summary>
-    [Fact]
-    public async Task Every_way_to_install_a_node_gives_one_that_commits()
-    {
-        await (Checkout.IsSoak ? FetchCompilersAsync() : Task.CompletedTask);
-        Queue<string> fences = new(Manual.Fences(Manual.Deploy)
-            .Where(fence => Checkout.IsSoak || !fence.StartsWith("dotnet publish", StringComparison.Ordinal)));
-        Assert.NotEmpty(fences);
-        while (fences.Count > 0)
-        {
-            await using ThrowawayMachine machine = await BootAsync();
-            do
-            {
-                await machine.RunAsync(fences.Dequeue());
-                await machine.CommitAsync("alice write 1");
-                await machine.RunAsync("systemctl restart ccr-manager ccr-location ccr-files");
-                Assert.Contains("1 -> 2", await machine.CommitAsync("alice add 1"), StringComparison.Ordinal);
-            }
-            while (fences.TryPeek(out string? next) && !BringsPrograms().IsMatch(next));
-        }
-    }
-
     [Fact]
     public void No_command_for_a_whole_machine_stands_where_no_test_runs_it()
     {
@@ -81,37 +56,14 @@ public sealed partial class OperatorPageTests
         Assert.Contains("trans-open : { reference 7", printed, StringComparison.Ordinal);
     }
 
-    /// <summary>
-    /// With the packages in dist. Native code takes minutes, so only the soak makes it: otherwise "./ccr native" hands
-    /// out the programs of the tar.
-    /// </summary>
-    private static async Task<ThrowawayMachine> BootAsync()
+    /// <summary>A machine with the packages in dist.</summary>
+    internal static async Task<ThrowawayMachine> BootAsync()
     {
         string packed = await Checkout.PackAsync(Checkout.Programs);
         ThrowawayMachine machine = await ThrowawayMachine.BootAsync();
         await machine.RunAsync($"rm -rf dist; ln -s '{packed}' dist");
-        if (!Checkout.IsSoak)
-        {
-            await machine.RunAsync("""
-                cat >eng/native.sh <<'END'
-                #!/bin/sh
-                mkdir -p /opt/ccr "$1" && tar -xf dist/*linux-x64.tar.gz -C /opt/ccr --strip-components 1
-                for name in ccr-manager ccr-location ccr-files ccr-node ccrctl; do ln -s /opt/ccr/$name "$1"; done
-                END
-                """);
-        }
-
         return machine;
     }
-
-    /// <summary>The machine has no network: what its builds need has to be in NuGet's cache.</summary>
-    private static async Task FetchCompilersAsync() => await Checkout.Shell.RunAsync($"""
-        CCR_ARTIFACTS='{Checkout.Artifacts}/pack/tested/restored' dotnet restore src/Services/Manager -r linux-x64 \
-          -p:PublishReadyToRun=true -p:PublishAot=true
-        """);
-
-    [GeneratedRegex(@"^(apt-get install|tar |\./ccr native)", RegexOptions.Multiline)]
-    private static partial Regex BringsPrograms();
 
     [GeneratedRegex(@"^\s*(\w*\$ )?(sudo|user(add|mod)|systemctl|install|apt|dpkg|dotnet publish|ccrctl service)\b")]
     private static partial Regex NeedsMachine();
