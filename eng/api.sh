@@ -30,7 +30,7 @@ for project in "${projects[@]}"; do
 done
 echo '</Solution>' >>"$work/libraries.slnx"
 if ! DOTNET_CLI_UI_LANGUAGE=en dotnet build "$work/libraries.slnx" -c Release -v q --nologo --tl:off \
-  -p:WarningsNotAsErrors=RS0016 \
+  -p:RunAnalyzers=true -p:WarningsNotAsErrors=RS0016 \
   -p:EnableNETAnalyzers=false -p:EnforceCodeStyleInBuild=false >"$work/build.log" 2>&1; then
   grep -v 'warning RS0016' "$work/build.log" >&2
   exit 1

@@ -1,11 +1,12 @@
-# Sourced by ccr, eng/test.sh and eng/soak.sh, whose folder is the root of the checkout.
+# Sourced by ccr and by scripts of eng, whose folder is the root of the checkout.
 
 # changed STAMP: is any source newer than the stamp? Folders count too, so that a deleted file is noticed; what
 # runs have left does not.
 changed() {
   [ -f "$1" ] || return 0
   [ -n "$(find src asn1 bench demo samples tests eng Ccr.sln Directory.* global.json \
-    -path "tests/*.md" -prune \
+    docs/CCRCTL.md docs/DBA.md docs/WIRE.md \
+    \( -path "tests/*.md" -o -path tests/costs.tsv -o -path tests/rotation.txt \) -prune \
     -o -newer "$1" -print 2>/dev/null | head -n 1)" ]
 }
 

@@ -55,7 +55,7 @@ analyze() {
   local stamp=$artifacts/bin/built.stamp
   build_alone
   mkdir -p "$artifacts/bin" && rm -f "$stamp" && touch "$stamp.new"
-  eng/build.sh Ccr.sln -c Release -v q --nologo 9>&- && mv "$stamp.new" "$stamp"
+  eng/build.sh Ccr.sln -c Release -v q --nologo -p:RunAnalyzers=true 9>&- && mv "$stamp.new" "$stamp"
 }
 
 lint_csharp() {
@@ -64,8 +64,6 @@ lint_csharp() {
   check "C# analyzers" analyze
   check "dotnet format whitespace" \
     dotnet format whitespace . --folder --verify-no-changes --include src tests bench demo samples
-  check "dotnet format style" env Configuration=Release \
-    dotnet format style Ccr.sln --no-restore --verify-no-changes --diagnostics IMPORTS
 }
 
 lint_c() {

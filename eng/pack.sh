@@ -24,12 +24,12 @@ need() {
     fail "$part needs $1 (apt-get install $2). Or name only the parts that you need: ./ccr pack DIR nuget"
 }
 
-# build VERB OPTION... < PROJECTS: all projects in one build. The analyzers have their say in the ordinary build.
+# build VERB OPTION... < PROJECTS: all projects in one build.
 build() {
   printf '{ "solution": { "path": "%s/Ccr.sln", "projects": [%s] } }\n' "$root" \
     "$(sed 's/.*/"&"/' | paste -sd , -)" >"$artifacts/pack.slnf"
   CCR_ARTIFACTS=$artifacts dotnet "$1" "$artifacts/pack.slnf" -c Release -v q --nologo -p:CcrPacking=true \
-    -p:RunAnalyzers=false -p:UseSharedCompilation=true -nodeReuse:false "${@:2}" >&2 9>&- ||
+    -p:UseSharedCompilation=true -nodeReuse:false "${@:2}" >&2 9>&- ||
     { echo "pack: $part could not be built; the messages stand above." >&2 && exit 1; }
 }
 

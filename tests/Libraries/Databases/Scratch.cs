@@ -7,13 +7,11 @@ internal static class Scratch
         | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
     /// <summary>A new folder that belongs to the servers' user. Short: a Unix socket's path has 107 octets.</summary>
-    internal static async Task<string> MakeAsync(string head)
-    {
-        string folder = Directory.CreateTempSubdirectory(head).FullName;
-        File.SetUnixFileMode(folder, Open);
-        await OwnAsync(folder);
-        return folder;
-    }
+    /// <remarks>./ccr test names a directory in memory. Benchmarks and demos keep the disk.</remarks>
+    internal static Task<string> MakeAsync(string head) => ShareAsync(
+        Environment.GetEnvironmentVariable("CCR_TEST_SERVER_DIRECTORY") is { Length: > 0 } parent
+            ? Directory.CreateDirectory(Path.Combine(parent, head + Path.GetRandomFileName()[..8]))
+            : Directory.CreateTempSubdirectory(head));
 
     /// <summary>
     /// The template for this build of a server program, made by <paramref name="make"/> in a directory that it is
@@ -29,7 +27,7 @@ internal static class Scratch
             return template;
         }
 
-        string made = await MakeAsync("ccr-template-");
+        string made = await ShareAsync(Directory.CreateTempSubdirectory("ccr-template-"));
         await make(Path.Combine(made, "data"));
         try
         {
@@ -49,4 +47,11 @@ internal static class Scratch
     internal static Task OwnAsync(string path) => ServerProcess.IsRoot
         ? ServerProcess.RunAsync(false, "chown", $"{ServerProcess.User}:nogroup", path)
         : Task.CompletedTask;
+
+    private static async Task<string> ShareAsync(DirectoryInfo folder)
+    {
+        folder.UnixFileMode = Open;
+        await OwnAsync(folder.FullName);
+        return folder.FullName;
+    }
 }

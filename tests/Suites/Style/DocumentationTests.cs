@@ -53,7 +53,7 @@ public sealed partial class DocumentationTests
     [GeneratedRegex(@"[`'""]ccrctl (?<name>[a-z]+(-[a-z]+)*)")]
     private static partial Regex Command();
 
-    [GeneratedRegex(@"^\| SEM-\d+ \| (?<folder>[\w.]+) `(?<test>\w+)` \|$", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\| SEM-\d+ \| (?<folder>[\w/]+) `(?<test>\w+)` \|$", RegexOptions.Multiline)]
     private static partial Regex RuleTest();
 
     private static bool Exists(string path) => Path.Exists(Path.Combine(Repository.Root, path));

@@ -38,6 +38,16 @@ internal static partial class StyleRules
         .Where(m => m.Lines > MethodLinesMax)
         .Select(m => $"{file.At(m.FirstLine)}: a method of {m.Lines} lines; {MethodLinesMax} is the limit");
 
+    /// <summary>The order of dotnet format: System first, then by name. Its own check takes minutes.</summary>
+    public static IEnumerable<string> UnsortedUsings(SourceFile file)
+    {
+        string[] names = [.. Using().Matches(file.Text).Select(match => match.Groups["name"].Value)];
+        return names.SequenceEqual(names.OrderBy(name => name.Split('.')[0] != "System")
+            .ThenBy(name => name, StringComparer.OrdinalIgnoreCase))
+            ? []
+            : [$"{file.Path}: sort the usings by name, with those of System first"];
+    }
+
     public static IEnumerable<string> BannedWords(SourceFile file) => BannedEverywhere.SelectMany(
         rule => Hits(file, rule.Pattern, rule.Sentence));
 
@@ -68,6 +78,9 @@ internal static partial class StyleRules
             .Select((line, i) => (Match: pattern.Match(line), i))
             .Where(l => l.Match.Success)
             .Select(l => $"{file.At(l.i)}: '{l.Match.Value.Trim()}': {sentence}");
+
+    [GeneratedRegex(@"^using (?<name>[\w.]+);$", RegexOptions.Multiline)]
+    private static partial Regex Using();
 
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX)\b|NotImplementedException")]
     private static partial Regex Unfinished();

@@ -19,6 +19,9 @@ public sealed class StyleTests
     public void A_method_fits_a_screen() => Finding.None(Repository.CSharp.SelectMany(StyleRules.LongMethods));
 
     [Fact]
+    public void Usings_are_sorted() => Finding.None(Repository.CSharp.SelectMany(StyleRules.UnsortedUsings));
+
+    [Fact]
     public void No_unfinished_work_or_foreign_words() =>
         Finding.None(Written.SelectMany(StyleRules.BannedWords));
 

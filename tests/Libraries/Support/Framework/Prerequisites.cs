@@ -15,6 +15,7 @@ public static class Prerequisites
 
     private static readonly Lazy<Dictionary<string, string>> s_packages = new(ReadPackages);
     private static readonly Lazy<bool> s_hasNamespaces = new(CanCreateNamespaces);
+    private static readonly HashSet<string> s_reported = [];
 
     /// <summary>Skips the running test unless the machine has all of these.</summary>
     /// <exception cref="MissingPrerequisiteException">One is missing.</exception>
@@ -44,6 +45,14 @@ public static class Prerequisites
     {
         string package = s_packages.Value.GetValueOrDefault(name)
             ?? throw new ArgumentException($"Add {name} to eng/test-packages.txt.", nameof(name));
+        if (Environment.GetEnvironmentVariable("CCR_TEST_NEEDS") is { Length: > 0 } needs)
+        {
+            lock (s_reported)
+            {
+                File.AppendAllLines(needs, s_reported.Add(name) ? [name] : []); // ./ccr test checks the table with it
+            }
+        }
+
         if (package.StartsWith("conda:", StringComparison.Ordinal))
         {
             return FindInConda(name);

@@ -3,7 +3,7 @@ using Etcdserverpb;
 
 namespace Ccr.Clustering.Tests;
 
-/// <summary>What the store in etcd does beyond the contract of all stores, which Hosting.Tests checks.</summary>
+/// <summary>What the store in etcd does beyond the contract of all stores, which Runtime/Store checks.</summary>
 public sealed class EtcdStoreTests(ITestOutputHelper output) : EtcdTest(output)
 {
     [Fact]

@@ -1,9 +1,10 @@
 using System.Diagnostics;
+using Ccr.TestRunner;
 
 namespace Ccr.Style.Tests;
 
-/// <summary>What the test framework gives to every group.</summary>
-public sealed class RunnerTests
+/// <summary>What the test framework gives to every suite.</summary>
+public sealed class FrameworkTests
 {
     /// <summary>Here the pool never grows by itself, so the sample fails if the runner holds all threads.</summary>
     [Fact]
@@ -13,12 +14,30 @@ public sealed class RunnerTests
             $"FullyQualifiedName~{nameof(Samples.Uses_the_pool)}", ("DOTNET_PROCESSOR_COUNT", "2"),
             ("DOTNET_ThreadPool_DisableStarvationDetection", "1"), ("DOTNET_HillClimbing_Disable", "1")));
 
+    [Theory]
+    [InlineData(new string[0], nameof(Samples.Uses_the_pool), nameof(Samples.Is_not_quick))]
+    [InlineData(
+        new[] { "--filter", "Category=Integration" }, nameof(Samples.Is_not_quick), nameof(Samples.Uses_the_pool))]
+    public async Task Dotnet_test_takes_the_quick_tier_unless_the_user_has_a_filter(
+        string[] options, string listed, string omitted)
+    {
+        (bool succeeded, string output) = await new Checkout(Repository.Root, ThisBuild.Artifacts).RunAsync(
+        [
+            "dotnet", "test", "tests/Suites/Style", "--no-build", "--list-tests", "-nodeReuse:false",
+            "-c", new DirectoryInfo(AppContext.BaseDirectory).Name, .. options,
+        ]);
+
+        Assert.True(succeeded, output);
+        Assert.Contains(listed, output, StringComparison.Ordinal);
+        Assert.DoesNotContain(omitted, output, StringComparison.Ordinal);
+    }
+
     private static async Task<string> RunAsync(string filter, params (string Name, string Value)[] variables)
     {
         using Process run = Process.Start(new ProcessStartInfo(
             Environment.ProcessPath!,
             [
-                "vstest", typeof(RunnerTests).Assembly.Location, $"--TestCaseFilter:{filter}",
+                "vstest", typeof(FrameworkTests).Assembly.Location, $"--TestCaseFilter:{filter}",
                 .. variables.Where(one => one.Value != "").Select(one => $"-e:{one.Name}={one.Value}"),
             ])
         { RedirectStandardOutput = true, Environment = { ["DOTNET_CLI_UI_LANGUAGE"] = "en" } })!;
@@ -41,5 +60,12 @@ public sealed class RunnerTests
             ThreadPool.QueueUserWorkItem(_ => ran.Set());
             Assert.True(ran.Wait(Wait.Limit));
         }
+
+        [Fact]
+        [Trait("Category", "Integration")]
+        public void Is_not_quick() => Assert.Contains(
+            Discovery.Of(Repository.Root, "Style", typeof(Samples).Assembly.Location),
+            found => found is { Group: "Style/Runner", Tier: Tier.Integration, Methods: [nameof(Is_not_quick)] }
+                && found.Name == typeof(Samples).FullName);
     }
 }

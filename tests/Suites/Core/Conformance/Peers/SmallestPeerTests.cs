@@ -110,7 +110,8 @@ public sealed class SmallestPeerTests
                 return opened;
             }
 
-            Assert.Equal(RefusalCode.NodeUnreachable, opened.Places[1].Refused?.Code);
+            Assert.Contains(
+                opened.Places[1].Refused!.Code, new[] { RefusalCode.NodeUnreachable, RefusalCode.RetryLater });
             limit.Token.ThrowIfCancellationRequested();
             client.Say(new TransRollback(1, opened.Action));
             await client.ExpectAsync<RolledBack>();

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
 using Ccr.Protocol.Machine;
@@ -15,7 +14,7 @@ internal static partial class StateTablesPage
 
         This page is generated from `src/Protocol/Machine`. After a change there, regenerate it with:
 
-            CCR_WRITE_PAGE=state-tables ./ccr test --group Protocol.Tests
+            CCR_WRITE_PAGE=state-tables ./ccr test --group Core/Protocol
 
         A branch has two ends, the superior's and the subordinate's. Each end is in one of the states below. The row
         for an event gives the action and the next state. Events that end in lower case (`PREPAREreq`, `BEGINrsp`) are
@@ -29,7 +28,7 @@ internal static partial class StateTablesPage
         """;
 
     /// <summary>Where the page is in this checkout.</summary>
-    public static string Path { get; } = System.IO.Path.Combine(Root(), "src", "Protocol", "Machine", "README.md");
+    public static string Path { get; } = System.IO.Path.Combine(ThisBuild.RepositoryRoot, "src", "Protocol", "Machine", "README.md");
 
     /// <summary>What it has to say.</summary>
     public static string Text()
@@ -47,7 +46,7 @@ internal static partial class StateTablesPage
         where TAction : struct, Enum
     {
         string source = File.ReadAllText(
-            System.IO.Path.Combine(Root(), "src", "Protocol", "Machine", typeof(TState).Name[..^5] + "Machine.cs"));
+            System.IO.Path.Combine(ThisBuild.RepositoryRoot, "src", "Protocol", "Machine", typeof(TState).Name[..^5] + "Machine.cs"));
         page.Append($"\n## The {end}'s events\n\n| event | means |\n|---|---|\n");
         foreach (TEvent happening in Enum.GetValues<TEvent>())
         {
@@ -91,9 +90,6 @@ internal static partial class StateTablesPage
             ?? throw new InvalidOperationException($"{typeof(T).Name}.{member} has no summary of one line.");
         return found.Groups["summary"].Value;
     }
-
-    private static string Root([CallerFilePath] string path = "") =>
-        System.IO.Path.GetFullPath(System.IO.Path.Combine(path, "..", "..", "..", "..", ".."));
 
     [GeneratedRegex(@"/// <summary>(?<summary>.+)</summary>\n    (?<name>\w+)( = [^,]+)?,")]
     private static partial Regex Member();

@@ -14,6 +14,6 @@ public sealed class StateTablesPageTests
 
         Assert.True(File.Exists(StateTablesPage.Path) && File.ReadAllText(StateTablesPage.Path) == text,
             "src/Protocol/Machine/README.md differs from the tables. It is written again by: "
-            + "CCR_WRITE_PAGE=state-tables ./ccr test --group Protocol.Tests");
+            + "CCR_WRITE_PAGE=state-tables ./ccr test --group Core/Protocol");
     }
 }

@@ -13,7 +13,7 @@ internal static class LocksHeld
 
         ```
         PUBLISHexport CCR_DB_KILLS=COUNT CCR_DB_SEED=DRAWN CCR_LOCKS_HELD=$PWD/artifacts/locks-held.md
-        ./ccr test --long --group DatabaseAttack
+        ./ccr test --long --group DatabaseCrashes
         ```
 
         Each run is one atomic action of one node over two databases, or over two databases and a file. One process is

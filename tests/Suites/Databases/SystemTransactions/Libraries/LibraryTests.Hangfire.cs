@@ -8,7 +8,7 @@ using Hangfire.Storage;
 namespace Ccr.SystemTransactions.Tests;
 
 /// <content>
-/// Hangfire with connections of its own, which are assisted beside the managed ones of the scope. Hosting.Tests has it
+/// Hangfire with connections of its own, which are assisted beside the managed ones of the scope. Runtime has it
 /// on the managed connection.
 /// </content>
 public sealed partial class LibraryTests

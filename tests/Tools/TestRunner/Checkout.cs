@@ -1,0 +1,74 @@
+using System.Diagnostics;
+
+namespace Ccr.TestRunner;
+
+/// <summary>The source tree, and the directory for what builds and runs produce.</summary>
+internal sealed record Checkout(string Root, string Artifacts)
+{
+    /// <summary>The groups of earlier releases whose directory has another name now.</summary>
+    private static readonly Dictionary<string, string> FormerGroups = new()
+    {
+        ["Artemis.Groups"] = "Artemis/Groups",
+        ["Artemis.Processes"] = "Artemis/Processes",
+        ["Artemis.Tests"] = "Artemis/Components",
+        ["AtomicActionLog.Tests"] = "Storage/Log",
+        ["Attack"] = "Crashes/NodeCrashes",
+        ["DatabaseAttack"] = "Crashes/DatabaseCrashes",
+        ["Databases.Tests"] = "Databases/Recovery",
+        ["Hostile"] = "Core/Fuzz",
+        ["Hosting.Tests"] = "Runtime",
+        ["Load.Tests"] = "Runtime/Load",
+        ["Processes"] = "Nodes/Walkthroughs",
+        ["Simulation.Tests"] = "Simulation/Simulator",
+        ["Teeth.Tests"] = "Simulation/Mutations",
+        ["Tidy"] = "Style",
+    };
+
+    /// <summary>eng/test.sh starts this program in the root.</summary>
+    public static Checkout Current => new(
+        Environment.CurrentDirectory,
+        Path.GetFullPath(
+            Environment.GetEnvironmentVariable("CCR_ARTIFACTS") is { Length: > 0 } set ? set : "artifacts"));
+
+    public string SuitesDirectory => PathOf("tests/Suites");
+
+    public IEnumerable<string> Suites =>
+        from directory in Directory.GetDirectories(SuitesDirectory).Order(StringComparer.Ordinal)
+        let suite = Path.GetFileName(directory)
+        where File.Exists(PathOf(ProjectOf(suite)))
+        select suite;
+
+    public static string ProjectOf(string suite) => $"tests/Suites/{suite}/Ccr.{suite}.Tests.csproj";
+
+    public string PathOf(string file) => Path.Combine(Root, file);
+
+    /// <param name="suite">A directory of tests/Suites.</param>
+    /// <param name="isPrecompiled">True: the copy of eng/precompile.sh.</param>
+    public string AssemblyOf(string suite, bool isPrecompiled = false) => Path.Combine(
+        Artifacts, isPrecompiled ? "precompiled" : "bin", $"Ccr.{suite}.Tests", "release", $"Ccr.{suite}.Tests.dll");
+
+    /// <summary>The directory, relative to tests/Suites, that a name of --group stands for.</summary>
+    public string GroupOf(string name)
+    {
+        string plain = FormerGroups.GetValueOrDefault(name)
+            ?? name.Replace("tests/Suites/", "", StringComparison.Ordinal).TrimEnd('/')
+                .Replace(".Tests", "", StringComparison.Ordinal);
+        return Suites.Select(suite => $"{suite}/{plain}").Prepend(plain).FirstOrDefault(IsGroup)
+            ?? throw new UsageException(
+                $"there is no group '{name}'. The groups are these directories of tests/Suites, and those inside them: "
+                + $"{string.Join(", ", Suites)}.");
+
+        bool IsGroup(string group) =>
+            Suites.Contains(group.Split('/')[0]) && Directory.Exists(Path.Combine(SuitesDirectory, group));
+    }
+
+    /// <summary>Runs a command in the root. Its standard error is this program's.</summary>
+    public async Task<(bool Succeeded, string Output)> RunAsync(params string[] command)
+    {
+        using Process process = Process.Start(
+            new ProcessStartInfo("env", command) { WorkingDirectory = Root, RedirectStandardOutput = true })!;
+        string output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        return (process.ExitCode == 0, output);
+    }
+}

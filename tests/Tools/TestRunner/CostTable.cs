@@ -1,0 +1,97 @@
+using System.Globalization;
+
+namespace Ccr.TestRunner;
+
+/// <summary>tests/costs.tsv: the area, tier, slice and cost of each test class.</summary>
+internal sealed class CostTable(IEnumerable<Cost> rows)
+{
+    public const string File = "tests/costs.tsv";
+
+    /// <summary>Budgets, in minutes on two idle cores. With the build and the lint they add up to CI's 30.</summary>
+    public const double QuickMinutes = 1.75, IntegrationMinutes = 8, SliceMinutes = 7, ChangedMinutes = 3;
+
+    private const string Header = "group\tclass\ttier\tarea\tslice\tcores\tseconds";
+
+    private readonly Dictionary<string, Cost> _rows = rows.ToDictionary(row => row.Class.Key);
+
+    public IEnumerable<Cost> Rows => _rows.Values;
+
+    public int SliceCount => Rows.Select(row => row.Slice).Append(1).Max();
+
+    public static CostTable Parse(IEnumerable<string> lines)
+    {
+        Cost[] parsed = [.. lines.Where(line => line.Trim().Length > 0 && line != Header).Select(ParseRow)];
+        return parsed.CountBy(row => row.Class.Key).FirstOrDefault(key => key.Value > 1).Key is { } twice
+            ? throw new UsageException($"{File} has two rows for {twice}.")
+            : new CostTable(parsed);
+    }
+
+    public bool Has(TestClass tests) => _rows.ContainsKey(tests.Key);
+
+    /// <summary>The row of a class. One that has none gets a guess, and no slice.</summary>
+    public Cost Of(TestClass tests, Areas areas) => _rows.TryGetValue(tests.Key, out Cost? row)
+        ? row with { Class = tests }
+        : new Cost(tests, areas.OfTests(tests), 0, 0.5, tests.Methods.Count * Math.Pow(8, (int)tests.Tier) / 4);
+
+    /// <summary>Adds or replaces a row. A new long class joins the cheapest slice.</summary>
+    public void Record(Cost row) => _rows[row.Class.Key] = row is { Class.Tier: Tier.Long, Slice: 0 }
+        ? row with { Slice = Enumerable.Range(1, SliceCount).MinBy(slice => MinutesOf(one => one.Slice == slice)) }
+        : row;
+
+    /// <summary>The rows of these suites whose tests no longer exist.</summary>
+    public List<Cost> Obsolete(IReadOnlyCollection<TestClass> existing, IReadOnlyCollection<string> suites)
+    {
+        HashSet<string> keys = [.. existing.Select(tests => tests.Key)];
+        return [.. Rows.Where(row => suites.Contains(row.Class.Suite) && !keys.Contains(row.Class.Key))];
+    }
+
+    public void Remove(Cost row) => _rows.Remove(row.Class.Key);
+
+    /// <summary>The tiers and slices that exceed their budget.</summary>
+    public IEnumerable<string> OverBudget()
+    {
+        (string Name, double Minutes, double Budget, string Advice)[] parts =
+        [
+            ("the quick tier", MinutesOf(row => row.Class.Tier == Tier.Quick), QuickMinutes,
+                "Make tests cheaper, or give some the category Integration."),
+            ("the integration tier", MinutesOf(row => row.Class.Tier == Tier.Integration), IntegrationMinutes,
+                "Make tests cheaper, or give some the category Long."),
+            .. Enumerable.Range(1, SliceCount).Select(slice => (
+                $"slice {slice}", MinutesOf(row => row.Slice == slice), SliceMinutes,
+                "Move a class to another slice, or to a new one.")),
+        ];
+        return from part in parts
+               where part.Minutes > part.Budget
+               select $"{File}: {part.Name} takes {part.Minutes:0.00} minutes of {part.Budget}. {part.Advice}";
+    }
+
+    public IEnumerable<string> ToLines() => Rows
+        .Select(row => string.Create(
+            CultureInfo.InvariantCulture,
+            $"{row.Class.Group}\t{row.Class.Key}\t{row.Area}\t{(row.Slice == 0 ? "-" : row.Slice)}\t"
+            + $"{(row.Cores is Cost.AllCores ? "all" : row.Cores)}\t{row.Seconds:0.0}"))
+        .Order(StringComparer.Ordinal).Prepend(Header);
+
+    private static Cost ParseRow(string line)
+    {
+        static double Number(string text) =>
+            double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double n) ? n : -1;
+
+        if (line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+                is [string group, string name, string word, string area, string slice, string cores, string seconds]
+            && Enum.TryParse(word, ignoreCase: true, out Tier tier)
+            && (tier == Tier.Long ? Number(slice) >= 1 : slice == "-")
+            && (cores == "all" || Number(cores) > 0) && Number(seconds) >= 0)
+        {
+            return new Cost(
+                new TestClass(group, name, tier), area, slice == "-" ? 0 : (int)Number(slice),
+                cores == "all" ? Cost.AllCores : Number(cores), Number(seconds));
+        }
+
+        throw new UsageException(
+            $"{File}: cannot read '{line}'. The columns are: {Header.Replace('\t', ' ')}. "
+            + "A long class has a slice from 1 up, and the others have '-'.");
+    }
+
+    private double MinutesOf(Func<Cost, bool> isCounted) => Rows.Where(isCounted).Sum(row => row.Minutes);
+}

@@ -1,0 +1,67 @@
+using System.Diagnostics;
+using System.Globalization;
+
+namespace Ccr.TestRunner;
+
+/// <summary>Runs jobs with VSTest. Each leaves NAME.log, NAME.trx, NAME.costs and NAME.needs in the results.</summary>
+internal sealed class JobProcess(Checkout checkout, string results, int seed, bool hasPrecompiled)
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(60);
+
+    /// <summary>The first two mostly compute. The others inspect or ship the assemblies as they were built.</summary>
+    private static readonly string[] UnprecompiledSuites = ["Core", "Simulation", "EfCore", "Packaging", "Style"];
+
+    public static bool GainsFromPrecompiling(TestClass tests) => !UnprecompiledSuites.Contains(tests.Suite);
+
+    public async Task<JobResult> RunAsync(Job job)
+    {
+        string files = Path.Combine(results, job.Name);
+        Array.ForEach([".trx", ".costs", ".needs"], ending => File.Delete(files + ending));
+
+        // A pipe would reach the programs under test. That changes their checkpoints, and daemons keep it open.
+        ProcessStartInfo start = new(
+            "sh",
+            [
+                "-c", "exec \"$@\" >\"$0\" 2>&1 </dev/null", files + ".log", "dotnet", "vstest",
+                checkout.AssemblyOf(job.First.Suite, hasPrecompiled && GainsFromPrecompiling(job.First)),
+                $"--TestCaseFilter:{string.Join('|', job.Classes.Select(row => $"({row.Class.Filter})"))}",
+                $"--logger:trx;LogFileName={job.Name}.trx", $"--ResultsDirectory:{results}",
+            ]);
+        SetEnvironment(start.Environment, job, files);
+        using ServerDirectory servers = new();
+        start.Environment["CCR_TEST_SERVER_DIRECTORY"] = servers.Path;
+        Stopwatch watch = Stopwatch.StartNew();
+        using Process process = Process.Start(start)!;
+        Task exited = process.WaitForExitAsync();
+        if (await Task.WhenAny(exited, new TaskCompletionSource().Task.WaitAsync(Limit)) != exited)
+        {
+            process.Kill(entireProcessTree: true);
+            await exited;
+        }
+
+        return JobResult.Read(job, files, process.ExitCode, watch.Elapsed);
+    }
+
+    private void SetEnvironment(IDictionary<string, string?> variables, Job job, string files)
+    {
+        variables["CCR_TEST_SEED"] = seed.ToString(CultureInfo.InvariantCulture);
+        variables["CCR_TEST_SERVERS"] = job.First.UsesConda ? "conda" : "";
+        variables["CCR_TEST_COSTS"] = files + ".costs";
+        variables["CCR_TEST_NEEDS"] = files + ".needs";
+        variables["CCR_EVIDENCE"] = Path.Combine(results, "evidence", job.Name);
+        variables["VSTEST_TESTHOST_SHUTDOWN_TIMEOUT"] = "20000"; // time to stop the servers
+
+        // Most processes of the tests live for seconds, so the runtime spends less on compiling.
+        variables["DOTNET_EnableWriteXorExecute"] = "0";
+        if (job.First.Suite != "Simulation")
+        {
+            variables["DOTNET_TieredPGO"] = "0";
+            variables["DOTNET_TC_CallCountThreshold"] = "2000"; // hexadecimal
+        }
+
+        if (!job.KeepsRuntimeDefaults)
+        {
+            variables["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0"; // spinning takes cores from other jobs
+        }
+    }
+}

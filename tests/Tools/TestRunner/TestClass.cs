@@ -1,0 +1,36 @@
+namespace Ccr.TestRunner;
+
+/// <summary>The tests of one class that are in one tier. They are selected, scheduled and measured together.</summary>
+/// <param name="Group">The directory of the class, relative to tests/Suites.</param>
+/// <param name="Name">The full name of the class. It ends in <see cref="Conda"/> for the repeated run.</param>
+/// <param name="Tier">The tier.</param>
+internal sealed record TestClass(string Group, string Name, Tier Tier)
+{
+    /// <summary>Marks the repeated run of a class with MySQL and PostgreSQL 18: see CondaServers.cs.</summary>
+    public const string Conda = "@conda";
+
+    public IReadOnlyList<string> Methods { get; init; } = [];
+
+    /// <summary>Its source files and those of its base classes, relative to the root.</summary>
+    public IReadOnlyList<string> Files { get; init; } = [];
+
+    public string Suite => Group.Split('/')[0];
+
+    public bool UsesConda => Name.EndsWith(Conda, StringComparison.Ordinal);
+
+    public string TypeName => UsesConda ? Name[..^Conda.Length] : Name;
+
+    /// <summary>Identifies the class in tests/costs.tsv.</summary>
+    public string Key => $"{Name}\t{Tier.ToString().ToLowerInvariant()}";
+
+    /// <summary>The VSTest filter for its tests. That of the quick tier is also in eng/Test.targets.</summary>
+    public string Filter => $"FullyQualifiedName~{TypeName}.&" + Tier switch
+    {
+        _ when UsesConda => "(Category!=Long|Servers=All)&Servers!=MariaDB",
+        Tier.Quick => "Category!=Integration&Category!=Long",
+        Tier.Integration => "Category=Integration&Category!=Long",
+        _ => "Category=Long",
+    };
+
+    public bool IsIn(string group) => $"{Group}/".StartsWith($"{group}/", StringComparison.Ordinal);
+}
