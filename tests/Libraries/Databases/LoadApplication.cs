@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Text;
 
 namespace Ccr.Databases.Testing;
 
@@ -7,46 +6,28 @@ namespace Ccr.Databases.Testing;
 public sealed class LoadApplication : IAsyncDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
-    private readonly StringBuilder _log = new();
-    private readonly Process _process;
+    private readonly TestProcess _process;
     private readonly string _home = Directory.CreateTempSubdirectory("ccr-load-").FullName;
 
-    private LoadApplication(ProcessStartInfo start)
+    private LoadApplication(TestCommand command)
     {
-        start.Environment["XDG_DATA_HOME"] = start.Environment["TMPDIR"] = _home;
-        _process = Process.Start(start)!;
-        _process.ErrorDataReceived += (_, line) =>
-        {
-            lock (_log)
-            {
-                _log.AppendLine(line.Data);
-            }
-        };
-        _process.BeginErrorReadLine();
+        command.Environment["XDG_DATA_HOME"] = command.Environment["TMPDIR"] = _home;
+        _process = command.Start();
     }
 
     /// <summary>Where it listens.</summary>
     public Uri Address => _http.BaseAddress!;
 
     /// <summary>Its warnings and errors so far.</summary>
-    public string Log
-    {
-        get
-        {
-            lock (_log)
-            {
-                return _log.ToString();
-            }
-        }
-    }
+    public string Log => _process.Error;
 
     /// <summary>Its largest resident size so far.</summary>
     public double PeakMiB
     {
         get
         {
-            _process.Refresh();
-            return _process.PeakWorkingSet64 / (double)(1 << 20);
+            using var running = Process.GetProcessById(_process.Id);
+            return running.PeakWorkingSet64 / (double)(1 << 20);
         }
     }
 
@@ -55,16 +36,13 @@ public sealed class LoadApplication : IAsyncDisposable
     {
         string program = ThisBuild.OutputOf("Ccr.LoadApp", "Ccr.LoadApp.dll");
         LoadApplication app = new(
-            new ProcessStartInfo("env", [.. variables, "dotnet", program, "Urls=http://127.0.0.1:0", .. settings])
+            new TestCommand(["env", .. variables, "dotnet", program, "Urls=http://127.0.0.1:0", .. settings])
             {
-                WorkingDirectory = Path.GetDirectoryName(program),
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
+                Directory = Path.GetDirectoryName(program),
             });
         try
         {
-            string? address = await app._process.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromMinutes(2));
-            app._http.BaseAddress = new Uri(address ?? throw new InvalidOperationException($"It ended: {app.Log}"));
+            app._http.BaseAddress = new Uri(await app._process.ExpectLineAsync(limit: TimeSpan.FromMinutes(2)));
             return app;
         }
         catch
@@ -80,8 +58,7 @@ public sealed class LoadApplication : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        _process.Kill();
-        await _process.WaitForExitAsync();
+        await _process.KillAsync();
         _process.Dispose();
         _http.Dispose();
         Directory.Delete(_home, recursive: true);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 
@@ -10,9 +9,9 @@ internal sealed partial class ServerProcess : IDisposable
     /// <summary>The user that servers run as when the tests run as root, which PostgreSQL refuses.</summary>
     internal const string User = "nobody";
 
-    private readonly Process _process;
+    private readonly TestProcess _process;
 
-    private ServerProcess(Process process) => _process = process;
+    private ServerProcess(TestProcess process) => _process = process;
 
     internal static bool IsRoot { get; } = geteuid() == 0;
 
@@ -25,39 +24,16 @@ internal sealed partial class ServerProcess : IDisposable
     /// </summary>
     internal static ServerProcess Start(string log, string folder, params string[] command)
     {
-        ProcessStartInfo start = new("/bin/sh") { WorkingDirectory = folder };
-        start.ArgumentList.Add("-c");
-        start.ArgumentList.Add("log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null");
-        start.ArgumentList.Add("sh");
-        start.ArgumentList.Add(log);
-        foreach (string word in (IEnumerable<string>)[.. AsUser, .. command])
-        {
-            start.ArgumentList.Add(word);
-        }
-
-        ServerProcess process = new(Process.Start(start) ?? throw new InvalidOperationException("No process."));
+        const string script = "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null";
+        string[] words = ["/bin/sh", "-c", script, "sh", log, .. AsUser, .. command];
+        ServerProcess process = new(new TestCommand(words) { Directory = folder, Pipes = Pipes.None }.Start());
         AppDomain.CurrentDomain.ProcessExit += process.OnExit;
         return process;
     }
 
     /// <summary>Runs a program to its end; throws with its output when it fails.</summary>
-    internal static async Task RunAsync(bool asUser, params string[] command)
-    {
-        string[] words = asUser ? [.. AsUser, .. command] : command;
-        ProcessStartInfo start = new(words[0], words[1..])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            WorkingDirectory = "/",
-        };
-        using Process process = Process.Start(start) ?? throw new InvalidOperationException("No process.");
-        Task<string> output = process.StandardOutput.ReadToEndAsync(), errors = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        if (process.ExitCode != 0)
-        {
-            throw new InvalidOperationException($"{string.Join(' ', words)}: {await output}{await errors}");
-        }
-    }
+    internal static Task RunAsync(bool asUser, params string[] command) =>
+        new TestCommand(asUser ? [.. AsUser, .. command] : command) { Directory = "/" }.RunAsync();
 
     /// <summary>Sends a signal to the server and, first or last, to the processes that it started.</summary>
     internal void SignalAll(int signal)
@@ -77,11 +53,11 @@ internal sealed partial class ServerProcess : IDisposable
     {
         int[] children = Children();
         SignalAll(9);
-        await _process.WaitForExitAsync();
+        await _process.Exited;
         await Until.TrueAsync(() => Array.TrueForAll(children, c => kill(c, 0) != 0), "the server's processes end");
     }
 
-    internal Task ExitedAsync() => _process.WaitForExitAsync();
+    internal Task ExitedAsync() => _process.Exited;
 
     /// <inheritdoc/>
     public void Dispose()

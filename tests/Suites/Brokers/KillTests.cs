@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Demo.Messages;
 using Xunit.Abstractions;
 
@@ -26,15 +25,11 @@ public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
     public async Task The_demonstration_ends_with_its_checks_passed()
     {
         Prerequisites.Require(RabbitMqBroker.Program);
-        using Process demo = Process.Start(
-            new ProcessStartInfo(Worker.Command[0], Worker.Command[1..^1]) { RedirectStandardOutput = true })!;
+        ProcessResult demo = await new TestCommand(Worker.Command[..^1]) { Pipes = Pipes.Output }.RunAsync(null);
 
-        string printed = await demo.StandardOutput.ReadToEndAsync();
-
-        await demo.WaitForExitAsync();
-        output.WriteLine(printed);
+        output.WriteLine(demo.Output);
         Assert.Equal(0, demo.ExitCode);
-        Assert.Contains("Each order took effect once", printed, StringComparison.Ordinal);
+        Assert.Contains("Each order took effect once", demo.Output, StringComparison.Ordinal);
     }
 
     /// <summary>A library's own recovery does not wait for the second database, so a reply may be early.</summary>

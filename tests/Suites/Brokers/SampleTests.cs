@@ -17,7 +17,7 @@ public sealed class SampleTests(SharedBroker shared)
         await server.ExecuteAsync("CREATE USER shop IN ROLE pg_read_all_stats");
         await server.ExecuteAsync("CREATE DATABASE sales OWNER shop");
         await server.ExecuteAsync("CREATE DATABASE loyalty OWNER shop");
-        using Gate gate = new(server.Port);
+        using TcpProxy gate = new(server.Port);
         string login = $"Host=127.0.0.1;Port={gate.Port};Username=shop;SSL Mode=Disable;GSS Encryption Mode=Disable";
         await using Sample sample = new(
             Project, $"ConnectionStrings:broker={broker.Address}", $"ConnectionStrings:sales={login};Database=sales",

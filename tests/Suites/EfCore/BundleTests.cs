@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.EfCore.Tests;
 
 /// <summary>Builds a migration bundle with dotnet ef, and runs it with and without UseCcr.</summary>
@@ -82,9 +80,9 @@ public sealed class BundleTests(Server server) : IDisposable
     private string PathOf(string name) => Path.Combine(_folder.FullName, name);
 
     private Task<string> RunAsync(string orders, bool usesCcr, string program, params string[] arguments) =>
-        Programs.RunAsync(new ProcessStartInfo(program, arguments)
+        Programs.RunAsync(new TestCommand([program, .. arguments])
         {
-            WorkingDirectory = _folder.FullName,
+            Directory = _folder.FullName,
             Environment =
             {
                 ["ConnectionStrings__orders"] = orders,

@@ -114,9 +114,8 @@ public sealed class ManagedTests(Server server)
     public async Task The_tenants_sample_prints_what_its_page_shows()
     {
         await server.Cluster.ExecuteAsync("CREATE USER shop CREATEDB IN ROLE pg_read_all_stats");
-        DirectoryInfo here = new(AppContext.BaseDirectory);
         string printed = await Programs.RunAsync(
-            Path.Combine(here.Parent!.Parent!.FullName, "Tenants", here.Name, "Tenants.dll"),
+            ThisBuild.OutputOf("Tenants", "Tenants.dll"),
             $"--ConnectionStrings:shared={server.At("tenants")};Username=shop");
 
         Assert.Contains(

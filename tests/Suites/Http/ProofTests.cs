@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Http.Tests;
 
@@ -12,7 +13,7 @@ public sealed class ProofTests(World world)
     [Fact]
     public async Task A_proof_that_was_made_up_is_refused()
     {
-        await using TestService stock = await StartAsync(provenOnly: false, new LogLines());
+        await using TestService stock = await StartAsync(provenOnly: false, new(LogLevel.Warning));
         await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
         RequestContext good = await action.RequestContextAsync(stock.Service.Name);
         using ActionRequest request = action.BeginRequest();
@@ -33,7 +34,7 @@ public sealed class ProofTests(World world)
     public async Task A_caller_of_an_earlier_release_is_let_in_with_a_warning_unless_told_otherwise(
         bool provenOnly, int status)
     {
-        LogLines log = new();
+        LogRecorder log = new(LogLevel.Warning);
         await using TestService stock = await StartAsync(provenOnly, log);
         await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
         RequestContext good = await action.RequestContextAsync(stock.Service.Name);
@@ -42,7 +43,7 @@ public sealed class ProofTests(World world)
         Assert.Equal(status, await PostAsync(stock, old));
         Assert.Equal(status, await PostAsync(stock, old));
 
-        string warning = Assert.Single(log.All);
+        string warning = Assert.Single(log.Messages);
         Assert.Contains("does not prove", warning, StringComparison.Ordinal);
         Assert.Equal(!provenOnly, warning.Contains("CcrService:ProvenRequestsOnly", StringComparison.Ordinal));
         Assert.Null((await action.TransCloseAsync()).Refusal);
@@ -52,7 +53,7 @@ public sealed class ProofTests(World world)
     [Fact]
     public async Task The_key_is_not_told_to_everybody()
     {
-        await using TestService stock = await StartAsync(provenOnly: true, new LogLines());
+        await using TestService stock = await StartAsync(provenOnly: true, new(LogLevel.Warning));
         await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
         ServerPlace place = await action.TransOpenSubAsync(stock.Service.Name);
         string key = Assert.Single(place.Begun!.Addresses, one => one.StartsWith("key:", StringComparison.Ordinal));
@@ -61,7 +62,7 @@ public sealed class ProofTests(World world)
         Assert.Empty(told.Addresses);
     }
 
-    private async Task<TestService> StartAsync(bool provenOnly, LogLines log)
+    private async Task<TestService> StartAsync(bool provenOnly, LogRecorder log)
     {
         TestService service = await TestService.StartAsync(
             world.Osaka, world.NewName("osaka"), world.Stock, options => options.ProvenRequestsOnly = provenOnly,

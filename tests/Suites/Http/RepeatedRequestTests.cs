@@ -19,7 +19,7 @@ public sealed class RepeatedRequestTests(World world) : IAsyncLifetime
     {
         _stock = await TestService.StartAsync(world.Osaka, world.NewName("osaka"), world.Stock);
         await world.Tokyo.FindsAsync(_stock.Service.Name);
-        _proxy = ForgetfulProxy.Start(_stock.Address, answersLost: 2);
+        _proxy = new ForgetfulProxy(_stock.Address, answersLost: 2);
         _http = _stock.NewClient(_proxy.Address);
     }
 

@@ -77,7 +77,7 @@ public sealed class ApplicationTests : IDisposable
     public async Task Startup_warns_of_each_console_that_any_login_opens()
     {
         await using WebApplication app = Build("Production", ccr => ccr.UseLog(_scratch.FullName));
-        using ConsoleWarnings warnings = new();
+        using LogRecorder warnings = new(LogLevel.Warning);
         app.Services.GetRequiredService<ILoggerFactory>().AddProvider(warnings);
         app.MapCcrConsole("/bare").RequireAuthorization();
         app.MapGroup("/account").RequireAuthorization().MapCcrConsole();
@@ -87,7 +87,9 @@ public sealed class ApplicationTests : IDisposable
         app.MapCcrConsole("/closed");
         await app.StartAsync();
 
-        Assert.Equal(["/account/ccr/", "/bare/", "/login/"], warnings.Paths.Order());
+        Assert.Equal(
+            ["/account/ccr/", "/bare/", "/login/"],
+            warnings.Records.Where(one => one.Id.Id == 1470).Select(one => one.Message.Split(' ')[4]).Order());
         Assert.Equal(HttpStatusCode.OK, await StatusAsync(app, "/bare/"));
         await app.StopAsync();
     }
@@ -259,32 +261,6 @@ public sealed class ApplicationTests : IDisposable
         }
 
         scope.Complete();
-    }
-
-    private sealed class ConsoleWarnings : ILoggerProvider, ILogger
-    {
-        public List<string> Paths { get; } = [];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter)
-        {
-            if (eventId.Id == 1470)
-            {
-                Paths.Add(formatter(state, exception).Split(' ')[4]);
-            }
-        }
-
-        public void Dispose()
-        {
-        }
     }
 
     private sealed class PlainRefusal : IAuthorizationMiddlewareResultHandler

@@ -11,7 +11,7 @@ public sealed class BinaryLogTests(Servers servers, ITestOutputHelper output) : 
     {
         await using MariaDbInstance server = await MariaDbInstance.StartNewAsync(
             "log-bin=binary", "sync-binlog=1", "server-id=1", "innodb-flush-log-at-timeout=600");
-        using Gate gate = new(server.Port);
+        using TcpProxy gate = new(server.Port);
         Db orders = new("orders", IsMariaDb: true, "test", gate, sql => server.ScalarAsync(sql));
         Db stock = await DatabaseAsync("stock");
         await orders.AskAsync("CREATE TABLE t (id int)");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
 using Ccr.Client;
@@ -104,7 +103,7 @@ public sealed class CopiedLogTests(Servers servers, ITestOutputHelper output) : 
         await (await StartOnAsync(Original, orders.Settings)).DisposeAsync();
         await CopyAsync();
         await using Worker first = await Worker.StartAsync([$"Ccr:LogFolder={Original}", .. orders.Settings]);
-        using Gate own = new(orders.Gate.Port);
+        using TcpProxy own = new(orders.Gate.Port);
         own.Shut();
         await using CcrRuntime second = await StartOnAsync(Copy, (orders with { Gate = own }).Settings);
         own.Open();
@@ -214,10 +213,5 @@ public sealed class CopiedLogTests(Servers servers, ITestOutputHelper output) : 
     private Task<CcrRuntime> StartOnAsync(string log, string[] settings) =>
         CcrRuntime.StartAsync(ccr => ccr.UseLog(log).UseLoggerFactory(Seen).UseConfiguration(Configuration(settings)));
 
-    private async Task CopyAsync()
-    {
-        using Process copy = Process.Start("cp", ["-a", Original, Copy]);
-        await copy.WaitForExitAsync();
-        Assert.Equal(0, copy.ExitCode);
-    }
+    private async Task CopyAsync() => await TestProcess.RunAsync("cp", "-a", Original, Copy);
 }

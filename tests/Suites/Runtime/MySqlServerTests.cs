@@ -16,7 +16,7 @@ public sealed class MySqlServerTests(Servers servers, ITestOutputHelper output)
     : TwoDatabasesTest(servers, output), IAsyncLifetime
 {
     private MariaDbInstance _server = null!;
-    private Gate _gate = null!;
+    private TcpProxy _gate = null!;
     private Db _orders = null!, _stock = null!;
 
     /// <summary>With TLS, which is the default of both drivers.</summary>
@@ -25,7 +25,7 @@ public sealed class MySqlServerTests(Servers servers, ITestOutputHelper output)
     public async Task InitializeAsync()
     {
         _server = await MariaDbInstance.StartMySqlAsync();
-        _gate = new Gate(_server.Port);
+        _gate = new TcpProxy(_server.Port);
         _orders = await DatabaseAsync("orders");
         _stock = new Db("stock", IsMariaDb: true, "test", _gate, sql => _server.ScalarAsync(sql))
         {

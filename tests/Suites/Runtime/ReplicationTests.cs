@@ -108,7 +108,7 @@ public sealed class ReplicationTests(Servers servers, ITestOutputHelper output) 
     public async Task MariaDB_confirms_no_commit_that_its_semi_synchronous_replica_lacks(string setting, string before)
     {
         await using MariaDbInstance primary = await SemiSynchronousAsync(), replica = await ReplicaAsync(primary);
-        using Gate gate = new(primary.Port);
+        using TcpProxy gate = new(primary.Port);
         Db orders = With(new Db("orders", true, "test", gate, sql => primary.ScalarAsync(sql)), setting);
         await using CcrRuntime ccr = await StartAsync([orders]);
         await SellAsync(ccr, false, 0, [orders], before);
@@ -124,7 +124,7 @@ public sealed class ReplicationTests(Servers servers, ITestOutputHelper output) 
     public async Task Recovery_leaves_an_XA_COMMIT_alone_that_waits_for_the_replica()
     {
         await using MariaDbInstance primary = await SemiSynchronousAsync(), replica = await ReplicaAsync(primary);
-        using Gate gate = new(primary.Port);
+        using TcpProxy gate = new(primary.Port);
         Db orders = new("orders", true, "test", gate, sql => primary.ScalarAsync(sql));
         Db[] both = [With(orders, "Default Command Timeout=3"), await DatabaseAsync("other")];
         await using CcrRuntime ccr = await StartAsync(both, ccr => ccr.DecideInLog());
@@ -159,7 +159,7 @@ public sealed class ReplicationTests(Servers servers, ITestOutputHelper output) 
         await using MariaDbInstance primary = await SemiSynchronousAsync();
         await using MariaDbInstance replica = await ReplicaAsync(primary, replicaConfirms);
         await primary.ExecuteAsync($"SET GLOBAL rpl_semi_sync_{SourceOf(primary)}_enabled = {primaryWaits}");
-        using Gate gate = new(primary.Port);
+        using TcpProxy gate = new(primary.Port);
         Db orders = new("orders", true, "test", gate, sql => primary.ScalarAsync(sql));
 
         await using MySqlConnection connection = new(primary.ConnectionString());

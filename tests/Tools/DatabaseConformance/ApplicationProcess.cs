@@ -1,11 +1,9 @@
-using System.Diagnostics;
-
 namespace Ccr.DatabaseConformance;
 
 /// <summary>The suite's side of an <see cref="Application"/>. Disposal kills it.</summary>
 internal sealed class ApplicationProcess : IDisposable
 {
-    private readonly Process _process;
+    private readonly TestProcess _process;
     private readonly Steps _steps;
     private readonly Action<string> _log;
 
@@ -14,22 +12,18 @@ internal sealed class ApplicationProcess : IDisposable
         (_steps, _log) = (steps, log);
         string name = typeof(Application).Assembly.GetName().Name!;
         string program = ThisBuild.OutputOf(name, $"{name}.dll");
-        _process = Process.Start(new ProcessStartInfo("dotnet", [program, Application.Argument])
+        _process = new TestCommand("dotnet", program, Application.Argument)
         {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        _process.ErrorDataReceived += (_, line) => log(line.Data ?? "The application has ended.");
-        _process.BeginErrorReadLine();
+            Pipes = Pipes.All,
+            OnError = log,
+        }.Start();
     }
 
     /// <summary>Returns the first word of the answer. If the process ends, the outcome is in doubt.</summary>
     public async Task<string> AskAsync(string line)
     {
-        (StreamWriter input, StreamReader output) = (_process.StandardInput, _process.StandardOutput);
-        await input.WriteLineAsync(line);
-        while (await output.ReadLineAsync().WaitAsync(Testbed.Timeout) is { } answer)
+        await _process.Input.WriteLineAsync(line);
+        while (await _process.ReadLineAsync(Testbed.Timeout) is { } answer)
         {
             if (answer != Application.AtStep)
             {
@@ -39,17 +33,13 @@ internal sealed class ApplicationProcess : IDisposable
 
             if (await _steps.PassAsync(Application.Tested, isRequest: true, () => { }))
             {
-                await input.WriteLineAsync();
+                await _process.Input.WriteLineAsync();
             }
         }
 
+        _log("The application has ended.");
         return Application.InDoubt;
     }
 
-    public void Dispose()
-    {
-        _process.Kill();
-        _process.WaitForExit();
-        _process.Dispose();
-    }
+    public void Dispose() => _process.Dispose();
 }

@@ -174,9 +174,9 @@ internal sealed class Suite(Testbed bed, Action<string> report)
                     await Until.PassedAsync(FaultDuration / 4);
                     break;
                 case Part.KillServer:
-                    bed.Proxy?.IsDown = true;
+                    bed.Proxy?.Refuses = true;
                     await bed.Target.CrashServer!();
-                    bed.Proxy?.Disconnect();
+                    bed.Proxy?.Disconnect(reset: true);
                     held.Delivers.SetResult(step.Database != Tested);
                     await Task.WhenAny(answer, Until.PassedAsync(FaultDuration));
                     await EventuallyAsync("the server is back", () => bed.HasTableAsync(Tested));
@@ -188,7 +188,7 @@ internal sealed class Suite(Testbed bed, Action<string> report)
         finally
         {
             held.Delivers.TrySetResult(false);
-            bed.Proxy?.IsDown = false;
+            bed.Proxy?.Refuses = false;
         }
 
         await bed.EnsureApplicationAsync();

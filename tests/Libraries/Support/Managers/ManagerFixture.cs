@@ -1,5 +1,6 @@
 using Ccr.CcrManager;
 using Ccr.Client;
+using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Options;
 
 namespace Ccr.TestSupport;
@@ -33,7 +34,7 @@ public sealed class ManagerFixture : IAsyncDisposable
     public NodeLayout Layout { get; }
 
     /// <summary>What the manager wrote to its log for people.</summary>
-    public LinesLogger<CcrManagerService> Log { get; } = new();
+    public FakeLogger<CcrManagerService> Log { get; } = new();
 
     /// <summary>Set when the manager has asked the application to stop.</summary>
     public FakeLifetime Lifetime { get; } = new();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Reflection;
 
 namespace Ccr.Artemis.Tests;
@@ -19,17 +18,11 @@ public sealed class JacketNeedsTests : IDisposable
     public async Task An_older_C_library_is_found_out(string features, bool isPossible)
     {
         await File.WriteAllTextAsync(Path.Combine(_headers, "features.h"), features + "\n");
-        ProcessStartInfo make = new("make", ["-s", "-C", s_jacket, "possible"])
-        {
-            Environment = { ["CPATH"] = _headers },
-            RedirectStandardError = true,
-        };
-        using Process asked = Process.Start(make)!;
-        string said = await asked.StandardError.ReadToEndAsync();
-        await asked.WaitForExitAsync();
+        TestCommand make = new("make", "-s", "-C", s_jacket, "possible") { Environment = { ["CPATH"] = _headers } };
+        ProcessResult asked = await make.RunAsync(expected: null);
 
         Assert.Equal(isPossible, asked.ExitCode == 0);
-        Assert.Equal(!isPossible, said.Contains("glibc 2.35 or later", StringComparison.Ordinal));
+        Assert.Equal(!isPossible, asked.Error.Contains("glibc 2.35 or later", StringComparison.Ordinal));
     }
 
     /// <inheritdoc/>

@@ -1,9 +1,9 @@
-using System.Collections.Concurrent;
 using System.Reflection;
 using Ccr.Artemis.Tests.Support;
 using Ccr.Client;
 using Ccr.TestSupport;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Ccr.Artemis.Tests;
 
@@ -28,7 +28,7 @@ public sealed class LogTests
     [Fact]
     public void IsUrgent_agrees_with_the_level_of_every_event()
     {
-        RecordingLogger logger = new();
+        FakeLogger logger = new();
         List<string> lines = [];
         foreach (MethodInfo method in Events)
         {
@@ -40,51 +40,40 @@ public sealed class LogTests
         }
 
         Assert.Equal(Events.Length, lines.Count);
-        Assert.Equal(lines, logger.Seen.Select(one => one.Text));
-        Assert.All(logger.Seen, one => Assert.Equal(one.Level >= LogLevel.Error, CheckpointServer.IsUrgent(one.Text)));
+        Assert.Equal(lines, Seen(logger).Select(one => one.Text));
+        Assert.All(
+            Seen(logger), one => Assert.Equal(one.Level >= LogLevel.Error, CheckpointServer.IsUrgent(one.Text)));
     }
 
     [Fact]
     public async Task A_periodic_checkpoint_that_fails_is_an_error()
     {
-        RecordingLogger logger = new();
+        FakeLogger logger = new();
         await using ServerBench bench = await ServerBench.StartAsync(everyMs: 20, logger: logger);
         using FakeJacket jacket = await bench.ProgramAsync();
 
         await jacket.ObeyAsync(Failure.Unsupported);
 
         await Until.TrueAsync(
-            () => logger.Seen.Any(one => one is { Id: 100, Level: LogLevel.Error }), "it is logged", limitMs: 60_000);
+            () => Seen(logger).Any(one => one is { Id: 100, Level: LogLevel.Error }), "it is logged", limitMs: 60_000);
     }
 
     [Fact]
     public async Task A_periodic_checkpoint_that_meets_another_transaction_is_only_skipped()
     {
-        RecordingLogger logger = new();
+        FakeLogger logger = new();
         await using ServerBench bench = await ServerBench.StartAsync(everyMs: 20, logger: logger);
         await using CcrClient client = await bench.ClientAsync();
         await using AtomicAction holder = await client.TransOpenAsync([bench.Server.Name]);
         using FakeJacket jacket = await bench.ProgramAsync();
 
-        await Until.TrueAsync(() => logger.Seen.Any(one => one.Id is 100 or 101), "it is logged", limitMs: 60_000);
+        await Until.TrueAsync(() => Seen(logger).Any(one => one.Id is 100 or 101), "it is logged", limitMs: 60_000);
 
-        (int id, LogLevel level, string text) = logger.Seen.First(one => one.Id is 100 or 101);
+        (int id, LogLevel level, string text) = Seen(logger).First(one => one.Id is 100 or 101);
         Assert.Equal((101, LogLevel.Information), (id, level));
         Assert.Contains("(SEM-21)", text, StringComparison.Ordinal); // released nodes look for this tag
     }
 
-    private sealed class RecordingLogger : ILogger
-    {
-        internal ConcurrentQueue<(int Id, LogLevel Level, string Text)> Seen { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter) =>
-            Seen.Enqueue((eventId.Id, logLevel, formatter(state, exception)));
-    }
+    private static IEnumerable<(int Id, LogLevel Level, string Text)> Seen(FakeLogger logger) =>
+        logger.Collector.GetSnapshot().Select(one => (one.Id.Id, one.Level, one.Message));
 }

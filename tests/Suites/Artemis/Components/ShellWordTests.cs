@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Protocol;
 
 namespace Ccr.Artemis.Tests;
@@ -23,10 +22,7 @@ public sealed class ShellWordTests
             return; // no bash
         }
 
-        ProcessStartInfo start = new("bash", ["-c", $"printf '%s|' {word}"]) { RedirectStandardOutput = true };
-        using Process shell = Process.Start(start)!;
-        Assert.Equal(text + "|", await shell.StandardOutput.ReadToEndAsync());
-        await shell.WaitForExitAsync();
+        Assert.Equal(text + "|", (await TestProcess.RunAsync("bash", "-c", $"printf '%s|' {word}")).Output);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -154,14 +153,6 @@ public sealed class WireTests
         }
     }
 
-    private static async Task<string> RunAsync(string file, string[] arguments)
-    {
-        ProcessStartInfo start = new(file, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        using Process process = Process.Start(start)!;
-        Task<string> error = process.StandardError.ReadToEndAsync();
-        string output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, await error);
-        return output;
-    }
+    private static async Task<string> RunAsync(string file, string[] arguments) =>
+        (await TestProcess.RunAsync([file, .. arguments])).Output;
 }

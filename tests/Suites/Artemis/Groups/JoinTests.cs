@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
@@ -27,7 +26,7 @@ public sealed class JoinTests : IAsyncLifetime, IDisposable
         _work.Write("script", $"trap 'exit 7' TERM; read a; echo $a $WORD $(umask; ls ..; cat /proc/1/comm); {Waits}");
         Directory.CreateDirectory(Path.Combine(_work.Folder, "a", "b"));
         _work.Write("input", "piped\n");
-        using Process joined = Start(
+        using TestProcess joined = Start(
             "exec < input > output; cd a/b; umask 027; export WORD=given", "join p -- sh ../../script");
         await Until.TrueAsync(() => _work.Said() == "piped given 0027 b jacket-init\n", "it has begun");
 
@@ -44,13 +43,14 @@ public sealed class JoinTests : IAsyncLifetime, IDisposable
     {
         Task<int> serving = await RunAsync();
         _work.Write("script", $"echo before; {Waits}; echo after; touch end");
-        using Process joined = Shell(caller.Replace("{0}", Ccrctl("join p -- sh script"), StringComparison.Ordinal));
+        using TestProcess joined =
+            Shell(caller.Replace("{0}", Ccrctl("join p -- sh script"), StringComparison.Ordinal));
         await Until.TrueAsync(() => TextOf("first.again").Length > 0, "it runs");
         for (int generation = 0; generation < 2; generation++)
         {
             Assert.True(await EndAsync(Start("exec > said.again 2>&1", "checkpoint p")) == 0, TextOf("said.again"));
             await KillAsync(serving);
-            await joined.WaitForExitAsync(); // and with it its terminal
+            await joined.Exited; // and with it its terminal
             serving = EndAsync(Shell($"{Ccrctl("restart p")} 2>&1 | cat > output"));
             await Until.TrueAsync(() => _group.First is not null || serving.IsCompleted, "it is restarted");
             Assert.Equal(3, await EndAsync(Start("exec > said.again", "join p -- sh -c 'exit 3'")));
@@ -128,24 +128,16 @@ public sealed class JoinTests : IAsyncLifetime, IDisposable
         $"{OrdinaryUser.Become} '{Path.Combine(AppContext.BaseDirectory, "ccrctl")}' artemis "
         + words.Insert(words.IndexOf(' ', StringComparison.Ordinal), $" --dir {_work.Folder}");
 
-    private Process Start(string before, string words) => Shell($"{before}; exec {Ccrctl(words)}");
+    private TestProcess Start(string before, string words) => Shell($"{before}; exec {Ccrctl(words)}");
 
-    private Process Shell(string line) => Process.Start(new ProcessStartInfo("/bin/sh", ["-c", "umask 0; " + line])
+    private TestProcess Shell(string line)
     {
-        WorkingDirectory = _work.Folder,
-        RedirectStandardInput = true,
-        Environment =
-        {
-            ["PATH"] = "/usr/bin:/bin",
-            ["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath),
-        },
-    })!;
-
-    private static async Task<int> EndAsync(Process process)
-    {
-        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(90));
-        return process.ExitCode;
+        TestCommand shell = ArtemisCommand.In(_work.Folder, "/bin/sh", "-c", "umask 0; " + line);
+        shell.Environment["PATH"] = "/usr/bin:/bin";
+        return (shell with { Pipes = Pipes.Input }).Start();
     }
+
+    private static Task<int> EndAsync(TestProcess process) => process.ExitCodeAsync(TimeSpan.FromSeconds(90));
 
     private string TextOf(string name) =>
         File.Exists(Path.Combine(_work.Folder, name)) ? File.ReadAllText(Path.Combine(_work.Folder, name)) : "";

@@ -152,7 +152,7 @@ public sealed class PartsTests : IAsyncLifetime, IDisposable
 
     private Task CutLinkAsync()
     {
-        _link.Cut();
+        _link.Disconnect(reset: true);
         return Task.CompletedTask;
     }
 

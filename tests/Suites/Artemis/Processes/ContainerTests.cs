@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 
@@ -57,11 +56,9 @@ public sealed class ContainerTests
     {
         string managed = Path.ChangeExtension(typeof(JacketFiles).Assembly.Location, null);
         string[] arguments = ["-c", $"{place} \"$@\"", Filtered, JacketFiles.Launcher, "check-runtime", managed];
-        using Process check = Process.Start(new ProcessStartInfo("sh", arguments) { RedirectStandardError = true })!;
+        ProcessResult check = await new TestCommand(["sh", .. arguments]) { Pipes = Pipes.Error }.RunAsync(exitCode);
 
-        Assert.Matches(setting, await check.StandardError.ReadToEndAsync());
-        await check.WaitForExitAsync();
-        Assert.Equal(exitCode, check.ExitCode);
+        Assert.Matches(setting, check.Error);
     }
 
     [Fact]
@@ -107,16 +104,9 @@ public sealed class ContainerTests
             .Replace("{ordinary}", Ordinary, StringComparison.Ordinal)
             + $" '{JacketFiles.Launcher}' run --socket {socket} --member p --library '{JacketFiles.Library}' "
             + $"{options} -- touch started";
-        ProcessStartInfo start = new("/bin/sh", ["-c", command])
-        {
-            WorkingDirectory = work.Folder,
-            RedirectStandardError = true,
-        };
-        using Process process = Process.Start(start)!;
-        string said = await process.StandardError.ReadToEndAsync().WaitAsync(TimeSpan.FromSeconds(30));
-        await process.WaitForExitAsync();
-        Assert.Contains(setting, said, StringComparison.Ordinal);
-        Assert.Equal(69, process.ExitCode);
+        TestCommand shell = new("/bin/sh", "-c", command) { Directory = work.Folder, Pipes = Pipes.Error };
+        ProcessResult refused = await (shell with { Limit = TimeSpan.FromSeconds(30) }).RunAsync(expected: 69);
+        Assert.Contains(setting, refused.Error, StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(work.Folder, "started")));
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Processes;
@@ -19,7 +18,7 @@ public sealed class EndOfProgramTests
         DirectoryInfo root = Directory.CreateTempSubdirectory("ccr-e");
         GroupFolder group = new(root.FullName, "p");
         group.Claim().Dispose();
-        using Process program = Process.Start("/usr/bin/python3", ["-c", LeaderEnds]);
+        using TestProcess program = new TestCommand("/usr/bin/python3", "-c", LeaderEnds).Start();
         try
         {
             group.NoteMember(program.Id);

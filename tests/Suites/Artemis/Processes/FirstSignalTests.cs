@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 
 namespace Ccr.Artemis.Processes;
@@ -16,8 +15,8 @@ public sealed class FirstSignalTests
         using Socket listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(group.Socket));
         listener.Listen();
-        using Process program = Process.Start(
-            JacketFiles.Launcher, [.. JacketFiles.RunArguments(group), "--", "/bin/true"]);
+        string[] words = [JacketFiles.Launcher, .. JacketFiles.RunArguments(group), "--", "/bin/true"];
+        using TestProcess program = new TestCommand(words) { Pipes = Pipes.None }.Start();
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(20));
         Socket socket = await listener.AcceptAsync(limit.Token);
         using JacketConnection member = await JacketConnection.HandshakeAsync(socket, limit.Token);
@@ -25,7 +24,7 @@ public sealed class FirstSignalTests
         member.Signal(); // it cannot be answered before it is taken: the earliest of all
         await member.SendAsync(Frame.Of(FrameType.Welcome, new WelcomeBody { Version = JacketProtocol.Version }));
 
-        await program.WaitForExitAsync(limit.Token);
+        await program.Exited.WaitAsync(limit.Token);
         Assert.Equal(0, program.ExitCode);
         root.Delete(recursive: true);
     }

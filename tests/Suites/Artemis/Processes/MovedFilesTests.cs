@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Artemis.Processes.Support;
 
 namespace Ccr.Artemis.Processes;
@@ -285,10 +284,6 @@ public sealed class MovedFilesTests
         await script.Program.RestartAsync();
     }
 
-    private static async Task ShellAsync(Scripted script, string line)
-    {
-        using Process shell = Process.Start("env", ["-C", script.PathOf(""), "sh", "-ec", line]);
-        await shell.WaitForExitAsync();
-        Assert.Equal(0, shell.ExitCode);
-    }
+    private static async Task ShellAsync(Scripted script, string line) =>
+        await new TestCommand("env", "-C", script.PathOf(""), "sh", "-ec", line) { Pipes = Pipes.None }.RunAsync();
 }

@@ -30,7 +30,7 @@ public sealed class OrdinaryUserTests
             }
         }
 
-        Process first = Start(
+        TestProcess first = Start(
             work, user, ["artemis", "run", "--group", "p", "--dir", directory, "--every", "200ms", "--", "perl",
                 "steps.pl"], "output");
         GroupFolder group = new(directory, "p");
@@ -40,7 +40,7 @@ public sealed class OrdinaryUserTests
             work, user, ["artemis", "checkpoint", "p", "--dir", directory, "--json"], "checkpoint.again")));
         JsonNode taken = JsonNode.Parse(File.ReadAllText(Path.Combine(work.Folder, "checkpoint.again")))!;
         Assert.Equal("committed", (string?)taken["checkpoint"]!["state"]);
-        using (Process victim = Process.GetProcessById(group.Member!.Value))
+        using (var victim = Process.GetProcessById(group.Member!.Value))
         {
             victim.Kill();
         }
@@ -92,28 +92,22 @@ public sealed class OrdinaryUserTests
     private static int Committed(GroupFolder group) =>
         group.Exists ? GroupReport.Read(group).Checkpoints.Count(c => c.Status == CheckpointStatus.Committed) : 0;
 
-    private static string Said(Work work, Process process) =>
+    private static string Said(Work work, TestProcess process) =>
         process.HasExited ? File.ReadAllText(Path.Combine(work.Folder, "output")) : "it still runs";
 
-    private static Process Start(Work work, string[] user, string[] words, string output)
+    private static TestProcess Start(Work work, string[] user, string[] words, string output)
     {
         string line = string.Join(' ', words.Prepend(Ccrctl).Select(w => $"'{w}'"));
-        ProcessStartInfo start = new(user[0], [.. user[1..], "/bin/sh", "-c", $"exec {line} > {output} 2>&1"])
-        {
-            WorkingDirectory = work.Folder,
-        };
-        start.Environment["PATH"] = "/usr/bin:/bin:/usr/sbin:/sbin";
-        start.Environment["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath);
-        start.Environment["HOME"] = work.Folder;
-        return Process.Start(start)!;
+        TestCommand shell = ArtemisCommand.In(work.Folder, [.. user, "/bin/sh", "-c", $"exec {line} > {output} 2>&1"]);
+        shell.Environment["HOME"] = work.Folder;
+        return shell.Start();
     }
 
-    private static async Task<int> EndAsync(Process process)
+    private static async Task<int> EndAsync(TestProcess process)
     {
         using (process)
         {
-            await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(90));
-            return process.ExitCode;
+            return await process.ExitCodeAsync(TimeSpan.FromSeconds(90));
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using Ccr.Artemis.Processes.Support;
 
@@ -15,8 +14,7 @@ public sealed class OutsideSocketTests
         using Socket stream = Bound("stream", SocketType.Stream), sent = Bound("sent", SocketType.Dgram),
             connected = Bound("connected", SocketType.Dgram), client = Bound("client", SocketType.Stream);
         stream.Listen();
-        using Process mkfifo = Process.Start("mkfifo", [script.PathOf("pipe")]);
-        await mkfifo.WaitForExitAsync();
+        await TestProcess.RunAsync("mkfifo", script.PathOf("pipe"));
         await script.StartAsync("""
             def unix(kind=socket.SOCK_DGRAM): return socket.socket(socket.AF_UNIX, kind)
             def write(pipe): return [os.close(one) for one in [os.open(pipe, os.O_RDWR), os.open(pipe, os.O_WRONLY)]]

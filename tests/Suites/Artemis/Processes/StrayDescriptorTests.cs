@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 
@@ -17,12 +16,11 @@ public sealed class StrayDescriptorTests
     public async Task The_name_of_another_programs_thread_does_not_keep_it_from_its_restart()
     {
         using Work work = new();
-        using Process other = Process.Start("sleep", ["1000"]);
+        using TestProcess other = new TestCommand("sleep", "1000") { Pipes = Pipes.None }.Start();
         await using Jacketed program = await Jacketed.StartAsync(
             work.Folder, $"-- {Waits} 9</proc/{other.Id}/task/{other.Id}/comm 8</proc/{other.Id}/statm");
         await program.TakeAsync();
-        other.Kill();
-        await other.WaitForExitAsync();
+        await other.KillAsync();
         await program.KillAsync();
         await program.RestartAsync();
 
@@ -35,12 +33,11 @@ public sealed class StrayDescriptorTests
     public async Task Another_file_of_another_process_is_refused_before_a_checkpoint()
     {
         using Work work = new();
-        using Process other = Process.Start("sleep", ["1000"]);
+        using TestProcess other = new TestCommand("sleep", "1000") { Pipes = Pipes.None }.Start();
         await using Jacketed program = await Jacketed.StartAsync(
             work.Folder, $"-- {Waits} 9</proc/{other.Id}/status");
         CcrOutcome outcome = await program.CheckpointAsync();
-        other.Kill();
-        await other.WaitForExitAsync();
+        await other.KillAsync();
 
         Assert.Contains($"/proc/{other.Id}/status", outcome.Refusal!.Text, StringComparison.Ordinal);
         work.Write("go", "");

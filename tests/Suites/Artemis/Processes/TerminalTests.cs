@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
 
@@ -29,13 +28,13 @@ public sealed class TerminalTests
         string directory = Directory.CreateTempSubdirectory("ccr-t").FullName;
         string said = Path.Combine(work.Folder, "said");
         work.Write("listener.pl", Listener);
-        using Process serving = Start(
+        using TestProcess serving = Start(
             work, $"{Ccrctl} artemis run --dir {directory} --group p -- perl listener.pl > said 2>&1");
         await Until.TrueAsync(() => Lines(said) == 1, "the program is ready", 30_000);
 
         Assert.Equal(0, Signals.Send(serving.Id, signal));
 
-        await serving.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
+        await serving.ExitCodeAsync(TimeSpan.FromSeconds(30));
         Assert.Equal(code, serving.ExitCode);
         Assert.Equal(["ready", word], File.ReadLines(said));
         Directory.Delete(directory, recursive: true);
@@ -49,21 +48,21 @@ public sealed class TerminalTests
         string screen = Path.Combine(work.Folder, "screen");
         GroupFolder group = new(directory, "p");
         work.Write("ticker.pl", Ticker);
-        using (Process killed = Start(
+        using (TestProcess killed = Start(
             work, OnTerminal($"run --dir {directory} --group p --every 50ms -- perl ticker.pl", "first")))
         {
             await Until.TrueAsync(
                 () => group.Exists && GroupReport.Read(group).Checkpoints.Any(c => c.IsNext), "a checkpoint", 30_000);
             Signals.Send(group.Member!.Value, Signals.Kill);
-            await killed.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
+            await killed.ExitCodeAsync(TimeSpan.FromSeconds(30));
         }
 
-        using (Process restarted = Start(work, OnTerminal($"restart p --dir {directory}", "screen")))
+        using (TestProcess restarted = Start(work, OnTerminal($"restart p --dir {directory}", "screen")))
         {
             // Not any lines: the bar makes one each time that it is drawn.
             await Until.TrueAsync(() => Lines(screen, "tick") > 10, "the program prints", 30_000);
             Signals.Send(group.Member!.Value, Signals.Kill);
-            await restarted.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
+            await restarted.ExitCodeAsync(TimeSpan.FromSeconds(30));
         }
 
         string all = File.ReadAllText(screen);
@@ -82,21 +81,21 @@ public sealed class TerminalTests
         string directory = Directory.CreateTempSubdirectory("ccr-t").FullName;
         GroupFolder group = new(directory, "p");
         work.Write("quiet.pl", Quiet);
-        using (Process killed = Start(
+        using (TestProcess killed = Start(
             work, OnTerminal($"run --dir {directory} --group p --every 50ms -- perl quiet.pl", "first")))
         {
             await SaysAsync("first", "ready");
             long ready = LastOf(group);
             await Until.TrueAsync(() => LastOf(group) > ready + 1, "a checkpoint that was asked for later", 30_000);
             Signals.Send(group.Member!.Value, Signals.Kill);
-            await killed.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
+            await killed.ExitCodeAsync(TimeSpan.FromSeconds(30));
         }
 
-        using (Process restarted = Start(work, OnTerminal($"restart p --dir {directory}", "screen")))
+        using (TestProcess restarted = Start(work, OnTerminal($"restart p --dir {directory}", "screen")))
         {
             await SaysAsync("screen", "another size, -echo");
             Signals.Send(group.Member!.Value, Signals.Kill);
-            await restarted.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
+            await restarted.ExitCodeAsync(TimeSpan.FromSeconds(30));
         }
 
         Directory.Delete(directory, recursive: true);
@@ -121,16 +120,12 @@ public sealed class TerminalTests
     private static int Lines(string path, string with = "") =>
         File.Exists(path) ? File.ReadLines(path).Count(line => line.Contains(with, StringComparison.Ordinal)) : 0;
 
-    private static Process Start(Work work, string command)
+    private static TestProcess Start(Work work, string command)
     {
         // Whoever runs the tests may have told them to ignore a key that is pressed, and so us.
-        ProcessStartInfo start = new("env", ["--default-signal=INT", "/bin/sh", "-c", "exec " + command])
-        {
-            WorkingDirectory = work.Folder,
-        };
-        start.Environment["PATH"] = "/usr/bin:/bin:/usr/sbin:/sbin";
-        start.Environment["TERM"] = "xterm";
-        start.Environment["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath);
-        return Process.Start(start)!;
+        TestCommand shell =
+            ArtemisCommand.In(work.Folder, "env", "--default-signal=INT", "/bin/sh", "-c", "exec " + command);
+        shell.Environment["TERM"] = "xterm";
+        return shell.Start();
     }
 }

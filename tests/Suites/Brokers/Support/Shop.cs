@@ -22,7 +22,7 @@ public abstract class Shop : IAsyncLifetime
     public PostgreSqlCluster Server { get; private set; } = null!;
 
     /// <summary>Ccr reaches the database orders through it. The library does not.</summary>
-    public Gate Gate { get; private set; } = null!;
+    public TcpProxy Gate { get; private set; } = null!;
 
     public Observer Seen { get; } = new();
 
@@ -41,7 +41,7 @@ public abstract class Shop : IAsyncLifetime
             await Server.ExecuteAsync("CREATE TABLE sales (id int)", database);
         }
 
-        Gate = new Gate(Server.Port);
+        Gate = new TcpProxy(Server.Port);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton(this).AddSingleton<ILoggerFactory>(Seen).AddCcr(ccr => ccr.UseLog(_folder)
             .AddPostgreSql("orders", $"{Orders};Port={Gate.Port};SSL Mode=Disable;GSS Encryption Mode=Disable")

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Released.Tests;
 
 /// <summary>The archives of the releases.</summary>
@@ -10,12 +8,6 @@ internal static class Archive
         "tar", "--no-same-owner", "-xpJf", Path.Combine(AppContext.BaseDirectory, release, name + ".tar.xz"),
         "-C", directory);
 
-    internal static async Task RunAsync(params string[] command)
-    {
-        using Process process =
-            Process.Start(new ProcessStartInfo(command[0], command[1..]) { RedirectStandardError = true })!;
-        string error = await process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{string.Join(' ', command)}: {error}");
-    }
+    internal static async Task RunAsync(params string[] command) =>
+        await new TestCommand(command) { Pipes = Pipes.Error }.RunAsync();
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Ccr.Demo;
 
@@ -30,9 +29,7 @@ internal sealed class StoredNodes : IDisposable
     {
         StoredNodes nodes = new();
         string archive = Path.Combine(AppContext.BaseDirectory, "nodes.tar.xz");
-        using Process tar = Process.Start("tar", ["-xJf", archive, "-C", nodes._folder]);
-        await tar.WaitForExitAsync();
-        Assert.Equal(0, tar.ExitCode);
+        await TestProcess.RunAsync("tar", "-xJf", archive, "-C", nodes._folder);
         foreach (string node in new[] { nodes.Tokyo, nodes.Osaka })
         {
             await nodes.MovePortsAsync(Path.Combine(node, "peers"));

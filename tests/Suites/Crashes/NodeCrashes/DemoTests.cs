@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.NodeCrashes;
 
 /// <summary>A quick look that this group's tools work: services that die with the one who started them.</summary>
@@ -12,14 +10,8 @@ public sealed class DemoTests
     [Fact]
     public async Task No_service_is_left_behind_when_the_demo_is_killed()
     {
-        string here = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
-        string bin = Path.GetDirectoryName(Path.GetDirectoryName(here))!;
-        string program = Path.Combine(bin, "Ccr.Demo", Path.GetFileName(here), "ccr-demo.dll");
-        using Process demo = Process.Start(new ProcessStartInfo("dotnet", [program, "--json"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        string program = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");
+        using TestProcess demo = new TestCommand("dotnet", program, "--json").Start();
         string folder = "ccr-demo-" + demo.Id;
         int services = 0;
         try
@@ -36,7 +28,7 @@ public sealed class DemoTests
         await Until.TrueAsync(
             () => Task.FromResult((services = CountOf(folder)) == 0),
             () => $"no service of the killed demo is left: there are {services}", Limit);
-        foreach (string parent in new[] { Path.GetDirectoryName(bin)!, "/var/tmp", Path.GetTempPath() })
+        foreach (string parent in new[] { ThisBuild.Artifacts, "/var/tmp", Path.GetTempPath() })
         {
             string left = Path.Combine(parent, folder);
             if (Directory.Exists(left))

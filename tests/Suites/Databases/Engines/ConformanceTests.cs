@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.DatabaseConformance;
 using Ccr.Engines.Tests.StandIn;
 using Xunit.Abstractions;
@@ -71,12 +70,10 @@ public sealed class ConformanceTests(ITestOutputHelper output)
     private async Task<(int Status, string Text)> CommandAsync(params string[] arguments)
     {
         string program = ThisBuild.OutputOf("Ccr.DatabaseConformance", "Ccr.DatabaseConformance.dll");
-        using Process process =
-            Process.Start(new ProcessStartInfo("dotnet", [program, .. arguments]) { RedirectStandardOutput = true })!;
-        string text = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
+        TestCommand command = new(["dotnet", program, .. arguments]) { Pipes = Pipes.Output };
+        (int status, string text, _) = await command.RunAsync(expected: null);
         output.WriteLine(text);
-        return (process.ExitCode, text);
+        return (status, text);
     }
 
     private async Task RunAsync(string engine, string parts)

@@ -126,7 +126,7 @@ public sealed class DecidingTests(DecidingTests.Partner partner)
         await InScopeAsync(() => SellAsync(1, "orders"));
         await InScopeAsync(() => SellAsync(2, "orders"));
 
-        Assert.Equal(warnings, Log.Lines.Count(line => line.Contains("has a replica", StringComparison.Ordinal)));
+        Assert.Equal(warnings, Log.Lines().Count(line => line.Contains("has a replica", StringComparison.Ordinal)));
     }
 
     /// <summary>The stand-in parses all other statements when they arrive.</summary>

@@ -1,6 +1,7 @@
 using System.Transactions;
 using Ccr.Engines.Tests.StandIn;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Ccr.Engines.Tests;
 
@@ -9,7 +10,7 @@ public abstract class SqlServerTestBase : IAsyncLifetime
 {
     private protected StandInServer Server { get; } = new();
 
-    private protected LinesLogger<CcrRuntime> Log { get; } = new();
+    private protected FakeLogger<CcrRuntime> Log { get; } = new();
 
     protected CcrRuntime Runtime { get; private set; } = null!;
 
@@ -43,7 +44,7 @@ public abstract class SqlServerTestBase : IAsyncLifetime
     protected async Task StartAsync(string more = "", Action<CcrBuilder>? add = null) =>
         Runtime = await CcrRuntime.StartAsync(setup =>
         {
-            setup.UseLoggerFactory(new LoggerFactory([new Provider(Log)]))
+            setup.UseLoggerFactory(new LoggerFactory([new FakeLoggerProvider(Log.Collector)]))
                 .AddSqlServer("orders", Server.ConnectionString("orders", more))
                 .AddSqlServer("billing", Server.ConnectionString("billing", more));
             add?.Invoke(setup);
@@ -74,13 +75,4 @@ public abstract class SqlServerTestBase : IAsyncLifetime
     };
 
     protected void FailOnce(string text, int error) => Once(text, _ => throw new ServerException(error, "Injected."));
-
-    private sealed class Provider(ILogger logger) : ILoggerProvider
-    {
-        public ILogger CreateLogger(string categoryName) => logger;
-
-        public void Dispose()
-        {
-        }
-    }
 }

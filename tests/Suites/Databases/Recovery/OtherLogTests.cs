@@ -18,15 +18,17 @@ public sealed class OtherLogTests(Clusters clusters) : IClassFixture<Clusters>
     public void Only_a_branch_that_stays_is_reported_and_only_once(bool tellsAge)
     {
         ManagerIdentity self = new(NodeName.Parse("shop-1"), new LogIdentity(1), 1);
-        Lines lines = new();
-        OldBranchWatch watch = new("stock", self, lines);
+        using LogRecorder recorder = new(LogLevel.Warning);
+        OldBranchWatch watch = new("stock", self, recorder.CreateLogger(""));
 
         watch.Look([Branch(1, Other), Branch(2, Other), Branch(3, self.Log)], 0);
-        Assert.Empty(lines);
+        Assert.Empty(recorder.Records);
         watch.Look([Branch(2, Other), Branch(3, self.Log), Branch(4, Other)], OldBranchWatch.OldMs);
         watch.Look([Branch(2, Other), Branch(3, self.Log)], 2 * OldBranchWatch.OldMs);
 
-        Assert.Contains($"for example {Branch(2, Other).NativeName}", Assert.Single(lines), StringComparison.Ordinal);
+        Assert.Contains(
+            $"for example {Branch(2, Other).NativeName}", Assert.Single(recorder.Records).Message,
+            StringComparison.Ordinal);
 
         PreparedBranch Branch(ulong number, LogIdentity log)
         {
@@ -87,17 +89,5 @@ public sealed class OtherLogTests(Clusters clusters) : IClassFixture<Clusters>
         await using Work work =
             await Work.BeginAsync(clusters.Cluster.ConnectionString("orders"), "tokyo.orders", gid, row);
         await work.PrepareAsync();
-    }
-
-    private sealed class Lines : List<string>, ILogger
-    {
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter) => Add(formatter(state, exception));
     }
 }

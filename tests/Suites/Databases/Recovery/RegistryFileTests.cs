@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Ccr.Os;
 
@@ -33,7 +32,7 @@ public sealed class RegistryFileTests : IDisposable
     [Needs(Prerequisites.Root)]
     public async Task AFileThatRootWritesStaysItsFoldersOwners()
     {
-        await RunAsync("chown", $"{Nobody}:{Nobody}", _folder);
+        await TestProcess.RunAsync("chown", $"{Nobody}:{Nobody}", _folder);
         Assert.Equal((Nobody, Nobody), Written());
     }
 
@@ -52,12 +51,5 @@ public sealed class RegistryFileTests : IDisposable
     {
         DatabaseRegistry.Open(File).Put(Orders);
         return FileOwner.Of(File);
-    }
-
-    private static async Task RunAsync(string program, params string[] arguments)
-    {
-        using Process process = Process.Start(program, arguments);
-        await process.WaitForExitAsync();
-        Assert.Equal(0, process.ExitCode);
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Databases.Testing;
@@ -149,10 +148,8 @@ public sealed class RecoveryTests : IAsyncLifetime
     private async Task RunKilledAsync(string socket, params string[] moment)
     {
         string program = Path.Combine(AppContext.BaseDirectory, "npgsql-orphan.dll");
-        using Process application = Process.Start(
-            "dotnet", [program, "application", _node.OrdersText, _node.StockText, socket, .. moment]);
-        await application.WaitForExitAsync();
-        Assert.Equal(137, application.ExitCode);
+        await new TestCommand(["dotnet", program, "application", _node.OrdersText, _node.StockText, socket, .. moment])
+            .RunAsync(expected: 137);
     }
 
     private async Task NothingPreparedAsync() => await Until.TrueAsync(

@@ -30,7 +30,7 @@ public sealed class LostAnswerTests
         await using NpgsqlConnection gate = new(cluster.ConnectionString(more: "Pooling=false"));
         await gate.OpenAsync();
         await gate.RunAsync("SELECT pg_advisory_lock(7)");
-        await using Wire wire = new(cluster.SocketFolder, cluster.Port);
+        using Wire wire = new(cluster.SocketFolder, cluster.Port);
         await using NpgsqlConnection one = new(
             $"Host=127.0.0.1;Port={wire.Port};Username=ccr;Database=postgres;Pooling=false;SSL Mode=Disable");
         await one.OpenAsync();
@@ -73,7 +73,7 @@ public sealed class LostAnswerTests
     {
         await using PostgreSqlCluster cluster = await PostgreSqlCluster.StartNewAsync();
         await cluster.ExecuteAsync("CREATE TABLE t (i int)");
-        await using Wire wire = new(cluster.SocketFolder, cluster.Port);
+        using Wire wire = new(cluster.SocketFolder, cluster.Port);
         await using NpgsqlConnection one = new(
             $"Host=127.0.0.1;Port={wire.Port};Username=ccr;Database=postgres;Pooling=false;SSL Mode=Disable");
         await one.OpenAsync();

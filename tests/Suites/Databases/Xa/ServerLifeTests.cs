@@ -81,7 +81,7 @@ public sealed class ServerLifeTests
         // What is committed waits for a standby that never comes.
         await using PostgreSqlCluster cluster =
             await PostgreSqlCluster.StartNewAsync("synchronous_standby_names=nobody");
-        await using Wire wire = new(cluster.SocketFolder, cluster.Port);
+        using Wire wire = new(cluster.SocketFolder, cluster.Port);
         await using NpgsqlConnection one = new(
             $"Host=127.0.0.1;Port={wire.Port};Username=ccr;Database=postgres;Pooling=false;SSL Mode=Disable");
         await one.OpenAsync();

@@ -1,81 +1,45 @@
-using System.Net;
 using System.Net.Sockets;
 
 namespace Ccr.Xa.Tests;
 
-/// <summary>
-/// A TCP port in front of a cluster's Unix socket, for one connection, that loses answers when told to.
-/// </summary>
-internal sealed class Wire : IAsyncDisposable
+/// <summary>A proxy to a cluster's Unix socket for one connection. Later connections get no response.</summary>
+internal sealed class Wire(string folder, int port)
+    : TcpProxy(new UnixDomainSocketEndPoint(Path.Combine(folder, $".s.PGSQL.{port}")))
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
-    private readonly Socket _server = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-    private readonly Task _both;
-    private Socket? _client;
+    private Connection? _first;
     private volatile bool _swallows;
     private long _answerOctets;
 
-    internal Wire(string folder, int port)
-    {
-        _listener.Start();
-        _both = RunAsync(new UnixDomainSocketEndPoint(Path.Combine(folder, $".s.PGSQL.{port}")));
-    }
-
-    internal int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
-
-    /// <summary>Octets of the server's that were passed on.</summary>
+    /// <summary>The number of the server's bytes that were forwarded.</summary>
     internal long AnswerOctets => Interlocked.Read(ref _answerOctets);
 
-    /// <summary>From now on the server's answers do not arrive.</summary>
+    /// <summary>Drops the server's responses from now on.</summary>
     internal void SwallowAnswers() => _swallows = true;
 
-    /// <summary>Ends the client's side; the server learns of it when it next reads.</summary>
+    /// <summary>Closes the client's side. The server notices when it next reads.</summary>
     internal void Cut()
     {
-        _client?.Close();
-        _server.Shutdown(SocketShutdown.Send);
+        _first!.Client.Close();
+        _first.Server.Shutdown(SocketShutdown.Send);
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async Task CarryAsync(Connection connection)
     {
-        _client?.Close();
-        _server.Close();
-        _listener.Stop();
-        await _both;
+        if (Interlocked.CompareExchange(ref _first, connection, null) is null)
+        {
+            await base.CarryAsync(connection);
+        }
+
+        // The server's side stays open, so that its writes succeed.
+        await new TaskCompletionSource().Task.WaitAsync(Stopping);
     }
 
-    private async Task RunAsync(EndPoint place)
+    protected override async Task SendAsync(Connection connection, bool isRequest, Memory<byte> data)
     {
-        try
+        if (isRequest || !_swallows)
         {
-            _client = await _listener.AcceptSocketAsync();
-            await _server.ConnectAsync(place);
-            await Task.WhenAll(CopyAsync(_client, _server, false), CopyAsync(_server, _client, true));
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            // Nobody came, or the wire was cut.
-        }
-    }
-
-    private async Task CopyAsync(Socket from, Socket to, bool areAnswers)
-    {
-        byte[] buffer = new byte[16 * 1024];
-        try
-        {
-            int read;
-            while ((read = await from.ReceiveAsync(buffer)) > 0)
-            {
-                if (!areAnswers || !_swallows)
-                {
-                    await to.SendAsync(buffer.AsMemory(0, read));
-                    Interlocked.Add(ref _answerOctets, areAnswers ? read : 0);
-                }
-            }
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            // The wire was cut.
+            await base.SendAsync(connection, isRequest, data);
+            Interlocked.Add(ref _answerOctets, isRequest ? 0 : data.Length);
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Reflection;
 
 namespace Ccr.EfCore.Tests;
@@ -15,25 +14,9 @@ internal static class Programs
 
     /// <summary>Returns the standard output. The exit code must be 0.</summary>
     public static Task<string> RunAsync(params string[] arguments) =>
-        RunAsync(new ProcessStartInfo("dotnet", arguments));
+        RunAsync(new TestCommand(["dotnet", .. arguments]));
 
     /// <inheritdoc cref="RunAsync(string[])"/>
-    public static async Task<string> RunAsync(ProcessStartInfo start)
-    {
-        start.RedirectStandardOutput = start.RedirectStandardError = true;
-        using Process process = Process.Start(start)!;
-        try
-        {
-            string[] printed = await Task.WhenAll(
-                process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync())
-                .WaitAsync(TimeSpan.FromMinutes(5));
-            await process.WaitForExitAsync();
-            Assert.True(process.ExitCode == 0, string.Concat(printed));
-            return printed[0];
-        }
-        finally
-        {
-            process.Kill(entireProcessTree: true);
-        }
-    }
+    public static async Task<string> RunAsync(TestCommand command) =>
+        (await (command with { Limit = TimeSpan.FromMinutes(5) }).RunAsync()).Output;
 }

@@ -86,7 +86,7 @@ public sealed class CertificateTests(World world, ITestOutputHelper output)
         link.Flush();
         await link.Ended.WaitAsync(TimeSpan.FromMinutes(1));
         await Until.TrueAsync(
-            () => Log.All.Any(line => line.Contains("shop-r1", StringComparison.Ordinal)
+            () => Log.Messages.Any(line => line.Contains("shop-r1", StringComparison.Ordinal)
                 && line.Contains("certificate of blog", StringComparison.Ordinal)),
             "the service says why", 60_000);
     }

@@ -30,7 +30,7 @@ public sealed class CopiedStoreTests(World world, ITestOutputHelper output) : Re
             + $"'{row}'::jsonb || jsonb_build_object('origin', (SELECT origin FROM ccr.slots))) RETURNING node");
 
         await Until.TrueAsync(
-            () => Log.All.Any(line => line.Contains("from another log store", StringComparison.Ordinal)),
+            () => Log.Messages.Any(line => line.Contains("from another log store", StringComparison.Ordinal)),
             "production rejects the link");
         for (int sale = 0; sale < 8; sale++)
         {

@@ -31,7 +31,7 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
 
     protected ITestOutputHelper Output => output;
 
-    private protected LogLines Log { get; } = new();
+    private protected LogRecorder Log { get; } = new(LogLevel.Warning);
 
     public async Task InitializeAsync() => (Shop, Depot) = (await NewDatabaseAsync(), await NewDatabaseAsync());
 
@@ -44,7 +44,7 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
         }
 
         _etcd?.Dispose();
-        Log.All.ToList().ForEach(output.WriteLine);
+        Log.Messages.ToList().ForEach(output.WriteLine);
     }
 
     protected static CcrRuntime CcrOf(WebApplication app) => app.Services.GetRequiredService<CcrRuntime>();

@@ -1,6 +1,6 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 
@@ -10,86 +10,35 @@ namespace Ccr.Http.Tests;
 /// Passes HTTP/1.1 requests without a body on to a service. It keeps the first answers back and closes the caller's
 /// connection instead, as a load balancer does that is reloaded.
 /// </summary>
-internal sealed partial class ForgetfulProxy : IDisposable
+internal sealed partial class ForgetfulProxy(Uri service, int answersLost)
+    : TcpProxy(new DnsEndPoint(service.Host, service.Port))
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
-    private readonly Uri _service;
-    private int _toLose;
+    private readonly ConcurrentDictionary<Connection, string> _incomplete = [];
+    private int _toLose = answersLost;
     private int _passed;
 
-    private ForgetfulProxy(Uri service, int answersLost)
-    {
-        _service = service;
-        _toLose = answersLost;
-    }
-
-    public Uri Address => new($"http://{_listener.LocalEndpoint}");
+    public Uri Address => new($"http://127.0.0.1:{Port}");
 
     /// <summary>How many requests the service was sent.</summary>
     public int Passed => Volatile.Read(ref _passed);
 
-    public static ForgetfulProxy Start(Uri service, int answersLost)
+    protected override async Task SendAsync(Connection connection, bool isRequest, Memory<byte> data)
     {
-        ForgetfulProxy proxy = new(service, answersLost);
-        proxy._listener.Start();
-        _ = proxy.AcceptAsync();
-        return proxy;
-    }
-
-    public void Dispose() => _listener.Dispose();
-
-    private async Task AcceptAsync()
-    {
-        while (true)
+        _incomplete.TryRemove(connection, out string? start);
+        string message = start + Encoding.Latin1.GetString(data.Span);
+        if (!(isRequest ? message.EndsWith("\r\n\r\n", StringComparison.Ordinal) : IsWhole(message)))
         {
-            try
-            {
-                _ = ServeAsync(await _listener.AcceptSocketAsync());
-            }
-            catch (Exception e) when (e is SocketException or ObjectDisposedException)
-            {
-                return;
-            }
+            _incomplete[connection] = message;
+            return;
         }
-    }
 
-    private async Task ServeAsync(Socket caller)
-    {
-        using Socket service = new(SocketType.Stream, ProtocolType.Tcp);
-        using (caller)
+        if (!isRequest && Interlocked.Decrement(ref _toLose) >= 0)
         {
-            await service.ConnectAsync(_service.Host, _service.Port);
-            while (await ReadAsync(caller, text => text.EndsWith("\r\n\r\n", StringComparison.Ordinal)) is { } request)
-            {
-                Interlocked.Increment(ref _passed);
-                await service.SendAsync(Encoding.Latin1.GetBytes(request));
-                string? answer = await ReadAsync(service, IsWhole);
-                if (answer is null || Interlocked.Decrement(ref _toLose) >= 0)
-                {
-                    return;
-                }
-
-                await caller.SendAsync(Encoding.Latin1.GetBytes(answer));
-            }
+            throw new IOException("The response is lost.");
         }
-    }
 
-    private static async Task<string?> ReadAsync(Socket socket, Predicate<string> isWhole)
-    {
-        byte[] part = new byte[65_536];
-        StringBuilder text = new();
-        do
-        {
-            int count = await socket.ReceiveAsync(part);
-            if (count == 0)
-            {
-                return null;
-            }
-
-            text.Append(Encoding.Latin1.GetString(part, 0, count));
-        }
-        while (!isWhole(text.ToString()));
-        return text.ToString();
+        Interlocked.Add(ref _passed, isRequest ? 1 : 0);
+        await base.SendAsync(connection, isRequest, Encoding.Latin1.GetBytes(message));
     }
 
     private static bool IsWhole(string answer)

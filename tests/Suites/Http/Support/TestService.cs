@@ -28,7 +28,7 @@ internal sealed class TestService : IAsyncDisposable
 
     public static async Task<TestService> StartAsync(
         TestNode node, string name, XaDatabase? database = null, Action<CcrServiceOptions>? configure = null,
-        TestService? next = null, Func<int, Task>? work = null, Uri? nextBy = null, LogLines? log = null)
+        TestService? next = null, Func<int, Task>? work = null, Uri? nextBy = null, LogRecorder? log = null)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--urls", "http://127.0.0.1:0"]);
         builder.Logging.ClearProviders();

@@ -32,11 +32,11 @@ public sealed class NoticesTests
             }
         });
         lane.Post(new Admission(null));
-        Assert.Empty(_around.Log.Lines);
+        Assert.Empty(_around.Log.Lines());
 
         lane.Post(new LogForced(3));
         Assert.Collection(
-            _around.Log.Lines,
+            _around.Log.Lines(),
             line => Assert.Equal("Warning: tokyo:1.1 was rolled back here manually by ann.", line),
             line => Assert.StartsWith(
                 "Error: Heuristic damage: tokyo:1.1 is committed, but not at every participant. At osaka: "
@@ -49,24 +49,24 @@ public sealed class NoticesTests
     {
         StuckWatch watch = Watch();
         Look(watch, TimeSpan.FromSeconds(20));
-        Assert.Empty(_around.Log.Lines);
+        Assert.Empty(_around.Log.Lines());
 
         _core.Waiting.Add(InDoubt());
         Look(watch, TimeSpan.FromMinutes(59)); // lines after 0, 5, 15 and 35 minutes
-        Assert.Equal(4, _around.Log.Lines.Count);
-        Assert.All(_around.Log.Lines, line => Assert.StartsWith(
+        Assert.Equal(4, _around.Log.Lines().Length);
+        Assert.All(_around.Log.Lines(), line => Assert.StartsWith(
             "Warning: Transactions that have waited for other participants for more than a minute: 1. The oldest is "
             + "tokyo:1.1, 2 min old, in doubt: osaka decides. It cannot be reached.", line, StringComparison.Ordinal));
 
         _core.Waiting.Add(InDoubt());
         Look(watch, TimeSpan.FromMinutes(1));
-        Assert.Contains("more than a minute: 2.", _around.Log.Lines.Last(), StringComparison.Ordinal);
+        Assert.Contains("more than a minute: 2.", _around.Log.Lines().Last(), StringComparison.Ordinal);
 
         _core.Waiting.Clear();
         Look(watch, TimeSpan.FromMinutes(10));
         Assert.Equal(
-            "Information: No transaction is waiting for other participants any more.", _around.Log.Lines.Last());
-        Assert.Equal(6, _around.Log.Lines.Count);
+            "Information: No transaction is waiting for other participants any more.", _around.Log.Lines().Last());
+        Assert.Equal(6, _around.Log.Lines().Length);
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class NoticesTests
         Look(Watch(), TimeSpan.FromHours(1));
         Assert.StartsWith(
             "Warning: Transactions that were damaged or quarantined before this start, and need an operator: 1.",
-            Assert.Single(_around.Log.Lines), StringComparison.Ordinal);
+            Assert.Single(_around.Log.Lines()), StringComparison.Ordinal);
     }
 
     private static ActionStatus InDoubt() => new(

@@ -214,7 +214,7 @@ public sealed class OldCopyTests
         await using var next = await osaka.LinkAsync();
         LinkWelcome welcome = await next.Say(HelloOf(epoch: 2, mark: 22, position: 9)).ExpectAsync<LinkWelcome>();
         Assert.Equal(first.Identity.Start, welcome.Known!.Start);
-        Assert.DoesNotContain(osaka.Log.Lines, line => line.Contains("Up:") && line.Contains("epoch 2"));
+        Assert.DoesNotContain(osaka.Log.Lines(), line => line.Contains("Up:") && line.Contains("epoch 2"));
 
         next.Say(new Reached(9));
         await next.ExpectAsync<Announce>();
@@ -251,7 +251,7 @@ public sealed class OldCopyTests
     /// </summary>
     private static async Task<string> WhyItEndsAsync(ManagerFixture copy)
     {
-        int linesBefore = copy.Log.Lines.Count;
+        int linesBefore = copy.Log.Lines().Length;
         try
         {
             await copy.StartAsync();
@@ -261,7 +261,7 @@ public sealed class OldCopyTests
             return refused.Message;
         }
 
-        Assert.Contains(copy.Log.Lines.Skip(linesBefore), line => line.Contains("did not answer at startup: osaka"));
+        Assert.Contains(copy.Log.Lines().Skip(linesBefore), line => line.Contains("did not answer at startup: osaka"));
         await copy.Lifetime.StopAsked.WaitAsync(TimeSpan.FromSeconds(60));
         string why = copy.Service.Failure!;
         await copy.CrashAsync();

@@ -17,6 +17,6 @@ public sealed class RefusedPeersTests
             await namesake.ExpectAsync<LinkRefused>();
         }
 
-        Assert.Single(manager.Log.Lines, line => line.Contains("is this node's own", StringComparison.Ordinal));
+        Assert.Single(manager.Log.Lines(), line => line.Contains("is this node's own", StringComparison.Ordinal));
     }
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Options;
 
 namespace Ccr.CcrManager.Tests;
@@ -11,7 +12,7 @@ namespace Ccr.CcrManager.Tests;
 /// <summary>The sections of AddCcrManager and AddEmbeddedCcrManager as people type them.</summary>
 public sealed class TypedSettingsTests
 {
-    private readonly LinesLogger<CcrManagerService> _log = new();
+    private readonly FakeLogger<CcrManagerService> _log = new();
 
     [Fact]
     public void DurationsAndSizesTakeUnits()
@@ -27,7 +28,7 @@ public sealed class TypedSettingsTests
                 options.ActionTimeoutMs, options.VoteTimeoutMs, options.RecoverBackoffMsMax, options.BeginTimeoutMs,
                 options.OutcomeRetentionMs, options.LogLimitBytes, options.TraceLimitBytes,
             });
-        Assert.Empty(_log.Lines);
+        Assert.Empty(_log.Lines());
     }
 
     [Theory]
@@ -62,7 +63,7 @@ public sealed class TypedSettingsTests
     public void WhatIsIgnoredGetsAWarningWithTheRightForm(string json, string form)
     {
         Assert.Equal(60_000, Read(json).ActionTimeoutMs);
-        Assert.StartsWith("Warning", Assert.Single(_log.Lines, line => line.Contains(form)));
+        Assert.StartsWith("Warning", Assert.Single(_log.Lines(), line => line.Contains(form)));
     }
 
     [Theory]
@@ -71,7 +72,7 @@ public sealed class TypedSettingsTests
     [InlineData("[2001:db8::1]:7400", "2001:db8::1", 1)]
     [InlineData("2001:db8::1", "2001:db8::1", 0)]
     public void TheHostIsAnnouncedWithoutSchemeAndPort(string typed, string host, int warnings) =>
-        Assert.Equal((host, warnings), (Read($"\"Host\": \"{typed}\"").Host, _log.Lines.Count));
+        Assert.Equal((host, warnings), (Read($"\"Host\": \"{typed}\"").Host, _log.Lines().Length));
 
     [Theory]
     [InlineData("osaka", "tcp://h:1", "osaka=h:1", 1)]
@@ -83,7 +84,7 @@ public sealed class TypedSettingsTests
     public void APeerIsTakenAsItWasMeant(string name, string address, string meant, int warnings)
     {
         (string key, string value) = Assert.Single(Read($$""" "Peers": { "{{name}}": "{{address}}" } """).Peers);
-        Assert.Equal((meant, warnings), ($"{key}={value}", _log.Lines.Count));
+        Assert.Equal((meant, warnings), ($"{key}={value}", _log.Lines().Length));
     }
 
     [Fact]
@@ -106,8 +107,8 @@ public sealed class TypedSettingsTests
         }
 
         root.Delete(recursive: true);
-        Assert.Single(_log.Lines, line => line.Contains("did you mean SlotsMax?"));
-        Assert.Single(_log.Lines, line => line.Contains("Ccr:Node is ignored"));
+        Assert.Single(_log.Lines(), line => line.Contains("did you mean SlotsMax?"));
+        Assert.Single(_log.Lines(), line => line.Contains("Ccr:Node is ignored"));
     }
 
     private CcrManagerOptions Read(string json)
@@ -121,17 +122,8 @@ public sealed class TypedSettingsTests
     {
         HostApplicationBuilder builder = new(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes($"{{ {json} }}")));
-        builder.Logging.ClearProviders().AddProvider(new Provider(_log));
+        builder.Logging.ClearProviders().AddProvider(new FakeLoggerProvider(_log.Collector));
         add(builder.Services);
         return builder.Build();
-    }
-
-    private sealed class Provider(ILogger logger) : ILoggerProvider
-    {
-        public ILogger CreateLogger(string categoryName) => logger;
-
-        public void Dispose()
-        {
-        }
     }
 }

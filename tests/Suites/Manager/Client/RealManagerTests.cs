@@ -17,8 +17,8 @@ public sealed class RealManagerTests
         int committed = 0;
         for (int start = 0; start < 3; start++)
         {
-            using SampleProcess counter = new("counter-server", "tokyo", manager.Folder);
-            Assert.Equal($"tokyo.counter is at {committed}", await counter.LineAsync());
+            using TestProcess counter = SampleProcess.Start("counter-server", "tokyo", manager.Folder);
+            Assert.Equal($"tokyo.counter is at {committed}", await counter.ExpectLineAsync());
             committed += await CommitAsync(client, "tokyo.counter"); // decided alone (SEM-5)
             committed += await CommitAsync(client, "tokyo.counter", "tokyo.other");
             await using (AtomicAction undone = await client.TransOpenAsync(["tokyo.counter"]))
@@ -37,7 +37,7 @@ public sealed class RealManagerTests
     {
         await using ManagerFixture manager = await ManagerFixture.StartAsync("tokyo");
         await using CcrClient client = await CcrClient.ConnectAsync(manager.Layout.ManagerSocket);
-        SampleProcess? counter = null;
+        TestProcess? counter = null;
         FakeResource killer = new();
         killer.OnPrepare = async _ =>
         {
@@ -132,12 +132,12 @@ public sealed class RealManagerTests
     /// <summary>
     /// The sample Server, when it has come to this count: it is told to commit what it found after it has printed.
     /// </summary>
-    private static async Task<SampleProcess> CountedAsync(ManagerFixture manager, int expected)
+    private static async Task<TestProcess> CountedAsync(ManagerFixture manager, int expected)
     {
         for (int start = 0; start < 50; start++)
         {
-            SampleProcess counter = new("counter-server", "tokyo", manager.Folder);
-            int counted = int.Parse((await counter.LineAsync()).Split(' ')[^1], CultureInfo.InvariantCulture);
+            TestProcess counter = SampleProcess.Start("counter-server", "tokyo", manager.Folder);
+            int counted = int.Parse((await counter.ExpectLineAsync()).Split(' ')[^1], CultureInfo.InvariantCulture);
             if (counted == expected)
             {
                 return counter;

@@ -68,13 +68,14 @@ public sealed class TransferSampleTests : IAsyncLifetime
     [Fact]
     public async Task Wrong_arguments_and_a_node_that_is_not_there_have_exit_codes_of_their_own()
     {
-        using (SampleProcess usage = new("transfer", _tokyo.Folder, "much", "a", "b"))
+        using (TestProcess usage = SampleProcess.Start("transfer", _tokyo.Folder, "much", "a", "b"))
         {
-            Assert.Equal(2, await usage.ExitAsync());
+            Assert.Equal(2, await usage.ExitCodeAsync());
         }
 
-        using SampleProcess nobody = new("transfer", Path.Combine(_tokyo.Folder, "none"), "1", "a:b", "c:d");
-        Assert.Equal(3, await nobody.ExitAsync());
+        using TestProcess nobody =
+            SampleProcess.Start("transfer", Path.Combine(_tokyo.Folder, "none"), "1", "a:b", "c:d");
+        Assert.Equal(3, await nobody.ExitCodeAsync());
     }
 
     private static string Account(ManagerFixture node, string name) =>
@@ -82,9 +83,9 @@ public sealed class TransferSampleTests : IAsyncLifetime
 
     private async Task<(int Code, string Line)> RunAsync(params string[] arguments)
     {
-        using SampleProcess transfer = new("transfer", [_tokyo.Folder, .. arguments]);
-        string line = await transfer.LineAsync();
-        return (await transfer.ExitAsync(), line);
+        using TestProcess transfer = SampleProcess.Start("transfer", [_tokyo.Folder, .. arguments]);
+        string line = await transfer.ExpectLineAsync();
+        return (await transfer.ExitCodeAsync(), line);
     }
 
     private async Task<(string, string)> BalancesAsync() => (

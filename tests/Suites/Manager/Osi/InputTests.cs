@@ -133,7 +133,7 @@ public sealed class InputTests(InputTests.SharedNode shared) : IClassFixture<Inp
         await slow.Write(Usual.ConnectionRequest).ReadUntilAsync("ConnectionConfirm");
 
         time.Advance(TimeSpan.FromSeconds(4.9));
-        Assert.DoesNotContain(node.Manager.Log.Lines, line => line.Contains("5000 ms", StringComparison.Ordinal));
+        Assert.DoesNotContain(node.Manager.Log.Lines(), line => line.Contains("5000 ms", StringComparison.Ordinal));
         time.Advance(TimeSpan.FromSeconds(0.4));
 
         await slow.ClosedAsync();

@@ -38,7 +38,7 @@ public sealed class NodeLinkTests : IAsyncLifetime
 
         await _osaka.SettledAsync();
         Assert.Equal((200, 300), (_osaka.Ledger.Commits, _osaka.Ledger.Outcomes.Count));
-        Assert.DoesNotContain("Aborted", string.Concat(_tokyo.Manager.Log.Lines.Concat(_osaka.Manager.Log.Lines)));
+        Assert.DoesNotContain("Aborted", string.Concat(_tokyo.Manager.Log.Lines().Concat(_osaka.Manager.Log.Lines())));
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -14,19 +13,21 @@ public sealed class SpaceTests(ITestOutputHelper output) : HealthTest(output)
     public async Task A_disk_that_fills_is_reported_before_and_when_writes_fail()
     {
         string disk = Directory.CreateDirectory(PathOf("tokyo")).FullName, ballast = Path.Combine(disk, "ballast");
-        await RunAsync(Prerequisites.Find("mkfs.ext4"), "-q", "-m", "0", PathOf("image"), "80M");
-        await RunAsync("mount", "-o", "loop", PathOf("image"), disk);
+        await TestProcess.RunAsync(Prerequisites.Find("mkfs.ext4"), "-q", "-m", "0", PathOf("image"), "80M");
+        await TestProcess.RunAsync("mount", "-o", "loop", PathOf("image"), disk);
         try
         {
             Running node = await StartNodeAsync("tokyo");
             Views views = await WatchNodeAsync(node);
             await views.HealthyAsync();
 
-            await RunAsync("fallocate", "-l", $"{new DriveInfo(disk).AvailableFreeSpace - (4 << 20)}", ballast);
+            await TestProcess.RunAsync(
+                "fallocate", "-l", $"{new DriveInfo(disk).AvailableFreeSpace - (4 << 20)}", ballast);
             Assert.Contains($"Run: df -h {disk}\n", await views.ShowAsync("Degraded", "disk-space"));
             await node.LogsAsync(@"warn: .*\[1000\] The disk of .* is nearly full");
 
-            await RunAsync("fallocate", "-l", $"{new DriveInfo(disk).AvailableFreeSpace - (200 << 10)}", ballast + 2);
+            await TestProcess.RunAsync(
+                "fallocate", "-l", $"{new DriveInfo(disk).AvailableFreeSpace - (200 << 10)}", ballast + 2);
             await views.ShowAsync("Unhealthy", "disk-full");
             await node.LogsAsync(@"fail: .*\[1001\] The disk of .*/log is full");
             Assert.Equal(HttpStatusCode.ServiceUnavailable, await node.ProbeAsync("/readyz"));
@@ -40,7 +41,7 @@ public sealed class SpaceTests(ITestOutputHelper output) : HealthTest(output)
         }
         finally
         {
-            await RunAsync("umount", "-l", disk);
+            await TestProcess.RunAsync("umount", "-l", disk);
         }
     }
 
@@ -86,12 +87,5 @@ public sealed class SpaceTests(ITestOutputHelper output) : HealthTest(output)
         }
 
         return session;
-    }
-
-    private static async Task RunAsync(string program, params string[] arguments)
-    {
-        using Process process = Process.Start(program, arguments);
-        await process.WaitForExitAsync();
-        Assert.Equal(0, process.ExitCode);
     }
 }

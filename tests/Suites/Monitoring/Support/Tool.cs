@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Monitoring.Tests.Support;
 
 /// <summary>Runs a program to its end.</summary>
@@ -8,25 +6,8 @@ internal static class Tool
     /// <summary>Returns the exit code, and both outputs.</summary>
     public static async Task<(int Code, string Output)> RunAsync(string[] command, string input = "")
     {
-        using Process process = Process.Start(new ProcessStartInfo(command[0], command[1..])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        try
-        {
-            Task<string[]> outputs =
-                Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-            await process.StandardInput.WriteAsync(input);
-            process.StandardInput.Close();
-            await process.WaitForExitAsync().WaitAsync(Eventually.Limit);
-            return (process.ExitCode, string.Concat(await outputs));
-        }
-        finally
-        {
-            process.Kill();
-        }
+        ProcessResult run = await new TestCommand(command) { Input = input, Limit = Eventually.Limit }.RunAsync(null);
+        return (run.ExitCode, run.Text);
     }
 
     public static async Task<string> SucceedsAsync(string[] command, string input = "")

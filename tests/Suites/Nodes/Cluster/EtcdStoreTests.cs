@@ -51,7 +51,7 @@ public sealed class EtcdStoreTests(ITestOutputHelper output) : EtcdTest(output)
         await EventuallyAsync(() =>
         {
             Assert.Null(osaka.TryTakeOver("tokyo"));
-            return Log.Lines.FirstOrDefault(line => line.Contains(message));
+            return Log.Lines().FirstOrDefault(line => line.Contains(message));
         });
     }
 

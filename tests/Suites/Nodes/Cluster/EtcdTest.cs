@@ -1,5 +1,6 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.Ccrctl;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Ccr.Clustering.Tests;
 
@@ -12,7 +13,7 @@ public abstract class EtcdTest(ITestOutputHelper output) : IAsyncLifetime
 
     internal TcpProxy Proxy { get; } = new();
 
-    internal LinesLogger<EtcdTest> Log { get; } = new();
+    internal FakeLogger<EtcdTest> Log { get; } = new();
 
     internal string Folder { get; } = TestFolder.Create().FullName;
 
@@ -23,7 +24,7 @@ public abstract class EtcdTest(ITestOutputHelper output) : IAsyncLifetime
         await Task.WhenAll(_stores.Select(store => store.DisposeAsync().AsTask()));
         Proxy.Dispose();
         Etcd?.Dispose();
-        output.WriteLine(string.Join('\n', Log.Lines.TakeLast(20)));
+        output.WriteLine(string.Join('\n', Log.Lines().TakeLast(20)));
         foreach (string file in Directory.GetFiles(Folder, "*.txt"))
         {
             output.WriteLine($"{file}:\n{string.Join('\n', File.ReadLines(file).TakeLast(12))}");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 
 namespace Ccr.Clustering.Tests;
@@ -120,12 +119,8 @@ public sealed class OutageTests(ITestOutputHelper output) : EtcdTest(output)
     private async Task FollowAsync(string advice)
     {
         string commands = string.Join(" && ", Regex.Matches(advice, "'(etcdctl [^']*)'").Select(one => one.Groups[1]));
-        ProcessStartInfo shell = new("sh", ["-c", commands]) { RedirectStandardOutput = true };
-        shell.Environment["ETCDCTL_ENDPOINTS"] = Etcd.Urls;
+        TestCommand shell = new("sh", "-c", commands) { Environment = { ["ETCDCTL_ENDPOINTS"] = Etcd.Urls } };
         shell.Environment["ETCDCTL_DIAL_TIMEOUT"] = shell.Environment["ETCDCTL_COMMAND_TIMEOUT"] = "30s";
-        using Process process = Process.Start(shell)!;
-        string said = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{commands}: {said}");
+        await shell.RunAsync();
     }
 }

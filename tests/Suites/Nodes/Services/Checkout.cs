@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Services.Tests;
 
 /// <summary>A folder with some of this checkout's shell programs, and stands-in for those they call.</summary>
@@ -30,32 +28,19 @@ internal sealed class Checkout : IDisposable
     public void Stand(string name, string script)
     {
         Write("stands/" + name, "#!/bin/sh\n" + script);
-        using Process executable = Process.Start("chmod", ["+x", PathOf("stands/" + name)]);
-        executable.WaitForExit();
+        new TestCommand("chmod", "+x", PathOf("stands/" + name)).Run();
     }
 
-    public Process Start(string program, params string[] args)
+    public TestProcess Start(string program, params string[] args) => new TestCommand([PathOf(program), .. args])
     {
-        ProcessStartInfo start = new(PathOf(program), args)
+        Directory = _root,
+        Environment =
         {
-            RedirectStandardError = true,
-            RedirectStandardOutput = true,
-            WorkingDirectory = _root,
-        };
-        start.Environment["PATH"] = $"{PathOf("stands")}:/usr/sbin:/usr/bin:/sbin:/bin";
-        start.Environment["ROOT"] = _root;
-        start.Environment.Remove("CCR_ARTIFACTS");
-        return Process.Start(start)!;
-    }
-
-    /// <summary>Waits for the end: the code, and both outputs.</summary>
-    public static async Task<(int Code, string Output, string Error)> EndsAsync(Process process)
-    {
-        Task<string> error = process.StandardError.ReadToEndAsync(Wait.Token());
-        string output = await process.StandardOutput.ReadToEndAsync(Wait.Token());
-        await process.WaitForExitAsync(Wait.Token());
-        return (process.ExitCode, output, await error);
-    }
+            ["PATH"] = $"{PathOf("stands")}:/usr/sbin:/usr/bin:/sbin:/bin",
+            ["ROOT"] = _root,
+            ["CCR_ARTIFACTS"] = null,
+        },
+    }.Start();
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Services.Tests;
 
 /// <summary>The shell programs of the checkout, as somebody meets them who has just cloned it.</summary>
@@ -23,19 +21,16 @@ public sealed class DoorTests
               *) echo "running for $2" ;;
             esac
             """);
-        using (Process pipe = Process.Start("mkfifo", [fresh.PathOf("go")]))
-        {
-            await pipe.WaitForExitAsync();
-        }
+        await TestProcess.RunAsync("mkfifo", fresh.PathOf("go"));
 
-        using Process tokyo = fresh.Start("ccr", "up", "tokyo");
-        using Process osaka = fresh.Start("ccr", "up", "osaka");
-        Assert.Equal("ccr: building Ccr.Node ...", await tokyo.StandardError.ReadLineAsync());
-        Assert.Equal("ccr: building Ccr.Node ...", await osaka.StandardError.ReadLineAsync());
+        using TestProcess tokyo = fresh.Start("ccr", "up", "tokyo");
+        using TestProcess osaka = fresh.Start("ccr", "up", "osaka");
+        Assert.Equal("ccr: building Ccr.Node ...", await tokyo.ReadErrorLineAsync());
+        Assert.Equal("ccr: building Ccr.Node ...", await osaka.ReadErrorLineAsync());
         await File.WriteAllTextAsync(fresh.PathOf("go"), "go\n");
 
-        Assert.Equal((0, "running for tokyo\n", ""), await Checkout.EndsAsync(tokyo));
-        Assert.Equal((0, "running for osaka\n", ""), await Checkout.EndsAsync(osaka));
+        Assert.Equal(new(0, "running for tokyo\n", "ccr: building Ccr.Node ...\n"), await tokyo.WaitAsync(Wait.Limit));
+        Assert.Equal(new(0, "running for osaka\n", "ccr: building Ccr.Node ...\n"), await osaka.WaitAsync(Wait.Limit));
         Assert.Single(await File.ReadAllLinesAsync(fresh.PathOf("builds")));
     }
 
@@ -55,8 +50,8 @@ public sealed class DoorTests
             cp "$0" "$ROOT/stands/thing-of-tests"
             """);
 
-        using Process packages = machine.Start("eng/packages.sh", "Some.Tests");
-        (int code, string missing, string said) = await Checkout.EndsAsync(packages);
+        using TestProcess packages = machine.Start("eng/packages.sh", "Some.Tests");
+        (int code, string missing, string said) = await packages.WaitAsync(Wait.Limit);
 
         Assert.Equal((0, ""), (code, missing));
         Assert.Single(said.Split('\n'), l => l.StartsWith("waiting for the package manager", StringComparison.Ordinal));
@@ -86,8 +81,8 @@ public sealed class DoorTests
             """);
         machine.Write("calls", "");
 
-        using Process packages = machine.Start("eng/packages.sh", "Some.Tests");
-        (int code, string missing, _) = await Checkout.EndsAsync(packages);
+        using TestProcess packages = machine.Start("eng/packages.sh", "Some.Tests");
+        (int code, string missing, _) = await packages.WaitAsync(Wait.Limit);
 
         Assert.Equal((0, maySudo ? "" : "thing-of-tests thing\n"), (code, missing));
         Assert.Matches(

@@ -13,9 +13,9 @@ public sealed class NodeProcessTests : IDisposable
     [Fact]
     public async Task Two_nodes_learn_of_each_other_and_find_each_others_Servers()
     {
-        using RunningProgram tokyo = Up("--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0");
+        using TestProcess tokyo = Up("--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0");
         string address = AddressIn(await tokyo.PrintsAsync("CCR Manager"));
-        using RunningProgram osaka = Up(
+        using TestProcess osaka = Up(
             "--node", "osaka", "--data", "osaka", "--listen", "127.0.0.1:0", "--peer", "tokyo=" + address);
         await osaka.PrintsAsync("Ctrl-C");
         await using LocationClient atOsaka = await ConnectAsync("osaka");
@@ -28,20 +28,20 @@ public sealed class NodeProcessTests : IDisposable
         tokyo.Signal("INT");
         osaka.Signal("TERM");
         Assert.Equal("Node tokyo has stopped.", await tokyo.PrintsAsync("Node"));
-        Assert.Equal(0, (await tokyo.EndsAsync()).Code);
-        Assert.Equal(0, (await osaka.EndsAsync()).Code);
+        Assert.Equal(0, (await tokyo.WaitAsync()).ExitCode);
+        Assert.Equal(0, (await osaka.WaitAsync()).ExitCode);
     }
 
     [Fact]
     public async Task A_node_that_starts_again_has_its_next_epoch_and_its_old_address()
     {
-        using RunningProgram first = Up("--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0");
+        using TestProcess first = Up("--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0");
         Assert.Equal("Node tokyo is up, epoch 1.", await first.PrintsAsync("Node"));
         string address = AddressIn(await first.PrintsAsync("CCR Manager"));
         first.Signal("KILL");
-        await first.EndsAsync();
+        await first.WaitAsync();
 
-        using RunningProgram second = Up("--node", "tokyo", "--data", "tokyo");
+        using TestProcess second = Up("--node", "tokyo", "--data", "tokyo");
         Assert.Equal("Node tokyo is up, epoch 2.", await second.PrintsAsync("Node"));
         Assert.Equal(address, AddressIn(await second.PrintsAsync("CCR Manager")));
     }
@@ -64,7 +64,7 @@ public sealed class NodeProcessTests : IDisposable
             }
         }
 
-        using RunningProgram node = Up("--node", "tokyo", "--data", "tokyo");
+        using TestProcess node = Up("--node", "tokyo", "--data", "tokyo");
         string address = AddressIn(await node.PrintsAsync("CCR Manager"));
         Assert.InRange(IPEndPoint.Parse(address).Port, 7420, 7499);
         chosen.ForEach(claim => claim.Dispose());
@@ -75,7 +75,7 @@ public sealed class NodeProcessTests : IDisposable
     {
         using TcpListener taken = new(IPAddress.Loopback, 0);
         taken.Start();
-        using RunningProgram first = Up("--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0");
+        using TestProcess first = Up("--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0");
         await first.PrintsAsync("Ctrl-C");
 
         string port = taken.LocalEndpoint.ToString()!;
@@ -93,7 +93,7 @@ public sealed class NodeProcessTests : IDisposable
     [Fact]
     public async Task What_it_prints_for_copying_means_to_a_shell_what_it_says()
     {
-        using RunningProgram node = Up("--node", "tokyo", "--data", "my data; echo x", "--listen", "127.0.0.1:0");
+        using TestProcess node = Up("--node", "tokyo", "--data", "my data; echo x", "--listen", "127.0.0.1:0");
         string socket = await node.PrintsAsync("for programs");
         Assert.Equal("./ccr ctl --data 'my data; echo x' status", await node.PrintsAsync("./ccr ctl"));
         string path = socket["for programs".Length..socket.IndexOf(" (Ccr", StringComparison.Ordinal)].Trim();
@@ -116,7 +116,7 @@ public sealed class NodeProcessTests : IDisposable
 
     private static string AddressIn(string line) => line.Split(' ')[^1];
 
-    private RunningProgram Up(params string[] args) =>
+    private TestProcess Up(params string[] args) =>
         RunningProgram.Start("ccr-node", _folder.FullName, ["up", .. args]);
 
     private Task<LocationClient> ConnectAsync(string node) =>
@@ -130,9 +130,9 @@ public sealed class NodeProcessTests : IDisposable
 
     private async Task AssertEndsAsync(int expected, string sentence, params string[] args)
     {
-        using RunningProgram node = Up(args);
+        using TestProcess node = Up(args);
 
-        (int code, string error) = await node.EndsAsync();
+        (int code, _, string error) = await node.WaitAsync();
 
         Assert.Equal(expected, code);
         Assert.Contains(sentence, error, StringComparison.Ordinal);

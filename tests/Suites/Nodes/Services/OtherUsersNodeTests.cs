@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -22,7 +21,7 @@ public sealed class OtherUsersNodeTests : IDisposable
     public async Task Another_users_node_is_turned_away_until_it_is_named_and_both_logs_say_why(bool named)
     {
         string[] naming = named ? ["--access", "group=65534", "--access", "serve=65534"] : [];
-        using RunningProgram tokyo = RunningProgram.Start(
+        using TestProcess tokyo = RunningProgram.Start(
             "ccr-node", _folder.FullName,
             ["up", "--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0", .. naming]);
         string address = (await tokyo.PrintsAsync("CCR Manager")).Split(' ')[^1];
@@ -31,14 +30,14 @@ public sealed class OtherUsersNodeTests : IDisposable
         Open(_folder);
         Open(theirs);
 
-        using Process nara = Start(AsNobody, theirs.FullName, address);
+        using TestProcess nara = Start(AsNobody, theirs.FullName, address);
         try
         {
             if (!named)
             {
                 await _isTurnedAway.Task.WaitAsync(Wait.Token());
                 tokyo.Signal("TERM");
-                string log = (await tokyo.EndsAsync()).Error;
+                string log = (await tokyo.WaitAsync()).Error;
                 Assert.Contains("may not connect as another node: grant that with the setting Access:Serve", log,
                     StringComparison.Ordinal);
             }
@@ -53,8 +52,7 @@ public sealed class OtherUsersNodeTests : IDisposable
         }
         finally
         {
-            nara.Kill();
-            await nara.WaitForExitAsync();
+            await nara.KillAsync();
         }
     }
 
@@ -68,29 +66,17 @@ public sealed class OtherUsersNodeTests : IDisposable
         }
     }
 
-    private Process Start(string[] asUser, string folder, string peer)
+    private TestProcess Start(string[] asUser, string folder, string peer)
     {
-        ProcessStartInfo start = new(asUser[0])
-        {
-            WorkingDirectory = folder,
-            RedirectStandardError = true,
-            RedirectStandardOutput = true,
-        };
-        string[] rest = [.. asUser[1..], "dotnet", Path.Combine(AppContext.BaseDirectory, "ccr-node.dll"), "up",
+        string[] words = [.. asUser, "dotnet", Path.Combine(AppContext.BaseDirectory, "ccr-node.dll"), "up",
             "--node", "nara", "--data", "nara", "--listen", $"{IPAddress.Loopback}:0", "--peer", "tokyo=" + peer];
-        foreach (string argument in rest)
+        return new TestCommand(words)
         {
-            start.ArgumentList.Add(argument);
-        }
-
-        start.Environment["HOME"] = folder;
-        Process started = Process.Start(start)!;
-        started.ErrorDataReceived += (_, line) =>
-            Note(line.Data, "tokyo closed the connection without a response", _isTurnedAway);
-        started.OutputDataReceived += (_, line) => Note(line.Data, "Ctrl-C", _isUp);
-        started.BeginErrorReadLine();
-        started.BeginOutputReadLine();
-        return started;
+            Directory = folder,
+            Environment = { ["HOME"] = folder },
+            OnError = line => Note(line, "tokyo closed the connection without a response", _isTurnedAway),
+            OnOutput = line => Note(line, "Ctrl-C", _isUp),
+        }.Start();
     }
 
     private static void Note(string? line, string awaited, TaskCompletionSource happened)

@@ -20,7 +20,7 @@ public sealed class ServiceProcessTests : IDisposable
         string notify = Path.Combine(_folder.FullName, "notify");
         systemd.Bind(new UnixDomainSocketEndPoint(notify));
 
-        using RunningProgram location = Start(
+        using TestProcess location = Start(
             "ccr-location", ["--config", config], ("NOTIFY_SOCKET", notify), ("CCR_NODE", "tokyo"),
             ("CCR_LOCATON__CACHEMS", "1"));
         Assert.Equal("READY=1", await ReceiveAsync(systemd));
@@ -29,14 +29,14 @@ public sealed class ServiceProcessTests : IDisposable
             Assert.IsType<PlaceRegistered>(await client.RegisterAsync(LocationClient.At("tokyo", "accounts", 1)));
         }
 
-        using RunningProgram second = Start("ccr-location", ["--node", "tokyo", "--data", layout.Root]);
-        (int code, string refusal) = await second.EndsAsync();
+        using TestProcess second = Start("ccr-location", ["--node", "tokyo", "--data", layout.Root]);
+        (int code, _, string refusal) = await second.WaitAsync();
         Assert.Contains($"already run by process {location.Id}", refusal, StringComparison.Ordinal);
         Assert.Equal(1, code); // that can pass: the other one stops
 
         location.Signal("TERM");
         Assert.Equal("STOPPING=1", await ReceiveAsync(systemd));
-        (int stopped, string said) = await location.EndsAsync();
+        (int stopped, _, string said) = await location.WaitAsync();
         Assert.Equal(0, stopped);
         Assert.Contains(
             "CCR_LOCATON__CACHEMS sets nothing: did you mean CCR_LOCATION__CACHEMS?", said, StringComparison.Ordinal);
@@ -71,7 +71,7 @@ public sealed class ServiceProcessTests : IDisposable
     public async Task A_manager_in_another_nodes_folder_is_not_started_again()
     {
         string[] data = ["--data", "DIR", "--listen", "127.0.0.1:0"];
-        using (RunningProgram tokyo = Start("ccr-manager", [.. data.Select(InFolder), "--node", "tokyo"]))
+        using (TestProcess tokyo = Start("ccr-manager", [.. data.Select(InFolder), "--node", "tokyo"]))
         {
             await Wait.UntilAsync(
                 () => Task.FromResult(File.Exists(new NodeLayout(_folder.FullName).ManagerSocket)), there => there);
@@ -88,13 +88,13 @@ public sealed class ServiceProcessTests : IDisposable
         using Socket systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         string notify = Path.Combine(_folder.FullName, "notify");
         systemd.Bind(new UnixDomainSocketEndPoint(notify));
-        using RunningProgram manager = Start("ccr-manager", args, ("NOTIFY_SOCKET", notify));
+        using TestProcess manager = Start("ccr-manager", args, ("NOTIFY_SOCKET", notify));
         Assert.Equal("READY=1", await ReceiveAsync(systemd));
         Assert.NotNull(NodeLayout.ReadAddress(layout.ManagerAddressFile));
 
         manager.Signal("INT");
 
-        Assert.Equal(0, (await manager.EndsAsync()).Code);
+        Assert.Equal(0, (await manager.WaitAsync()).ExitCode);
     }
 
     public void Dispose()
@@ -109,14 +109,14 @@ public sealed class ServiceProcessTests : IDisposable
 
     private string InFolder(string argument) => argument.Replace("DIR", _folder.FullName, StringComparison.Ordinal);
 
-    private RunningProgram Start(string name, string[] args, params (string Name, string Value)[] environment) =>
+    private TestProcess Start(string name, string[] args, params (string Name, string Value)[] environment) =>
         RunningProgram.Start(name, _folder.FullName, args, environment);
 
     private async Task AssertRefusedAsync(string name, string sentence, string[] args)
     {
-        using RunningProgram program = Start(name, [.. args.Select(InFolder)]);
+        using TestProcess program = Start(name, [.. args.Select(InFolder)]);
 
-        (int code, string error) = await program.EndsAsync();
+        (int code, _, string error) = await program.WaitAsync();
 
         Assert.Equal(2, code);
         Assert.Contains(sentence, error, StringComparison.Ordinal);

@@ -20,7 +20,7 @@ public sealed class StopOrderTests : IDisposable
         using Socket systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         string notify = Path.Combine(_folder.FullName, "notify");
         systemd.Bind(new UnixDomainSocketEndPoint(notify));
-        using RunningProgram server = RunningProgram.Start(
+        using TestProcess server = RunningProgram.Start(
             program, _folder.FullName, ["--node", "tokyo", "--data", "tokyo"], ("NOTIFY_SOCKET", notify));
         byte[] bytes = new byte[100];
         int count = await systemd.ReceiveAsync(bytes, SocketFlags.None, Wait.Token());

@@ -64,12 +64,12 @@ public sealed class TypedSettingsTests : IDisposable
     public async Task A_node_without_config_says_which_settings_it_does_not_read()
     {
         await File.WriteAllTextAsync(In("appsettings.json"), "{}");
-        using RunningProgram node = RunningProgram.Start(
+        using TestProcess node = RunningProgram.Start(
             "ccr-node", _folder.FullName, ["--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0"],
             ("CCR_MANAGER__LANES", "1"));
         await node.PrintsAsync("Ctrl-C");
         node.Signal("TERM");
-        Assert.Matches("CCR_MANAGER__LANES, appsettings.json.*--config", (await node.EndsAsync()).Error);
+        Assert.Matches("CCR_MANAGER__LANES, appsettings.json.*--config", (await node.WaitAsync()).Error);
     }
 
     [Theory]
@@ -84,8 +84,8 @@ public sealed class TypedSettingsTests : IDisposable
             { "Node": "tokyo", "Data": "tokyo", "{{section}}": { "VoteTimeoutMs": "60,000" },
               "Logging": { "LogLevel": { {{all}} } } }
             """);
-        using RunningProgram manager = RunningProgram.Start("ccr-manager", _folder.FullName, ["--config", "node.json"]);
-        (int code, string error) = await manager.EndsAsync();
+        using TestProcess manager = RunningProgram.Start("ccr-manager", _folder.FullName, ["--config", "node.json"]);
+        (int code, _, string error) = await manager.WaitAsync();
         Assert.Contains(cause, error);
         Assert.Equal(2, code);
     }
@@ -95,9 +95,9 @@ public sealed class TypedSettingsTests : IDisposable
     [InlineData("ccr-manager")]
     public async Task A_program_prints_its_version(string name)
     {
-        using RunningProgram program = RunningProgram.Start(name, _folder.FullName, ["--version"]);
+        using TestProcess program = RunningProgram.Start(name, _folder.FullName, ["--version"]);
         await program.PrintsAsync(typeof(NodeLayout).Assembly.GetName().Version!.ToString(3));
-        Assert.Equal(0, (await program.EndsAsync()).Code);
+        Assert.Equal(0, (await program.WaitAsync()).ExitCode);
     }
 
     private string In(string path) => Path.Combine(_folder.FullName, path);
@@ -110,7 +110,7 @@ public sealed class TypedSettingsTests : IDisposable
         systemd.Bind(new UnixDomainSocketEndPoint(In("notify")));
         using Socket peer = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         peer.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
-        using RunningProgram node = RunningProgram.Start(
+        using TestProcess node = RunningProgram.Start(
             "ccr-node", _folder.FullName, ["--config", "node.json"],
             [
                 .. variables.Select(one => (one.Name, one.Value.Replace("localhost:PORT", $"{peer.LocalEndPoint}"))),
@@ -119,7 +119,7 @@ public sealed class TypedSettingsTests : IDisposable
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
         await systemd.ReceiveAsync(new byte[100], SocketFlags.None, limit.Token);
         node.Signal("TERM");
-        (int code, string log) = await node.EndsAsync();
+        (int code, _, string log) = await node.WaitAsync();
         Assert.Equal(0, code);
         return log;
     }

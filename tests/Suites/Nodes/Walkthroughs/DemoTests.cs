@@ -8,7 +8,7 @@ public sealed class DemoTests
     [Fact]
     public async Task The_demo_survives_its_kills_and_conserves_the_money()
     {
-        Finished demo = await Programs.RunAsync("Demo", Programs.Root, "--json");
+        ProcessResult demo = await Programs.RunAsync("Demo", Programs.Root, "--json");
         Assert.True(demo.ExitCode == 0, demo.ToString());
 
         JsonNode report = JsonNode.Parse(demo.Output.TrimEnd().Split('\n')[^1])!;
@@ -27,7 +27,7 @@ public sealed class DemoTests
     [Trait("Category", "Long")]
     public async Task The_cluster_demo_commits_what_the_deleted_coordinator_had_decided()
     {
-        Finished demo = await Programs.RunAsync("Demo", Programs.Root, "--cluster", "--json");
+        ProcessResult demo = await Programs.RunAsync("Demo", Programs.Root, "--cluster", "--json");
 
         Assert.True(demo.ExitCode == 0, demo.ToString());
         JsonNode report = JsonNode.Parse(demo.Output)!;

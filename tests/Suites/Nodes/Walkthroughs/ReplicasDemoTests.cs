@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 
 namespace Ccr.Walkthroughs;
@@ -12,17 +11,9 @@ public sealed class ReplicasDemoTests
     public async Task The_ledger_agrees_with_all_databases_and_no_lock_is_left()
     {
         string demo = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");
-        using Process process = Process.Start(
-            new ProcessStartInfo(Environment.ProcessPath!, [demo, "replicas", "--short", "--json"])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!;
-        Task<string> progress = process.StandardError.ReadToEndAsync();
-        string json = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
+        TestCommand command = new(Environment.ProcessPath!, demo, "replicas", "--short", "--json");
+        string json = (await command.RunAsync()).Output;
 
-        Assert.True(process.ExitCode == 0, await progress);
         JsonNode report = JsonNode.Parse(json)!;
         Assert.Equal(0, (int)report["wrong"]!);
         Assert.True((int)report["confirmed"]! >= 100, json);

@@ -15,8 +15,8 @@ public sealed class WalkTests : IAsyncLifetime
     private readonly DirectoryInfo _folder = TestFolder.Create();
     private readonly string _tokyoAddress = $"127.0.0.1:{KeptPort.Take()}";
     private readonly string _osakaAddress = $"127.0.0.1:{KeptPort.Take()}";
-    private RunningNode? _tokyo;
-    private RunningNode? _osaka;
+    private TestProcess? _tokyo;
+    private TestProcess? _osaka;
 
     public async Task InitializeAsync()
     {
@@ -26,17 +26,12 @@ public sealed class WalkTests : IAsyncLifetime
         await UntilAsync("both file Servers are found", "locate", "tokyo.files");
     }
 
-    public async Task DisposeAsync()
+    public Task DisposeAsync()
     {
-        foreach (RunningNode? node in new[] { _tokyo, _osaka })
-        {
-            if (node is not null)
-            {
-                await node.DisposeAsync();
-            }
-        }
-
+        _tokyo?.Dispose();
+        _osaka?.Dispose();
         _folder.Delete(recursive: true);
+        return Task.CompletedTask;
     }
 
     [Fact]
@@ -44,7 +39,7 @@ public sealed class WalkTests : IAsyncLifetime
     {
         foreach (string[] example in await ExamplesAsync())
         {
-            Finished run = await Programs.RunAsync("Ccrctl", _folder.FullName, example);
+            ProcessResult run = await Programs.RunAsync("Ccrctl", _folder.FullName, example);
             Assert.True(run.ExitCode == 0, run.ToString());
         }
 
@@ -60,7 +55,7 @@ public sealed class WalkTests : IAsyncLifetime
                 "osaka.files:accounts/bob add 1");
 
         _osaka = Up("osaka", _osakaAddress, $"tokyo={_tokyoAddress}");
-        Finished again = await UntilAsync(
+        ProcessResult again = await UntilAsync(
             "osaka is back", "run", "--json", "tokyo.files:accounts/alice add -1", "osaka.files:accounts/bob add 1");
         await ExpectBalancesAsync(69, 81);
         await LookAsync(JsonNode.Parse(again.Output)!["action"]!.GetValue<string>());
@@ -69,7 +64,8 @@ public sealed class WalkTests : IAsyncLifetime
     [Fact]
     public async Task A_node_stops_cleanly()
     {
-        Finished tokyo = await _tokyo!.StopAsync();
+        _tokyo!.Signal("TERM");
+        ProcessResult tokyo = await _tokyo.WaitAsync(Wait.Limit);
         Assert.True(tokyo.ExitCode == 0, tokyo.ToString());
         Assert.Equal(3, (await CtlAsync("status")).ExitCode);
         await ExpectAsync(0, "It is sound", "log", "verify");
@@ -86,7 +82,7 @@ public sealed class WalkTests : IAsyncLifetime
 
     private async Task ExpectBalancesAsync(int alice, int bob)
     {
-        Finished read = await CtlAsync(
+        ProcessResult read = await CtlAsync(
             "run", "--json", "tokyo.files:accounts/alice read", "osaka.files:accounts/bob read");
         Assert.True(read.ExitCode == 0, read.ToString());
         JsonArray steps = JsonNode.Parse(read.Output)!["steps"]!.AsArray();
@@ -95,18 +91,18 @@ public sealed class WalkTests : IAsyncLifetime
 
     private async Task ExpectAsync(int exitCode, string words, params string[] args)
     {
-        Finished run = await CtlAsync(args);
+        ProcessResult run = await CtlAsync(args);
         Assert.True(run.ExitCode == exitCode, $"{string.Join(' ', args)}: {run}");
         Assert.Contains(words, run.Output + run.Error, StringComparison.Ordinal);
     }
 
-    private Task<Finished> CtlAsync(params string[] args) =>
+    private Task<ProcessResult> CtlAsync(params string[] args) =>
         Programs.RunAsync("Ccrctl", _folder.FullName, ["--data", "data/tokyo", .. args]);
 
     /// <summary>Each try is a process of its own, so that there is no need to wait between them.</summary>
-    private async Task<Finished> UntilAsync(string condition, params string[] args)
+    private async Task<ProcessResult> UntilAsync(string condition, params string[] args)
     {
-        Finished last = null!;
+        ProcessResult last = null!;
         for (int i = 0; i < TriesMax; i++)
         {
             last = await CtlAsync(args);
@@ -125,7 +121,7 @@ public sealed class WalkTests : IAsyncLifetime
     /// <summary>The three examples of "run --help", as a user would paste them.</summary>
     private async Task<IEnumerable<string[]>> ExamplesAsync()
     {
-        Finished help = await Programs.RunAsync("Ccrctl", _folder.FullName, "run", "--help");
+        ProcessResult help = await Programs.RunAsync("Ccrctl", _folder.FullName, "run", "--help");
         string[][] examples =
         [
             .. help.Output.Split('\n')
@@ -137,6 +133,7 @@ public sealed class WalkTests : IAsyncLifetime
         return examples;
     }
 
-    private RunningNode Up(string name, string address, string peer) => RunningNode.Start(
-        _folder.FullName, "--node", name, "--data", $"data/{name}", "--listen", address, "--peer", peer);
+    private TestProcess Up(string name, string address, string peer) => Programs.Command(
+        "Node", _folder.FullName, "--node", name, "--data", $"data/{name}", "--listen", address, "--peer", peer)
+        .Start();
 }

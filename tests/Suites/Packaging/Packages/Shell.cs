@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Packages;
 
 /// <summary>Runs commands in bash, as somebody types them.</summary>
@@ -32,17 +30,16 @@ internal sealed class Shell(string folder, params string[] prefix)
     /// <summary>The exit code, and what was printed. <paramref name="kill"/> is kill -9 for all processes.</summary>
     public async Task<(int Code, string Printed)> TryAsync(string commands, CancellationToken kill = default)
     {
-        ProcessStartInfo start = new("env", [.. prefix, "bash", "-c", $"{Prelude}\ncd '{folder}'\n{commands}"])
+        string[] words = ["env", .. prefix, "bash", "-c", $"{Prelude}\ncd '{folder}'\n{commands}"];
+        using TestProcess bash = new TestCommand(words)
         {
-            RedirectStandardOutput = true,
+            Pipes = Pipes.Output,
             Environment = { ["DOTNET_CLI_UI_LANGUAGE"] = "en", ["MSBUILDDISABLENODEREUSE"] = "1" },
-        };
-        using Process bash = Process.Start(start)!;
+        }.Start();
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(kill);
         end.CancelAfter(Limit);
         await using CancellationTokenRegistration killing = end.Token.Register(() => bash.Kill(true));
-        string printed = await bash.StandardOutput.ReadToEndAsync(CancellationToken.None);
-        await bash.WaitForExitAsync(CancellationToken.None);
-        return (bash.ExitCode, printed.Trim());
+        (int code, string printed, _) = await bash.WaitAsync();
+        return (code, printed.Trim());
     }
 }

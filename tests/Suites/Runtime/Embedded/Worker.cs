@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 
 namespace Ccr.Embedded.Tests;
 
@@ -8,15 +7,14 @@ internal sealed class Worker : IAsyncDisposable
 {
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
 
-    private readonly Process _process;
-    private readonly ConcurrentQueue<string> _error = new();
+    private readonly TestProcess _process;
     private readonly TaskCompletionSource<string> _node = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _reading;
 
-    private Worker(Process process)
+    private Worker(TestProcess process)
     {
         _process = process;
-        _reading = Task.WhenAll(ReadAsync(), ReadErrorAsync());
+        _reading = Task.WhenAll(ReadAsync(), process.Drained);
     }
 
     /// <summary>Its slot.</summary>
@@ -26,10 +24,10 @@ internal sealed class Worker : IAsyncDisposable
     public ConcurrentQueue<string> Committed { get; } = new();
 
     /// <summary>What it wrote for people.</summary>
-    public string Errors => string.Join('\n', _error);
+    public string Errors => _process.Error;
 
     /// <summary>Ends when the process has ended.</summary>
-    public Task Ended => _process.WaitForExitAsync();
+    public Task Ended => _process.Exited;
 
     public bool HasEnded => _process.HasExited;
 
@@ -40,15 +38,12 @@ internal sealed class Worker : IAsyncDisposable
     /// <param name="failpoint">Where it kills itself (CCR_FAILPOINT); null: nowhere.</param>
     public static async Task<Worker> StartAsync(string root, string databases, int clients, string? failpoint = null)
     {
-        ProcessStartInfo start = new("dotnet", [Program, root, databases, $"{clients}"])
+        string program = ThisBuild.OutputOf("Ccr.EmbeddedWorker", "Ccr.EmbeddedWorker.dll");
+        Worker worker = new(new TestCommand("dotnet", program, root, databases, $"{clients}")
         {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        start.Environment["CCR_FAILPOINT"] = failpoint ?? "";
-        start.Environment["DOTNET_TieredPGO"] = "0";
-        Worker worker = new(Process.Start(start)!);
+            Pipes = Pipes.All,
+            Environment = { ["CCR_FAILPOINT"] = failpoint ?? "", ["DOTNET_TieredPGO"] = "0" },
+        }.Start());
         worker.Node = await worker._node.Task.WaitAsync(StartLimit);
         return worker;
     }
@@ -64,7 +59,7 @@ internal sealed class Worker : IAsyncDisposable
     /// <summary>A clean stop.</summary>
     public async Task StopAsync()
     {
-        _process.StandardInput.Close();
+        _process.Input.Close();
         await Ended.WaitAsync(StartLimit);
         await _reading;
         Assert.True(_process.ExitCode == 0, Errors);
@@ -81,20 +76,9 @@ internal sealed class Worker : IAsyncDisposable
         _process.Dispose();
     }
 
-    /// <summary>bin/PROJECT/CONFIGURATION/ASSEMBLY.dll, beside bin/Ccr.Embedded.Tests/CONFIGURATION.</summary>
-    private static string Program
-    {
-        get
-        {
-            string here = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
-            string bin = Path.GetDirectoryName(Path.GetDirectoryName(here))!;
-            return Path.Combine(bin, "Ccr.EmbeddedWorker", Path.GetFileName(here), "Ccr.EmbeddedWorker.dll");
-        }
-    }
-
     private async Task ReadAsync()
     {
-        while (await _process.StandardOutput.ReadLineAsync() is { } line)
+        while (await _process.ReadLineAsync() is { } line)
         {
             string[] words = line.Split(' ');
             if (words is ["node", _])
@@ -108,13 +92,5 @@ internal sealed class Worker : IAsyncDisposable
         }
 
         _node.TrySetException(new InvalidOperationException($"The worker ended: {Errors}"));
-    }
-
-    private async Task ReadErrorAsync()
-    {
-        while (await _process.StandardError.ReadLineAsync() is { } line)
-        {
-            _error.Enqueue(line);
-        }
     }
 }

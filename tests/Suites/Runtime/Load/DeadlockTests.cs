@@ -180,7 +180,7 @@ public sealed class DeadlockTests(LoadServers servers) : LoadTest(servers)
     public async Task Nothing_is_sent_for_a_long_transaction_that_does_not_wait()
     {
         await CreateAsync();
-        using Gate gate = new(Banks[0].Port);
+        using TcpProxy gate = new(Banks[0].Port);
         Banks = [.. Banks.Select(bank => bank with { Port = gate.Port })];
         await StartAsync();
 

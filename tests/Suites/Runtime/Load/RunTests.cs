@@ -104,7 +104,7 @@ public sealed class RunTests(LoadServers servers) : LoadTest(servers)
     public async Task An_unknown_outcome_is_reported_and_not_repeated()
     {
         await CreateAsync("pm");
-        using Gate gate = new(Banks[1].Port);
+        using TcpProxy gate = new(Banks[1].Port);
         Banks[1] = Banks[1] with { Port = gate.Port, More = "SslMode=None" };
         await StartAsync();
         Task lost = gate.LoseAnswerAsync("ONE PHASE");

@@ -85,7 +85,7 @@ public abstract partial class MessageContract
     public async Task Replicas_with_different_addresses_of_one_server_send_each_others_messages()
     {
         Db orders = await NewAsync("orders");
-        using Gate proxy = new(orders.Gate.Port);
+        using TcpProxy proxy = new(orders.Gate.Port);
         await using (CcrRuntime other = await StartAloneAsync(new() { IsDown = true }, orders with { Gate = proxy }))
         {
             await CommitAsync(other, "pending", "k");

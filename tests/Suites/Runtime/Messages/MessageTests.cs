@@ -78,13 +78,13 @@ public sealed class MySqlMessageTests(Servers servers, MySqlMessageTests.Server 
     /// <summary>Starts when its first database is needed.</summary>
     public sealed class Server : IAsyncLifetime
     {
-        private readonly List<Gate> _gates = [];
+        private readonly List<TcpProxy> _gates = [];
         private MariaDbInstance? _server;
 
         public async Task<Db> NewAsync(string name)
         {
             MariaDbInstance server = _server ??= await MariaDbInstance.StartMySqlAsync();
-            _gates.Add(new Gate(server.Port));
+            _gates.Add(new TcpProxy(server.Port));
             string own = $"d{_gates.Count}";
             await server.ExecuteAsync($"CREATE DATABASE {own}; CREATE TABLE {own}.t (id int)");
             return new Db(name, IsMariaDb: true, own, _gates[^1], sql => server.ScalarAsync(sql, own));

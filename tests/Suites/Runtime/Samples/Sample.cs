@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Reflection;
 
 namespace Ccr.Runtime.Tests;
@@ -12,8 +11,7 @@ internal sealed class Sample(string project, params string[] settings) : IAsyncD
 
     private readonly HttpClient _http = new();
     private readonly ConcurrentQueue<string> _lines = new();
-    private Process? _process;
-    private Task<string> _errors = Task.FromResult("");
+    private TestProcess? _process;
 
     public Uri Address { get; private set; } = null!;
 
@@ -41,13 +39,13 @@ internal sealed class Sample(string project, params string[] settings) : IAsyncD
         string? Said() => _lines.FirstOrDefault(line => line.Contains(words, StringComparison.Ordinal));
         await Until.TrueAsync(
             () => _process!.HasExited || Said() is not null, $"{project}: {words}", (int)Patience.TotalMilliseconds);
-        return Said() ?? throw new InvalidOperationException($"{project} has ended: {await _errors}");
+        return Said() ?? throw new InvalidOperationException($"{project} has ended: {await _process!.WaitAsync()}");
     }
 
     /// <summary>Runs a console program to its end; returns what it printed.</summary>
     public async Task<string> RunAsync(params string[] args)
     {
-        await Start(args).WaitForExitAsync().WaitAsync(Patience);
+        await Start(args).WaitAsync(Patience);
         return string.Join('\n', _lines).Trim();
     }
 
@@ -63,8 +61,8 @@ internal sealed class Sample(string project, params string[] settings) : IAsyncD
     {
         if (_process is not null)
         {
-            _process.Kill();
-            await _process.WaitForExitAsync();
+            await _process.KillAsync();
+            await _process.Drained;
         }
     }
 
@@ -75,14 +73,12 @@ internal sealed class Sample(string project, params string[] settings) : IAsyncD
         _http.Dispose();
     }
 
-    private Process Start(params string[] args)
+    private TestProcess Start(params string[] args)
     {
-        DirectoryInfo here = new(AppContext.BaseDirectory);
-        ProcessStartInfo start = new("dotnet", [$"{project}.dll", .. args])
+        TestCommand start = new(["dotnet", $"{project}.dll", .. args])
         {
-            WorkingDirectory = Path.Combine(here.Parent!.Parent!.FullName, project, here.Name),
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
+            Directory = ThisBuild.OutputOf(project, ""),
+            OnOutput = _lines.Enqueue,
         };
         foreach (string[] setting in settings.Select(one => one.Split('=', 2)))
         {
@@ -91,11 +87,7 @@ internal sealed class Sample(string project, params string[] settings) : IAsyncD
 
         _lines.Clear();
         _process?.Dispose();
-        _process = Process.Start(start)!;
-        _process.OutputDataReceived += (_, e) => _lines.Enqueue(e.Data ?? "");
-        _process.BeginOutputReadLine();
-        _errors = _process.StandardError.ReadToEndAsync();
-        return _process;
+        return _process = start.Start();
     }
 
     private async Task<string> SendAsync(HttpMethod method, string path)

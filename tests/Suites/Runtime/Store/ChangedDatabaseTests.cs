@@ -56,7 +56,7 @@ public sealed class ChangedDatabaseTests(Servers servers, ITestOutputHelper outp
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         Db logs = await DatabaseAsync("logs"), sales = orders with { Name = "sales" };
-        using Gate gate = new(stock.Gate.Port);
+        using TcpProxy gate = new(stock.Gate.Port);
         await using Worker killed = await StartProcessAsync(SettingsOf(logs, orders, stock with { Gate = gate }), mode);
         IHost other = await StartReplicaAsync(isRenamed ? SettingsOf(logs, sales, stock) : SettingsOf(logs, stock));
         await killed.WarmUpAsync(orders, stock);

@@ -69,7 +69,7 @@ public sealed class OldSnapshotTests(Servers servers, ITestOutputHelper output) 
     [InlineData(true)]
     public async Task A_write_whose_reply_is_lost_counts_once_and_is_never_called_rolled_back(bool isTakenOver)
     {
-        (Db orders, Gate gate, _, Owner owner) = await ReserveAsync();
+        (Db orders, TcpProxy gate, _, Owner owner) = await ReserveAsync();
         string empty = await orders.AskAsync(Empty);
         Task lost = gate.LoseAnswerAsync(Fill), write = Task.Run(() => owner.Commit(1));
         await lost;
@@ -180,10 +180,10 @@ public sealed class OldSnapshotTests(Servers servers, ITestOutputHelper output) 
     }
 
     /// <summary>The owner's next write fills a reserved batch. It sends no heartbeat by itself.</summary>
-    private async Task<(Db Orders, Gate Gate, SqlSlotStore Store, Owner Owner)> ReserveAsync()
+    private async Task<(Db Orders, TcpProxy Gate, SqlSlotStore Store, Owner Owner)> ReserveAsync()
     {
         Db orders = await DatabaseAsync("orders");
-        Gate gate = new(orders.Gate.Port);
+        TcpProxy gate = new(orders.Gate.Port);
         _parts.AddRange([gate, await HoldSnapshotAsync(orders)]);
         StoreDatabases databases = new(OptionsOf(orders with { Gate = gate }), orders.Name);
         SqlSlotStore store = Keep(

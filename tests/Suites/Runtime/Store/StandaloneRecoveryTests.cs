@@ -108,7 +108,7 @@ public sealed class StandaloneRecoveryTests(Servers servers, ITestOutputHelper o
         await primary.KillAsync();
         await standby.DisconnectAsync();
         await standby.FailOverAsync();
-        using Gate staging = new(primary.Port);
+        using TcpProxy staging = new(primary.Port);
 
         await StartReplicaAsync(SettingsOf(logs, orders with { Gate = staging }, stock));
 

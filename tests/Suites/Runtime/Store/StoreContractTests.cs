@@ -12,7 +12,7 @@ public sealed class StoreContractTests(Servers servers, ITestOutputHelper output
     private const string First = "shop-r1";
 
     private Demo.LocalEtcd? _etcd;
-    private Gate? _gate;
+    private TcpProxy? _gate;
 
     public static TheoryData<string> Stores => ["directory", "memory", "postgresql", "mariadb", "etcd"];
 

@@ -41,7 +41,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
     public async Task A_killed_replica_is_recovered_as_the_deciding_database_says(string mode)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        using Gate gate = new(stock.Gate.Port);
+        using TcpProxy gate = new(stock.Gate.Port);
         await using Worker killed = await StartProcessAsync(SettingsOf(orders, stock with { Gate = gate }), mode);
         await StartReplicaAsync(SettingsOf(orders, stock));
         await killed.WarmUpAsync(orders, stock);
@@ -117,7 +117,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
     {
         Db logs = await DatabaseAsync("logs");
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        using Gate gate = new(logs.Gate.Port);
+        using TcpProxy gate = new(logs.Gate.Port);
         IHost cut = await StartReplicaAsync(
             [.. SettingsOf(logs with { Gate = gate }, orders, stock), InLog, "Ccr:RecoveryTimeoutMs=-1"]);
         await WriteAsync(CcrOf(cut), 0, orders, stock);

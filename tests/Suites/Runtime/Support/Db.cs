@@ -6,7 +6,7 @@ namespace Ccr.Runtime.Tests;
 /// <param name="Own">What its server calls it.</param>
 /// <param name="Gate">Programs and managers go through it.</param>
 /// <param name="AskAsync">Executes a statement past the gate, and gives the first value.</param>
-public sealed record Db(string Name, bool IsMariaDb, string Own, Gate Gate, Func<string, Task<string>> AskAsync)
+public sealed record Db(string Name, bool IsMariaDb, string Own, TcpProxy Gate, Func<string, Task<string>> AskAsync)
 {
     public string User { get; init; } = IsMariaDb ? "root" : "ccr";
 

@@ -15,7 +15,7 @@ namespace Ccr.Runtime.Tests;
 public abstract class HostingTest(Servers servers, ITestOutputHelper output) : IDisposable
 {
     private static int s_databases;
-    private readonly List<Gate> _gates = [];
+    private readonly List<TcpProxy> _gates = [];
 
     protected string Folder { get; } = CreateFolder();
 
@@ -66,7 +66,7 @@ public abstract class HostingTest(Servers servers, ITestOutputHelper output) : I
         cluster ??= servers.PostgreSql;
         string own = $"d{Interlocked.Increment(ref s_databases)}", create = $"CREATE DATABASE {own}";
         await (isMariaDb ? servers.MariaDb.ExecuteAsync(create) : cluster.ExecuteAsync(create));
-        _gates.Add(new Gate(isMariaDb ? servers.MariaDb.Port : cluster.Port));
+        _gates.Add(new TcpProxy(isMariaDb ? servers.MariaDb.Port : cluster.Port));
         Db made = new(name, isMariaDb, own, _gates[^1],
             sql => isMariaDb ? servers.MariaDb.ScalarAsync(sql, own) : cluster.ScalarAsync(sql, own));
         await made.AskAsync("CREATE TABLE t (id int)" + (isMariaDb ? "" : "; GRANT ALL ON t TO PUBLIC"));

@@ -1,18 +1,16 @@
-using System.Diagnostics;
-
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A process of the program HostingWorker.</summary>
 public sealed class Worker : IAsyncDisposable
 {
-    private readonly Process _process;
+    private readonly TestProcess _process;
 
-    private Worker(Process process) => (_process, Errors) = (process, process.StandardError.ReadToEndAsync());
+    private Worker(TestProcess process) => _process = process;
 
     public string NodeFolder { get; private set; } = "";
 
     /// <summary>Its standard error, when it has ended.</summary>
-    public Task<string> Errors { get; }
+    public Task<string> Errors => _process.Drained.ContinueWith(_ => _process.Error, TaskScheduler.Default);
 
     /// <summary>True while a signal or a failpoint has stopped it.</summary>
     public bool IsPaused => File.ReadAllText($"/proc/{_process.Id}/stat").Split(") ")[1][0] == 'T';
@@ -30,14 +28,9 @@ public sealed class Worker : IAsyncDisposable
     /// <summary>Starts it by another command.</summary>
     public static async Task<Worker> RunAsync(string[] command, params (string Name, string Value)[] environment)
     {
-        ProcessStartInfo start = new(command[0], command[1..])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
+        TestCommand start = new(command) { Pipes = Pipes.All };
         Array.ForEach(environment, one => start.Environment[one.Name] = one.Value);
-        Worker worker = new(Process.Start(start)!);
+        Worker worker = new(start.Start());
         worker.NodeFolder = await worker.AnswerAsync();
         return worker;
     }
@@ -46,7 +39,7 @@ public sealed class Worker : IAsyncDisposable
     public void Write(int row, params Db[] databases) =>
         Send($"{row} {string.Join(' ', databases.Select(one => one.Name))}");
 
-    public void Send(string line) => _process.StandardInput.WriteLine(line);
+    public void Send(string line) => _process.Input.WriteLine(line);
 
     /// <summary>Commits scopes until one of the databases decides.</summary>
     public Task WarmUpAsync(params Db[] databases) => Until.TrueAsync(
@@ -58,23 +51,11 @@ public sealed class Worker : IAsyncDisposable
         "a database decides");
 
     /// <summary>Sends it a signal: "TERM".</summary>
-    public async Task SignalAsync(string signal)
-    {
-        using Process kill = Process.Start("sh", ["-c", $"kill -{signal} {_process.Id}"]);
-        await kill.WaitForExitAsync();
-    }
+    public Task SignalAsync(string signal) => Task.Run(() => _process.Signal(signal));
 
-    public async Task<int> ExitCodeAsync()
-    {
-        await _process.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(2));
-        return _process.ExitCode;
-    }
+    public Task<int> ExitCodeAsync() => _process.ExitCodeAsync(TimeSpan.FromMinutes(2));
 
-    public Task KillAsync()
-    {
-        _process.Kill();
-        return _process.WaitForExitAsync();
-    }
+    public Task KillAsync() => _process.KillAsync();
 
     public async ValueTask DisposeAsync()
     {
@@ -83,10 +64,8 @@ public sealed class Worker : IAsyncDisposable
     }
 
     /// <summary>Its next line, however long that takes. Null when it has ended.</summary>
-    public Task<string?> ReadLineAsync() => _process.StandardOutput.ReadLineAsync();
+    public Task<string?> ReadLineAsync() => _process.ReadLineAsync();
 
     /// <summary>Its next line: who has decided a scope.</summary>
-    public async Task<string> AnswerAsync() =>
-        await ReadLineAsync().WaitAsync(TimeSpan.FromMinutes(2))
-            ?? throw new InvalidOperationException($"The worker has ended: {await Errors}");
+    public Task<string> AnswerAsync() => _process.ExpectLineAsync(limit: TimeSpan.FromMinutes(2));
 }

@@ -81,21 +81,11 @@ internal sealed partial class Pan : IDisposable
 
     private string Run(string program, string arguments, int? mutant, bool mayFail = false)
     {
-        ProcessStartInfo start = new(program, arguments)
+        return new TestCommand([program, .. arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries)])
         {
-            WorkingDirectory = _folder,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        start.Environment["MUTANT"] = (mutant ?? 0).ToString(CultureInfo.InvariantCulture);
-        using Process process = Process.Start(start)!;
-        Task<string> errors = process.StandardError.ReadToEndAsync();
-        string output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        output += errors.GetAwaiter().GetResult();
-        bool isWell = mayFail || process.ExitCode == 0;
-        Assert.True(isWell, $"{program} {arguments} ended with {process.ExitCode}:\n{output}");
-        return output;
+            Directory = _folder,
+            Environment = { ["MUTANT"] = (mutant ?? 0).ToString(CultureInfo.InvariantCulture) },
+        }.Run(mayFail ? null : 0).Text;
     }
 
     [GeneratedRegex(@"BROKEN (\w+: .*)")]

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Simulation.Tests;
 
 /// <summary>A seed is one history, wherever and however often it is run.</summary>
@@ -38,13 +36,9 @@ public sealed class DeterminismTests
     public void Another_process_with_another_culture_and_another_hash_seed_tells_the_same()
     {
         string here = SimulationRun.Run(12, new SimulationOptions { Transcript = true }).Transcript;
-        ProcessStartInfo start = new("dotnet") { RedirectStandardOutput = true };
-        start.ArgumentList.Add(typeof(SimulationRun).Assembly.Location);
-        start.ArgumentList.Add("12");
-        start.Environment["LC_ALL"] = "de_DE.UTF-8";
-        using Process other = Process.Start(start)!;
-        string there = other.StandardOutput.ReadToEnd();
-        other.WaitForExit();
+        TestCommand other = new("dotnet", typeof(SimulationRun).Assembly.Location, "12");
+        other.Environment["LC_ALL"] = "de_DE.UTF-8";
+        string there = other.Run(expected: null).Output;
         Assert.StartsWith(here, there, StringComparison.Ordinal);
         Assert.Contains("seeds", there[here.Length..], StringComparison.Ordinal);
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.Versioning;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -130,9 +129,7 @@ public sealed class CommitNeedsTests
     {
         try
         {
-            using Process process = Process.Start(program, args);
-            process.WaitForExit();
-            return process.ExitCode == 0;
+            return new TestCommand([program, .. args]).Run(expected: null).ExitCode == 0;
         }
         catch (System.ComponentModel.Win32Exception)
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Store;
 using Ccr.Resources.Files.Tests.Support;
@@ -120,10 +119,9 @@ public sealed class CrashTests
     {
         Workbench bench = new();
         CrashScenario.LayOut(bench.Root);
-        using Process child = OtherProcess.Start(
+        using TestProcess child = OtherProcess.Start(
             "crash", bench.Root, bench.State, point, nth.ToString(), onePhase.ToString());
-        string said = await child.StandardOutput.ReadToEndAsync();
-        await child.WaitForExitAsync();
+        string said = (await child.WaitAsync()).Output;
         Assert.Equal(OperatingSystem.IsWindows() ? -1 : 128 + 9, child.ExitCode);
         Assert.Equal(expectReady ? "ready" : "", said.TrimEnd());
         return await bench.OpenAsync();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Store;
@@ -117,14 +116,7 @@ public sealed class FullDiskTests
         {
             try
             {
-                using Process process = Process.Start(new ProcessStartInfo(program, args)
-                {
-                    RedirectStandardError = true,
-                    RedirectStandardOutput = true,
-                })!;
-                process.StandardError.ReadToEnd();
-                process.WaitForExit();
-                return process.ExitCode == 0;
+                return new TestCommand([program, .. args]).Run(expected: null).ExitCode == 0;
             }
             catch (System.ComponentModel.Win32Exception)
             {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Store;
@@ -91,9 +90,7 @@ public sealed class MemoryTests
 
     private static async Task<string> RunAsync(string scenario, Workbench bench)
     {
-        using Process child = OtherProcess.Start(MemoryScenario.HeapOctets, scenario, bench.Root, bench.State);
-        string said = await child.StandardOutput.ReadToEndAsync();
-        await child.WaitForExitAsync();
-        return said;
+        using TestProcess child = OtherProcess.Start(MemoryScenario.HeapOctets, scenario, bench.Root, bench.State);
+        return (await child.WaitAsync()).Output;
     }
 }

@@ -29,9 +29,7 @@ public sealed class PathTests
     public async Task A_hostile_path_is_refused(string path)
     {
         using Workbench bench = await Open();
-        using System.Diagnostics.Process pipe = System.Diagnostics.Process.Start(
-            "mkfifo", Path.Combine(bench.Root, "pipe"));
-        await pipe.WaitForExitAsync();
+        await new TestCommand("mkfifo", Path.Combine(bench.Root, "pipe")).RunAsync(expected: null);
         foreach (FileOperation operation in new FileOperation[]
         {
             new ReadFile(false, 0, 10), new ReplaceFile("x"u8.ToArray()), new DeleteFile(),

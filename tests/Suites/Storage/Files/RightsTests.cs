@@ -6,6 +6,7 @@ using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Service;
 using Ccr.TestSupport;
 using Ccr.Transport;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Ccr.Resources.Files.Tests;
 
@@ -24,7 +25,7 @@ public sealed class RightsTests
         await using ManagerFixture manager = await ManagerFixture.StartAsync("tokyo");
         FileServerOptions options = new() { Node = "tokyo", Data = manager.Folder, Access = access };
         FilesHostedService files = new(
-            options, TimeProvider.System, manager.Lifetime, new LinesLogger<FilesHostedService>());
+            options, TimeProvider.System, manager.Lifetime, new FakeLogger<FilesHostedService>());
         await files.StartAsync(CancellationToken.None);
         using Socket socket = AnotherUser.Connect(manager.Layout.FilesSocket);
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 
 namespace Ccr.Snippets;
@@ -64,16 +63,8 @@ public sealed partial class CommandTests
         Assert.Contains(part ?? "", complaint ?? "", StringComparison.Ordinal);
     }
 
-    private static string ShellComplaint(string commands)
-    {
-        ProcessStartInfo start = new("bash", ["-n"]) { RedirectStandardInput = true, RedirectStandardError = true };
-        using Process bash = Process.Start(start)!;
-        bash.StandardInput.Write(commands);
-        bash.StandardInput.Close();
-        string complaint = bash.StandardError.ReadToEnd();
-        bash.WaitForExit();
-        return complaint;
-    }
+    private static string ShellComplaint(string commands) =>
+        new TestCommand("bash", "-n") { Input = commands }.Run(expected: null).Error;
 
     private static void None(IEnumerable<string> findings)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 
 namespace Ccr.Artemis.Groups.Doors;
@@ -13,17 +12,9 @@ public sealed class ShopDemoTests
     {
         string demo = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");
         string losses = Environment.GetEnvironmentVariable("CCR_ARTEMIS_MACHINES") ?? "2";
-        using Process process = Process.Start(
-            new ProcessStartInfo(Environment.ProcessPath!, [demo, "artemis", "--losses", losses, "--json"])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!;
-        Task<string> said = process.StandardError.ReadToEndAsync();
-        string json = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
+        TestCommand command = new(Environment.ProcessPath!, demo, "artemis", "--losses", losses, "--json");
+        string json = (await command.RunAsync()).Output;
 
-        Assert.True(process.ExitCode == 0, await said);
         JsonNode report = JsonNode.Parse(json)!;
         Assert.Equal(0, (int)report["wrong"]!);
         Assert.True((int)report["acknowledged"]! >= 40 && (int)report["reset"]! > 0, json);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Demo;
 
 namespace Ccr.Artemis.Groups.Support;
@@ -27,9 +26,8 @@ internal sealed partial class Machine
     internal async Task<(int Code, string Output)> CcrctlAsync(params string[] arguments)
     {
         File.Delete(In("asked"));
-        using Process ccrctl = Start("asked", ["--data", Node.Root, .. arguments]);
-        await ccrctl.WaitForExitAsync().WaitAsync(EndPatience);
-        return (ccrctl.ExitCode, TextOf("asked"));
+        using TestProcess ccrctl = Start("asked", ["--data", Node.Root, .. arguments]);
+        return (await ccrctl.ExitCodeAsync(EndPatience), TextOf("asked"));
     }
 
     /// <summary>Kills the node's services, and starts them again with its file server.</summary>

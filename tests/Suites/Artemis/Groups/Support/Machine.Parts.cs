@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
 
@@ -24,8 +23,8 @@ internal sealed partial class Machine
     {
         File.Delete(In("asked"));
         int before = TextOf("errors.txt").Length;
-        using Process asked = Start("asked", ["artemis", verb, "--data", Node.Root, "--dir", In("a"), .. words]);
-        await asked.WaitForExitAsync().WaitAsync(EndPatience);
+        using TestProcess asked = Start("asked", ["artemis", verb, "--data", Node.Root, "--dir", In("a"), .. words]);
+        await asked.ExitCodeAsync(EndPatience);
         return (asked.ExitCode, TextOf("asked") + TextOf("errors.txt")[before..]);
     }
 
@@ -35,7 +34,7 @@ internal sealed partial class Machine
     internal Task KillServerAsync()
     {
         _serving!.Kill();
-        return _serving.WaitForExitAsync().WaitAsync(EndPatience);
+        return _serving.ExitCodeAsync(EndPatience);
     }
 
     /// <summary>kill -9 of everything, and the node's services start again on its disk.</summary>

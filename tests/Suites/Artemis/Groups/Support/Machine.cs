@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 using Ccr.Demo;
@@ -18,7 +17,7 @@ internal sealed partial class Machine : IAsyncDisposable
     private readonly DirectoryInfo _disk;
     private readonly string _work;
     private readonly List<ServiceProcess> _services = [];
-    private Process? _serving;
+    private TestProcess? _serving;
 
     /// <param name="name">The node's name.</param>
     /// <param name="work">Where the program works.</param>
@@ -96,7 +95,7 @@ internal sealed partial class Machine : IAsyncDisposable
     internal async Task TakeOverAsync(Machine backup)
     {
         _ = Signals.Send(_serving!.Id, Signals.Terminate);
-        await _serving.WaitForExitAsync().WaitAsync(EndPatience);
+        await _serving.ExitCodeAsync(EndPatience);
         Serve("restart", "p", "--backup", backup.Name);
         await IsThereAsync();
     }
@@ -121,7 +120,7 @@ internal sealed partial class Machine : IAsyncDisposable
         if (_serving is { HasExited: false })
         {
             _serving.Kill();
-            await _serving.WaitForExitAsync().WaitAsync(EndPatience);
+            await _serving.ExitCodeAsync(EndPatience);
         }
 
         if (Group.Member is { } pid)
@@ -136,11 +135,7 @@ internal sealed partial class Machine : IAsyncDisposable
     }
 
     /// <summary>The program's exit code.</summary>
-    internal async Task<int> EndAsync()
-    {
-        await _serving!.WaitForExitAsync().WaitAsync(EndPatience);
-        return _serving.ExitCode;
-    }
+    internal Task<int> EndAsync() => _serving!.ExitCodeAsync(EndPatience);
 
     public async ValueTask DisposeAsync()
     {
@@ -168,18 +163,12 @@ internal sealed partial class Machine : IAsyncDisposable
         _serving = Start("said.txt", ["artemis", verb, "--data", Node.Root, "--dir", In("a"), .. words]);
     }
 
-    private Process Start(string output, params string[] words)
+    private TestProcess Start(string output, params string[] words)
     {
         string[] ccrctl = Release?.CommandOf("ccrctl") ?? [Path.Combine(AppContext.BaseDirectory, "ccrctl")];
         string line = string.Join(' ', ccrctl.Concat(words)
             .Select(w => "'" + w.Replace("'", "'\\''", StringComparison.Ordinal) + "'"));
-        ProcessStartInfo start = new("/bin/sh", ["-c", $"exec {line} >> {In(output)} 2>> {In("errors.txt")}"])
-        {
-            WorkingDirectory = _work,
-        };
-        start.Environment["PATH"] = "/usr/bin:/bin:/usr/sbin:/sbin";
-        start.Environment["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath);
-        return Process.Start(start)!;
+        return ArtemisCommand.In(_work, "/bin/sh", "-c", $"exec {line} >> {In(output)} 2>> {In("errors.txt")}").Start();
     }
 
     private string[] CommandOf(string service) => Release?.CommandOf(service) ?? ServiceProcess.CommandOf(service);

@@ -21,7 +21,7 @@ internal sealed class Sequence : IAsyncDisposable
     private readonly PostgreSqlCluster _cluster;
     private readonly NodeLayout _node;
     private ServiceProcess? _manager;
-    private Process? _serving;
+    private TestProcess? _serving;
 
     private Sequence(PostgreSqlCluster cluster)
     {
@@ -97,7 +97,7 @@ internal sealed class Sequence : IAsyncDisposable
     {
         if (Group.Member is { } pid)
         {
-            using Process victim = Process.GetProcessById(pid);
+            using var victim = Process.GetProcessById(pid);
             victim.Kill();
         }
     }
@@ -119,18 +119,14 @@ internal sealed class Sequence : IAsyncDisposable
     /// <summary>"ccrctl artemis restart" once whatever served the group has ended.</summary>
     internal async Task RestartAsync()
     {
-        await _serving!.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        await _serving!.ExitCodeAsync(TimeSpan.FromSeconds(60));
         _serving.Dispose();
         await Until.TrueAsync(() => Group.Member is null, "the killed program is gone");
         _serving = Start(["artemis", "restart", Group.Name, "--dir", In("a")], "again");
     }
 
     /// <summary>The sample's exit code.</summary>
-    internal async Task<int> EndAsync()
-    {
-        await _serving!.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(120));
-        return _serving.ExitCode;
-    }
+    internal Task<int> EndAsync() => _serving!.ExitCodeAsync(TimeSpan.FromSeconds(120));
 
     /// <summary>Waits until the sample is further, and fails with everybody's last words.</summary>
     internal async Task GoesOnAsync(int than)
@@ -182,23 +178,17 @@ internal sealed class Sequence : IAsyncDisposable
         }
     }
 
-    private Process Start(string[] words, string output)
+    private TestProcess Start(string[] words, string output)
     {
         string line = string.Join(
             ' ', words.Prepend(Path.Combine(AppContext.BaseDirectory, "ccrctl")).Select(w => $"'{w}'"));
-        ProcessStartInfo start = new("/bin/sh", ["-c", $"exec {line} >> {output} 2>> errors"])
-        {
-            WorkingDirectory = _root.FullName,
-        };
-        start.Environment["PATH"] = "/usr/bin:/bin:/usr/sbin:/sbin";
-        start.Environment["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath);
-        return Process.Start(start)!;
+        return ArtemisCommand.In(_root.FullName, "/bin/sh", "-c", $"exec {line} >> {output} 2>> errors").Start();
     }
 
     private async Task CcrctlAsync(params string[] words)
     {
-        using Process process = Start(words, "ccrctl.txt");
-        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        using TestProcess process = Start(words, "ccrctl.txt");
+        await process.ExitCodeAsync(TimeSpan.FromSeconds(60));
         Assert.True(process.ExitCode == 0, File.ReadAllText(In("errors")));
     }
 }

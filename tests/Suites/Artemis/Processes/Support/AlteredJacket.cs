@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Artemis.Processes.Support;
 
 /// <summary>Jackets with a seeded fault or an older kernel, from tests/Programs/Artemis.Programs/jackets.</summary>
@@ -10,14 +8,9 @@ internal static class AlteredJacket
     {
         string output = Directory.CreateDirectory(Path.Combine(ThisBuild.Artifacts, "obj", "altered-jackets")).FullName;
         string library = Path.Combine(output, name, "libjacket.so");
-        using Process make = Process.Start(
-            "flock",
-            [
-                Path.Combine(output, $"{name}.lock"), "make", "-s", "-C",
-                Path.Combine(ThisBuild.RepositoryRoot, "tests/Programs/Artemis.Programs"), $"OUT={output}", library,
-            ]);
-        make.WaitForExit();
-        Assert.Equal(0, make.ExitCode);
+        new TestCommand(
+            "flock", Path.Combine(output, $"{name}.lock"), "make", "-s", "-C",
+            Path.Combine(ThisBuild.RepositoryRoot, "tests/Programs/Artemis.Programs"), $"OUT={output}", library).Run();
         return library;
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.TestSupport;
@@ -205,15 +204,13 @@ internal sealed class Jacketed : IAsyncDisposable
 
     private async Task<int> Shell(string command)
     {
-        ProcessStartInfo start = new("/bin/sh", ["-c", $"exec {Quoted(Wrapper)} {command}"])
+        TestCommand shell = new("/bin/sh", "-c", $"exec {Quoted(Wrapper)} {command}")
         {
-            WorkingDirectory = Work,
-            UseShellExecute = false,
+            Directory = Work,
+            Pipes = Pipes.None,
             Environment = { ["PATH"] = "/usr/bin:/bin" },
         };
-        using Process process = Process.Start(start)!;
-        await process.WaitForExitAsync();
-        return process.ExitCode;
+        return (await shell.RunAsync(expected: null)).ExitCode;
     }
 
     private string? Library => Jacket is null ? null

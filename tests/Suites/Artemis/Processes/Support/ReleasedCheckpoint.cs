@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Processes.Support;
@@ -55,10 +54,8 @@ internal sealed class ReleasedCheckpoint : IDisposable
     {
         string target = Directory.CreateDirectory(Path.Combine(_root, into)).FullName;
         Directory.CreateDirectory(Path.Combine(_root, "bin"));
-        using Process tar = Process.Start(
-            "tar", ["-C", target, "-xf", Path.Combine(AppContext.BaseDirectory, "Released", archive)]);
-        await tar.WaitForExitAsync();
-        Assert.Equal(0, tar.ExitCode);
+        await TestProcess.RunAsync(
+            "tar", "-C", target, "-xf", Path.Combine(AppContext.BaseDirectory, "Released", archive));
         return this;
     }
 
@@ -67,7 +64,7 @@ internal sealed class ReleasedCheckpoint : IDisposable
         GroupFolder folder = new(PathOf(_groups), _group);
         string numbers = PathOf(_numbers);
         int before = Numbers.CountIn(numbers);
-        using Process restart = Start(setup, "restart");
+        using TestProcess restart = Start(setup, "restart");
         try
         {
             await Until.TrueAsync(
@@ -78,11 +75,11 @@ internal sealed class ReleasedCheckpoint : IDisposable
                 return $"{setup}: exit code {restart.ExitCode}. {Said("restart")}";
             }
 
-            using Process checkpoint = Start(LoaderSetup.Usual, "checkpoint");
-            await checkpoint.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(SecondsMax));
+            using TestProcess checkpoint = Start(LoaderSetup.Usual, "checkpoint");
+            await checkpoint.ExitCodeAsync(TimeSpan.FromSeconds(SecondsMax));
             Assert.True(checkpoint.ExitCode == 0, Said("checkpoint") + Said("restart"));
             _ = Signals.Send(folder.Member!.Value, Signals.Kill);
-            await restart.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(SecondsMax));
+            await restart.ExitCodeAsync(TimeSpan.FromSeconds(SecondsMax));
         }
         finally
         {
@@ -95,24 +92,23 @@ internal sealed class ReleasedCheckpoint : IDisposable
     }
 
     /// <summary>The test's own directory is mounted too, since it may lie in /var/tmp.</summary>
-    private Process Start(LoaderSetup setup, string verb)
+    private TestProcess Start(LoaderSetup setup, string verb)
     {
         string[] wrapper = setup.Wrapper(
             _root,
             "mount --bind \"$BIN\" \"$ROOT/bin\" && mount --rbind \"$ROOT\" /var/tmp "
             + $"&& cd /var/tmp/{_place} && exec </dev/null >/var/tmp/{verb}.txt 2>&1");
-        return Process.Start(
-            new ProcessStartInfo(
-                wrapper[0], [.. wrapper[1..], "/var/tmp/bin/ccrctl", "artemis", verb, _group, "--dir", _groups])
+        return new TestCommand([.. wrapper, "/var/tmp/bin/ccrctl", "artemis", verb, _group, "--dir", _groups])
+        {
+            Pipes = Pipes.None,
+            Environment =
             {
-                Environment =
-                {
-                    ["BIN"] = AppContext.BaseDirectory,
-                    ["ROOT"] = _root,
-                    ["TMPDIR"] = "/var/tmp",
-                    ["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath),
-                },
-            })!;
+                ["BIN"] = AppContext.BaseDirectory,
+                ["ROOT"] = _root,
+                ["TMPDIR"] = "/var/tmp",
+                ["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath),
+            },
+        }.Start();
     }
 
     private string Said(string verb) => File.ReadAllText(Path.Combine(_root, verb + ".txt"));

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Processes.Support;
@@ -10,7 +9,7 @@ namespace Ccr.Artemis.Processes.Support;
 internal sealed class Served(string work) : IAsyncDisposable
 {
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("ccr-k");
-    private Process? _serving;
+    private TestProcess? _serving;
 
     internal GroupFolder Folder => new(_root.FullName, "p");
 
@@ -61,11 +60,7 @@ internal sealed class Served(string work) : IAsyncDisposable
     }
 
     /// <summary>The serving process' exit code.</summary>
-    internal async Task<int> EndAsync()
-    {
-        await _serving!.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(60));
-        return _serving.ExitCode;
-    }
+    internal Task<int> EndAsync() => _serving!.ExitCodeAsync(TimeSpan.FromSeconds(60));
 
     public async ValueTask DisposeAsync()
     {
@@ -87,15 +82,9 @@ internal sealed class Served(string work) : IAsyncDisposable
             [Path.Combine(AppContext.BaseDirectory, "ccrctl"), "artemis", verb, "--dir", _root.FullName, .. words];
         string line = string.Join(' ', all.Select(w => "'" + w.Replace("'", "'\\''", StringComparison.Ordinal) + "'"));
         string preload = Path.Combine(AppContext.BaseDirectory, "programs", "kills.so");
-        ProcessStartInfo start = new(
-            "/bin/sh",
-            ["-c", $"CCR_KILL='{KillFile}' LD_PRELOAD='{preload}' exec {line} >> '{In("said")}' 2>> '{In("errors")}'"])
-        {
-            WorkingDirectory = work,
-        };
-        start.Environment["PATH"] = "/usr/bin:/bin:/usr/sbin:/sbin";
-        start.Environment["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath);
-        _serving = Process.Start(start)!;
+        string script =
+            $"CCR_KILL='{KillFile}' LD_PRELOAD='{preload}' exec {line} >> '{In("said")}' 2>> '{In("errors")}'";
+        _serving = ArtemisCommand.In(work, "/bin/sh", "-c", script).Start();
     }
 
     private string In(string name) => Path.Combine(_root.FullName, name);

@@ -34,15 +34,15 @@ internal sealed class Work : IDisposable
     /// <summary>Runs a command of the shell without interruption; what it leaves behind.</summary>
     internal async Task<Dictionary<string, string>> UninterruptedAsync(string command)
     {
-        ProcessStartInfo start = new("/bin/sh", ["-c", "exec " + command])
+        TestCommand shell = new("/bin/sh", "-c", "exec " + command)
         {
-            WorkingDirectory = Folder,
+            Directory = Folder,
+            Pipes = Pipes.None,
             Environment = { ["PATH"] = "/usr/bin:/bin" },
+            Limit = TimeSpan.FromMinutes(5),
         };
         long began = Stopwatch.GetTimestamp();
-        using Process process = Process.Start(start)!;
-        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(5));
-        Assert.Equal(0, process.ExitCode);
+        await shell.RunAsync();
         TookMs = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
         Dictionary<string, string> left = Left();
         Clear();

@@ -48,8 +48,7 @@ internal sealed class RunningProgram : IDisposable
     /// <summary>Sends SIGTERM, and returns the exit code.</summary>
     internal async Task<int> StopAsync()
     {
-        using var kill = System.Diagnostics.Process.Start("sh", ["-c", $"kill -TERM {_process.Id}"]);
-        await kill.WaitForExitAsync();
+        TestProcess.Signal(_process.Id, "TERM");
         return await ExitCodeAsync();
     }
 

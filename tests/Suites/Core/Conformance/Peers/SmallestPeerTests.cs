@@ -5,6 +5,7 @@ using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.TestSupport;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Ccr.Conformance.Peers;
 
@@ -26,7 +27,7 @@ public sealed class SmallestPeerTests
             "tokyo", options => options.Peers["osaka"] = osaka.Address);
         await using LocationService location = await LocationService.StartAsync(
             new LocationOptions { Node = "tokyo", Data = tokyo.Folder }, TimeProvider.System,
-            new LinesLogger<LocationService>());
+            new FakeLogger<LocationService>());
         await using var server = await tokyo.ServerAsync(Files);
         await using var client = await tokyo.SessionAsync(SessionRole.Client);
 

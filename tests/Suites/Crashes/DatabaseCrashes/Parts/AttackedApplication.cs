@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Ccr.Databases.Testing;
 
@@ -9,10 +8,11 @@ internal sealed class AttackedApplication : IDisposable
 {
     private const int AnswerLimitMs = 150_000; // the Client asks for an outcome for two minutes
 
-    private readonly Process _process;
+    private readonly TestProcess _process;
     private readonly List<string> _lines = [];
 
-    private AttackedApplication(Process process) => _process = process;
+    private AttackedApplication(string[] words) =>
+        _process = new TestCommand(words) { Pipes = Pipes.Input | Pipes.Output, OnOutput = Take }.Start();
 
     public int Id => _process.Id;
 
@@ -31,19 +31,8 @@ internal sealed class AttackedApplication : IDisposable
     }
 
     /// <summary>Starts it: over a manager's socket and these resources.</summary>
-    public static AttackedApplication Start(string socket, IEnumerable<string> resources)
-    {
-        ProcessStartInfo start = new("dotnet", [Program, socket, .. resources])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        };
-        AttackedApplication application = new(new Process { StartInfo = start });
-        application._process.OutputDataReceived += (_, line) => application.Take(line.Data);
-        application._process.Start();
-        application._process.BeginOutputReadLine();
-        return application;
-    }
+    public static AttackedApplication Start(string socket, IEnumerable<string> resources) =>
+        new(["dotnet", ThisBuild.OutputOf("Ccr.DatabaseAttackApp", "Ccr.DatabaseAttackApp.dll"), socket, .. resources]);
 
     /// <summary>Returns when it has its connections.</summary>
     public Task ReadyAsync() => SaysAsync("ready");
@@ -58,11 +47,7 @@ internal sealed class AttackedApplication : IDisposable
     public void Go(int row) => Tell($"go {row}");
 
     /// <summary>A line to its standard input.</summary>
-    public void Tell(FormattableString words)
-    {
-        _process.StandardInput.WriteLine(words.ToString(CultureInfo.InvariantCulture));
-        _process.StandardInput.Flush();
-    }
+    public void Tell(FormattableString words) => _process.Input.WriteLine(words.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Waits for a line that begins so, and takes it.</summary>
     public async Task<string> SaysAsync(string head)
@@ -95,43 +80,15 @@ internal sealed class AttackedApplication : IDisposable
         Lines.Any(l => l == head || l.StartsWith(head + " ", StringComparison.Ordinal));
 
     /// <summary>kill -9.</summary>
-    public async Task KillAsync()
-    {
-        _process.Kill();
-        await _process.WaitForExitAsync();
-    }
+    public Task KillAsync() => _process.KillAsync();
 
-    public void Dispose()
+    public void Dispose() => _process.Dispose();
+
+    private void Take(string line)
     {
-        if (!_process.HasExited)
+        lock (_lines)
         {
-            _process.Kill();
-            _process.WaitForExit();
-        }
-
-        _process.Dispose();
-    }
-
-    /// <summary>bin/Ccr.DatabaseAttackApp/CONFIGURATION, beside ours.</summary>
-    private static string Program
-    {
-        get
-        {
-            string here = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
-            string bin = Path.GetDirectoryName(Path.GetDirectoryName(here))!;
-            return Path.Combine(
-                bin, "Ccr.DatabaseAttackApp", Path.GetFileName(here), "Ccr.DatabaseAttackApp.dll");
-        }
-    }
-
-    private void Take(string? line)
-    {
-        if (line is not null)
-        {
-            lock (_lines)
-            {
-                _lines.Add(line);
-            }
+            _lines.Add(line);
         }
     }
 }

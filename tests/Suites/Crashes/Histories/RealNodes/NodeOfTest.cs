@@ -11,9 +11,9 @@ internal sealed class NodeOfTest : IAsyncDisposable
 
     private readonly string _name;
     private readonly List<string> _peers = [];
-    private ServiceOfTest? _manager;
-    private ServiceOfTest? _location;
-    private ServiceOfTest? _files;
+    private ServiceProcess? _manager;
+    private ServiceProcess? _location;
+    private ServiceProcess? _files;
 
     public NodeOfTest(string name, string folder)
     {
@@ -42,20 +42,18 @@ internal sealed class NodeOfTest : IAsyncDisposable
     /// <summary>kill -9 of the manager, and a new one.</summary>
     public async Task RestartManagerAsync()
     {
-        await _manager!.KillAsync();
-        await _manager.DisposeAsync();
+        _manager!.Kill();
+        await _manager.Exited;
+        _manager.Dispose();
         _manager = StartManager();
         await UntilServedAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
-        foreach (ServiceOfTest? service in new[] { _files, _location, _manager })
+        foreach (ServiceProcess? service in new[] { _files, _location, _manager })
         {
-            if (service is not null)
-            {
-                await service.DisposeAsync();
-            }
+            service?.Dispose();
         }
     }
 
@@ -78,10 +76,11 @@ internal sealed class NodeOfTest : IAsyncDisposable
         }
     }
 
-    private ServiceOfTest StartManager() => Start(
+    private ServiceProcess StartManager() => Start(
         "manager", ["--listen", Address, "--actiontimeoutms", "10000", "--recoverbackoffmsmin", "100",
             "--recoverbackoffmsmax", "1000", .. _peers]);
 
-    private ServiceOfTest Start(string service, params string[] arguments) => ServiceOfTest.Start(
-        service, Path.Combine(Layout.Root, service + ".txt"), ["--node", _name, "--data", Layout.Root, .. arguments]);
+    private ServiceProcess Start(string service, params string[] arguments) => ServiceProcess.Start(
+        service, ["--node", _name, "--data", Layout.Root, .. arguments], null,
+        Path.Combine(Layout.Root, service + ".txt"));
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 
 namespace Ccr.NodeCrashes;
@@ -11,13 +10,14 @@ internal sealed class Tracing : IDisposable
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    private readonly Process _tracer;
+    private readonly TestProcess _tracer;
     private readonly TaskCompletionSource _attached = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<string> _calls = [];
     private long _lastTicks;
     private bool _disposed;
 
-    private Tracing(Process tracer) => _tracer = tracer;
+    private Tracing(string program) =>
+        _tracer = new TestCommand("dotnet", program) { Pipes = Pipes.Input | Pipes.Output, OnOutput = Heard }.Start();
 
     /// <summary>The calls that were entered; the last one was not carried out when it killed.</summary>
     public IReadOnlyList<string> Calls
@@ -35,25 +35,7 @@ internal sealed class Tracing : IDisposable
     public string? KilledAt { get; private set; }
 
     /// <summary>Starts the tracer, which then waits for what to trace.</summary>
-    public static Tracing Prepare()
-    {
-        string here = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
-        string bin = Path.GetDirectoryName(Path.GetDirectoryName(here))!;
-        string program = Path.Combine(bin, "Ccr.AttackTracer", Path.GetFileName(here), "ccr-attack-tracer.dll");
-        Process process = new()
-        {
-            StartInfo = new ProcessStartInfo("dotnet", [program])
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-            },
-        };
-        Tracing tracing = new(process);
-        process.OutputDataReceived += (_, line) => tracing.Heard(line.Data ?? "");
-        process.Start();
-        process.BeginOutputReadLine();
-        return tracing;
-    }
+    public static Tracing Prepare() => new(ThisBuild.OutputOf("Ccr.AttackTracer", "ccr-attack-tracer.dll"));
 
     /// <summary>Attaches, and waits until the process makes no calls of its own accord.</summary>
     public async Task AttachAsync(int process)
@@ -86,19 +68,16 @@ internal sealed class Tracing : IDisposable
         if (!_disposed)
         {
             _disposed = true;
-            _tracer.StandardInput.Close();
+            _tracer.Input.Close();
             _tracer.WaitForExit();
+            _tracer.Drained.GetAwaiter().GetResult();
             _tracer.Dispose();
         }
     }
 
     private static string Number(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private async Task WriteAsync(string line)
-    {
-        await _tracer.StandardInput.WriteLineAsync(line);
-        await _tracer.StandardInput.FlushAsync();
-    }
+    private Task WriteAsync(string line) => _tracer.Input.WriteLineAsync(line);
 
     private void Heard(string line)
     {

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
@@ -87,15 +86,8 @@ internal sealed partial class NetSpace : IDisposable
     /// <exception cref="InvalidOperationException">It failed; the message has its words.</exception>
     public static string RunCommand(string program, params string[] arguments)
     {
-        using Process process = Process.Start(new ProcessStartInfo(program, arguments)
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        string output = process.StandardOutput.ReadToEnd();
-        string error = process.StandardError.ReadToEnd();
-        process.WaitForExit();
-        return process.ExitCode == 0 ? output : throw new InvalidOperationException(
+        (int code, string output, string error) = new TestCommand([program, .. arguments]).Run(expected: null);
+        return code == 0 ? output : throw new InvalidOperationException(
             $"'{program} {string.Join(' ', arguments)}' failed: {error.Trim()} These tests need root, network "
             + "namespaces, and the packages iproute2 and nftables.");
     }

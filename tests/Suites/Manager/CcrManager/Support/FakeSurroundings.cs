@@ -4,6 +4,7 @@ using Ccr.CcrManager.Operator;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.TestSupport;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Ccr.CcrManager.Tests;
 
@@ -19,7 +20,7 @@ internal sealed class FakeSurroundings : ILaneLog, ILaneRouter, IManagerFailure
     public AtomicActionId? Poisoned { get; private set; }
 
     /// <summary>What is written to the manager's log for people.</summary>
-    public LinesLogger<LaneHost> Log { get; } = new();
+    public FakeLogger<LaneHost> Log { get; } = new();
 
     public LaneHost Lane(Action<Input, List<Output>> step) => Lane(new FakeCore(step));
 

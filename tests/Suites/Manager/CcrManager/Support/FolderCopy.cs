@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.TestSupport;
 
 namespace Ccr.CcrManager.Tests;
@@ -37,12 +36,8 @@ internal sealed class FolderCopy : IDisposable
     }
 
     // As people do it: sockets are passed over, all else keeps its rights and times.
-    private static void Copy(string from, string to)
-    {
-        using Process tar = Process.Start("sh", ["-c", "tar -C \"$0\" -c . 2>/dev/null | tar -C \"$1\" -x", from, to]);
-        tar.WaitForExit();
-        Assert.Equal(0, tar.ExitCode);
-    }
+    private static void Copy(string from, string to) =>
+        new TestCommand("sh", "-c", "tar -C \"$0\" -c . 2>/dev/null | tar -C \"$1\" -x", from, to).Run();
 }
 
 internal static class FolderCopies

@@ -1,6 +1,7 @@
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.TestSupport;
+using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Options;
 
 namespace Ccr.CcrManager.Tests;
@@ -14,7 +15,7 @@ internal sealed class OneRoot : IAsyncDisposable
     public string Folder { get; } = Directory.CreateTempSubdirectory("ccr-e").FullName;
 
     /// <summary>What all managers wrote to their logs for people.</summary>
-    public LinesLogger<EmbeddedCcrManager> Log { get; } = new();
+    public FakeLogger<EmbeddedCcrManager> Log { get; } = new();
 
     /// <summary>Set when a manager has asked its application to stop.</summary>
     public FakeLifetime Lifetime { get; } = new();

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Osi.Tests;
 
 /// <summary>A temporary directory in which a test runs programs.</summary>
@@ -12,24 +10,9 @@ internal sealed class Workspace : IDisposable
     /// <summary>Checks the exit code. Returns standard output, or standard error if a failure is expected.</summary>
     public async Task<string> RunAsync(string[] command, int exitCode = 0)
     {
-        using Process process = Process.Start(new ProcessStartInfo(command[0], command[1..])
-        {
-            WorkingDirectory = _directory.FullName,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        Task<string> output = process.StandardOutput.ReadToEndAsync(), error = process.StandardError.ReadToEndAsync();
-        try
-        {
-            await process.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(6));
-        }
-        finally
-        {
-            process.Kill(entireProcessTree: true);
-        }
-
-        Assert.True(process.ExitCode == exitCode, $"{command[0]}: {process.ExitCode}\n{await error}\n{await output}");
-        return await (exitCode == 0 ? output : error);
+        TestCommand run = new(command) { Directory = _directory.FullName, Limit = TimeSpan.FromMinutes(6) };
+        ProcessResult result = await run.RunAsync(exitCode);
+        return exitCode == 0 ? result.Output : result.Error;
     }
 
     public void Dispose() => _directory.Delete(recursive: true);

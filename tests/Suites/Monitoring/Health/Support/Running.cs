@@ -70,7 +70,7 @@ internal sealed class Running(ServiceProcess process, string log)
 
     public async Task StopAsync()
     {
-        using var kill = System.Diagnostics.Process.Start("sh", ["-c", $"kill -TERM {process.Id}"]);
+        TestProcess.Signal(process.Id, "TERM");
         await process.Exited.WaitAsync(Limit);
     }
 

@@ -18,7 +18,7 @@ internal sealed partial class PageSession : IDisposable
     private readonly Dictionary<string, string> _replaced = [];
     private readonly Lock _gate = new();
     private readonly StringBuilder _printed = new();
-    private readonly Process _bash;
+    private readonly TestProcess _bash;
 
     public PageSession(DirectoryInfo folder)
     {
@@ -34,19 +34,14 @@ internal sealed partial class PageSession : IDisposable
             """);
         File.CreateSymbolicLink(Path.Combine(folder.FullName, "samples"), Path.Combine(Programs.Root, "samples"));
         File.WriteAllText(Path.Combine(programs, "scp"), "#!/bin/sh\nexec cp \"${1#*:}\" \"$2\"\n");
-        ProcessStartInfo start = new("bash", ["--norc", "--noprofile"])
+        _bash = new TestCommand("bash", "--norc", "--noprofile")
         {
-            WorkingDirectory = folder.FullName,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            StandardInputEncoding = new UTF8Encoding(false),
-            StandardOutputEncoding = Encoding.UTF8,
-        };
-        start.Environment["PATH"] = $"{programs}:{Environment.GetEnvironmentVariable("PATH")}";
-        _bash = Process.Start(start)!;
-        _bash.OutputDataReceived += (_, line) => Take(line.Data);
-        _bash.BeginOutputReadLine();
-        _bash.StandardInput.WriteLine("chmod +x ccr bin/scp; set -m; exec 2>&1");
+            Directory = folder.FullName,
+            Pipes = Pipes.Input | Pipes.Output,
+            Environment = { ["PATH"] = $"{programs}:{Environment.GetEnvironmentVariable("PATH")}" },
+            OnOutput = Take,
+        }.Start();
+        _bash.Input.WriteLine("chmod +x ccr bin/scp; set -m; exec 2>&1");
     }
 
     /// <summary>Every command of a page, and what it shows below each.</summary>
@@ -77,7 +72,7 @@ internal sealed partial class PageSession : IDisposable
         while (true)
         {
             int from = Length;
-            await _bash.StandardInput.WriteLineAsync($"{typed}\necho '{End}'");
+            await _bash.Input.WriteLineAsync($"{typed}\necho '{End}'");
             bool stays = typed.EndsWith('&');
             string printed = await PrintedAsync(from, text =>
                 text.Contains(End, StringComparison.Ordinal) && (!stays || Missing(patterns, text) is null));
@@ -92,12 +87,7 @@ internal sealed partial class PageSession : IDisposable
     }
 
     /// <summary>Ends the shell and all that it has started.</summary>
-    public void Dispose()
-    {
-        _bash.Kill(entireProcessTree: true);
-        _bash.WaitForExit();
-        _bash.Dispose();
-    }
+    public void Dispose() => _bash.Dispose();
 
     private int Length
     {

@@ -1,5 +1,5 @@
+using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 
 namespace Ccr.Packages.FirstHour;
 
@@ -7,20 +7,14 @@ namespace Ccr.Packages.FirstHour;
 /// Stands between a program and its PostgreSQL servers. Once a branch is prepared it lets some commits pass and drops
 /// the others, so that the program stands still at that very step.
 /// </summary>
-internal sealed class CommitTrap(int commitsToPass) : IDisposable
+internal sealed class CommitTrap(int commitsToPass) : TcpProxy
 {
     private readonly TaskCompletionSource _sprung = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly List<TcpListener> _listeners = [];
+    private readonly ConcurrentDictionary<Connection, bool> _silenced = [];
     private int _prepared;
     private int _left = commitsToPass;
 
-    public void Relay(int port, int serverPort)
-    {
-        TcpListener listener = new(IPAddress.Loopback, port);
-        listener.Start();
-        _listeners.Add(listener);
-        _ = AcceptAsync(listener, serverPort); // ends with the listener
-    }
+    public void Relay(int port, int serverPort) => Forward(new IPEndPoint(IPAddress.Loopback, port), serverPort);
 
     /// <summary>Runs a program, and kills it when a commit was dropped.</summary>
     public async Task KillAsync(Shell terminal, string command)
@@ -34,40 +28,19 @@ internal sealed class CommitTrap(int commitsToPass) : IDisposable
     }
 
     /// <summary>Everything passes from now on.</summary>
-    public void Open() => Volatile.Write(ref _left, int.MaxValue);
+    public override void Open() => Volatile.Write(ref _left, int.MaxValue);
 
-    public void Dispose() => _listeners.ForEach(listener => listener.Dispose());
-
-    private async Task AcceptAsync(TcpListener listener, int serverPort)
+    protected override Task SendAsync(Connection connection, bool isRequest, Memory<byte> data)
     {
-        while (true)
+        if (isRequest && Drops(data.Span))
         {
-            _ = JoinAsync(await listener.AcceptTcpClientAsync(), serverPort);
+            _silenced[connection] = true;
+            _sprung.TrySetResult();
         }
-    }
 
-    private async Task JoinAsync(TcpClient accepted, int serverPort)
-    {
-        using TcpClient program = accepted, server = new();
-        program.NoDelay = server.NoDelay = true;
-        await server.ConnectAsync(IPAddress.Loopback, serverPort);
-        await Task.WhenAny(
-            server.GetStream().CopyToAsync(program.GetStream()), ForwardAsync(program.GetStream(), server.GetStream()));
-    }
-
-    private async Task ForwardAsync(Stream program, Stream server)
-    {
-        byte[] buffer = new byte[65_536];
-        while (await program.ReadAsync(buffer) is > 0 and int count)
-        {
-            if (Drops(buffer.AsSpan(0, count)))
-            {
-                _sprung.TrySetResult();
-                server = Stream.Null;
-            }
-
-            await server.WriteAsync(buffer.AsMemory(0, count));
-        }
+        return isRequest && _silenced.ContainsKey(connection)
+            ? Task.CompletedTask
+            : base.SendAsync(connection, isRequest, data);
     }
 
     private bool Drops(ReadOnlySpan<byte> sent)

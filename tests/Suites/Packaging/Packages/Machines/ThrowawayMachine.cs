@@ -1,10 +1,9 @@
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 
 namespace Ccr.Packages.Machines;
 
 /// <summary>A Debian of its own, called Tokyo.example.com, with systemd and this checkout: see machine.sh.</summary>
-internal sealed class ThrowawayMachine(DirectoryInfo folder, Process keeper, Shell root) : IAsyncDisposable
+internal sealed class ThrowawayMachine(DirectoryInfo folder, TestProcess keeper, Shell root) : IAsyncDisposable
 {
     /// <summary>Where .NET is installed, here and there.</summary>
     public static string Dotnet { get; } = Path.GetFullPath(RuntimeEnvironment.GetRuntimeDirectory() + "../../..");
@@ -13,16 +12,13 @@ internal sealed class ThrowawayMachine(DirectoryInfo folder, Process keeper, She
     public static async Task<ThrowawayMachine> BootAsync(params string[] shared)
     {
         DirectoryInfo folder = TestFolder.Create();
-        Process keeper = Process.Start(new ProcessStartInfo(
+        string[] words =
+        [
             Path.Combine(Checkout.Root, "tests/Suites/Packaging/Packages/Machines/machine.sh"),
-            [folder.FullName, Checkout.Root, Checkout.Artifacts, Checkout.NuGetCache, Dotnet, .. shared])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        Task<string> console = keeper.StandardError.ReadToEndAsync();
-        string? first = await keeper.StandardOutput.ReadLineAsync();
+            folder.FullName, Checkout.Root, Checkout.Artifacts, Checkout.NuGetCache, Dotnet, .. shared,
+        ];
+        TestProcess keeper = new TestCommand(words) { Pipes = Pipes.All }.Start();
+        string? first = await keeper.ReadLineAsync();
         ThrowawayMachine machine = new(folder, keeper, new Shell(Checkout.Root,
             "-i", $"PATH=/usr/local/bin:/usr/sbin:/usr/bin:{Dotnet}", "HOME=/var/tmp", "LANG=C.UTF-8",
             "DOTNET_NOLOGO=1", "DOTNET_CLI_TELEMETRY_OPTOUT=1", "DOTNET_GENERATE_ASPNET_CERTIFICATE=false",
@@ -32,7 +28,8 @@ internal sealed class ThrowawayMachine(DirectoryInfo folder, Process keeper, She
         if (first is null)
         {
             await machine.DisposeAsync();
-            Assert.Fail($"The machine did not boot:\n{await console}");
+            await keeper.Drained;
+            Assert.Fail($"The machine did not boot:\n{keeper.Error}");
         }
 
         return machine;
@@ -59,8 +56,8 @@ internal sealed class ThrowawayMachine(DirectoryInfo folder, Process keeper, She
 
     public async ValueTask DisposeAsync()
     {
-        keeper.StandardInput.Close();
-        await keeper.WaitForExitAsync();
+        keeper.Input.Close();
+        await keeper.Exited;
         keeper.Dispose();
         folder.Delete(recursive: true);
     }

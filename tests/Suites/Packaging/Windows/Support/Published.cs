@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Windows.Support;
 
 /// <summary>The programs for Windows. They are built apart from those that other groups run meanwhile.</summary>
@@ -27,12 +25,9 @@ internal static class Published
     {
         foreach ((string project, string folder) in new[] { ("src/Node", Node), ("tests/Programs/WindowsApp", App) })
         {
-            using Running publish = new(new ProcessStartInfo(
-                Repository + "eng/build.sh",
-                [
-                    Repository + project, "-t:Publish", "-c", "Release", "-r", "win-x64", "--self-contained", "-v", "q",
-                    $"-p:PublishDir={folder}/", "-p:RunAnalyzers=false",
-                ])
+            using Running publish = new(new TestCommand(
+                Repository + "eng/build.sh", Repository + project, "-t:Publish", "-c", "Release", "-r", "win-x64",
+                "--self-contained", "-v", "q", $"-p:PublishDir={folder}/", "-p:RunAnalyzers=false")
             { Environment = { ["CCR_ARTIFACTS"] = Artifacts } });
             await publish.EndsAsync(limitMs: LimitMs);
         }

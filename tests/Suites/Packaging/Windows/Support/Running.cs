@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
-using System.Text;
 using Ccr.Databases.Testing;
 
 namespace Ccr.Windows.Support;
@@ -11,26 +9,18 @@ public sealed class Running : IDisposable
     /// <summary>For every wait: wine is slow on a busy machine.</summary>
     public const int LimitMs = 180_000;
 
-    private readonly Process _process;
+    private readonly TestProcess _process;
     private readonly ConcurrentQueue<string> _lines = new();
 
-    public Running(ProcessStartInfo start)
-    {
-        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
-        start.StandardOutputEncoding = start.StandardErrorEncoding = Encoding.UTF8;
-        _process = Process.Start(start)!;
-        _process.OutputDataReceived += Keep;
-        _process.ErrorDataReceived += Keep;
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
-    }
+    public Running(TestCommand command) =>
+        _process = (command with { Pipes = Pipes.All, OnOutput = _lines.Enqueue, OnError = _lines.Enqueue }).Start();
 
     public string Said => string.Join('\n', _lines);
 
     /// <summary>Waits for a line with these words.</summary>
     public async Task<string> SaysAsync(string words)
     {
-        Task ended = _process.WaitForExitAsync();
+        Task ended = Task.WhenAll(_process.Exited, _process.Drained);
         await Until.TrueAsync(() => Find() is not null || ended.IsCompleted, words, LimitMs)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Find() ?? throw new InvalidOperationException($"It did not say '{words}', but:\n{Said}");
@@ -41,8 +31,8 @@ public sealed class Running : IDisposable
     /// <summary>Waits for its end, with this code; all that it said.</summary>
     public async Task<string> EndsAsync(int code = 0, int limitMs = LimitMs)
     {
-        using CancellationTokenSource limit = new(limitMs);
-        await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_process.Exited, _process.Drained).WaitAsync(TimeSpan.FromMilliseconds(limitMs))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Assert.True(_process.HasExited, $"It still runs:\n{Said}");
         Assert.True(_process.ExitCode == code, $"It ended with {_process.ExitCode}, not {code}:\n{Said}");
         return Said;
@@ -51,23 +41,14 @@ public sealed class Running : IDisposable
     /// <summary>Wine makes Ctrl-C of this signal.</summary>
     public async Task<string> CtrlCAsync()
     {
-        using Running kill = new(new ProcessStartInfo("sh", ["-c", $"kill -INT {_process.Id}"]));
-        await kill.EndsAsync();
+        _process.Signal("INT");
         return await EndsAsync();
     }
 
     public void Dispose()
     {
-        _process.Kill();
-        _process.WaitForExit(LimitMs);
+        _process.Kill(); // not its tree, which may include the shared wine server
+        _process.WaitForExit();
         _process.Dispose();
-    }
-
-    private void Keep(object sender, DataReceivedEventArgs line)
-    {
-        if (line.Data is { } text)
-        {
-            _lines.Enqueue(text);
-        }
     }
 }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Ccr.Windows.Support;
 
 /// <summary>A new Windows 10 in a scratch folder, with the published programs.</summary>
@@ -96,9 +94,9 @@ public sealed class Wine : IAsyncLifetime, ICollectionFixture<Wine>
     {
         // Debian's wine has no preloader. A randomly placed heap can cover a page that Windows needs at a fixed
         // address, and then the process does not start.
-        ProcessStartInfo start = new("setarch", ["--addr-no-randomize", .. command])
+        TestCommand start = new(["setarch", "--addr-no-randomize", .. command])
         {
-            WorkingDirectory = _prefix,
+            Directory = _prefix,
             Environment =
             {
                 ["WINEPREFIX"] = _prefix,

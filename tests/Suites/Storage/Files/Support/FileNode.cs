@@ -3,6 +3,7 @@ using Ccr.Client;
 using Ccr.LocationServer;
 using Ccr.Resources.Files.Service;
 using Ccr.TestSupport;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Ccr.Resources.Files.Tests.Support;
 
@@ -17,9 +18,9 @@ internal sealed class FileNode : IAsyncDisposable
 
     internal string Root => Manager.Layout.FilesDirectory;
 
-    internal LinesLogger<LocationService> LocationLog { get; } = new();
+    internal FakeLogger<LocationService> LocationLog { get; } = new();
 
-    internal LinesLogger<FilesHostedService> Log { get; } = new();
+    internal FakeLogger<FilesHostedService> Log { get; } = new();
 
     internal FakeLifetime Lifetime { get; } = new();
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
@@ -14,9 +13,7 @@ internal sealed partial class TracedManager : IDisposable
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(20);
     private readonly string _folder;
     private readonly string _trace;
-    private readonly Process _process;
-    private readonly Task<string> _output;
-    private readonly Task<string> _error;
+    private readonly TestProcess _process;
 
     /// <param name="folder">The test's folder; the node's is below.</param>
     /// <param name="trace">The calls to be traced, or null: no strace.</param>
@@ -26,7 +23,8 @@ internal sealed partial class TracedManager : IDisposable
         _folder = folder;
         _trace = Path.Combine(folder, "strace.txt");
         string log = Path.Combine(Node, "log");
-        List<string> words = ["dotnet", Program(), "--node", "tokyo", "--data", Node];
+        string program = ThisBuild.OutputOf("Ccr.Services.Manager", "ccr-manager.dll");
+        List<string> words = ["dotnet", program, "--node", "tokyo", "--data", Node];
         if (trace is not null)
         {
             List<string> strace = ["strace", "-f", "-y", "-o", _trace, "-P", log];
@@ -40,23 +38,17 @@ internal sealed partial class TracedManager : IDisposable
             words = [.. strace, .. words];
         }
 
-        _process = Process.Start(new ProcessStartInfo(words[0], words[1..])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        _output = _process.StandardOutput.ReadToEndAsync();
-        _error = _process.StandardError.ReadToEndAsync();
+        _process = new TestCommand([.. words]).Start();
     }
 
     internal string Node => Path.Combine(_folder, "tokyo");
 
-    internal Task Ended => _process.WaitForExitAsync();
+    internal Task Ended => _process.Exited;
 
     internal int ExitCode => _process.ExitCode;
 
     /// <summary>What it said, once it has ended.</summary>
-    internal async Task<string> WordsAsync() => await _output + await _error;
+    internal async Task<string> WordsAsync() => (await _process.WaitAsync()).Text;
 
     /// <summary>The traced calls, once it has ended.</summary>
     internal List<TracedCall> Calls() => File.ReadLines(_trace).Select(line => CallLine().Match(line))
@@ -69,28 +61,11 @@ internal sealed partial class TracedManager : IDisposable
     internal async Task StopAsync()
     {
         string pid = (await File.ReadAllTextAsync(Path.Combine(Node, "manager.pid"))).Trim();
-        using Process kill = Process.Start("kill", ["-TERM", pid]);
-        await kill.WaitForExitAsync();
+        await new TestCommand("kill", "-TERM", pid).RunAsync(expected: null);
         await Ended.WaitAsync(StopLimit);
     }
 
-    public void Dispose()
-    {
-        if (!_process.HasExited)
-        {
-            _process.Kill(entireProcessTree: true);
-            _process.WaitForExit();
-        }
-
-        _process.Dispose();
-    }
-
-    private static string Program()
-    {
-        string here = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
-        string bin = Path.GetDirectoryName(Path.GetDirectoryName(here))!;
-        return Path.Combine(bin, "Ccr.Services.Manager", Path.GetFileName(here), "ccr-manager.dll");
-    }
+    public void Dispose() => _process.Dispose();
 
     [GeneratedRegex(@"^(\d+) +([a-z0-9]+)\(.*$")]
     private static partial Regex CallLine();
