@@ -7,14 +7,13 @@ namespace Ccr.Mutations;
 /// <param name="Found">A detector failed while it was switched on.</param>
 /// <param name="Seconds">How long it took.</param>
 /// <param name="By">
-/// What found it, in a line: a seed and its sentence, or a test. Where nothing did, how the detector ended otherwise than
-/// it should.
+/// The seed or the test that found it, in a line. If nothing did, why the detector ended abnormally.
 /// </param>
 internal sealed record Catch(SeededFault Fault, bool Found, double Seconds, string By);
 
 /// <summary>
-/// Runs a detector of the seeded build with one fault switched on, until it fails or has had its time. A control without
-/// a fault has to pass, or a failure would prove nothing.
+/// Runs a detector of the seeded build with one fault switched on, until it fails or its time is over. A control
+/// without a fault has to pass, or a failure would prove nothing.
 /// </summary>
 internal sealed class Detection(SeededTree tree, int seeds, int limitSeconds)
 {
@@ -49,7 +48,8 @@ internal sealed class Detection(SeededTree tree, int seeds, int limitSeconds)
         return line ?? "it said nothing";
     }
 
-    private async Task<(int Code, string Said)> RunAsync(Detector detector, string mutant, CancellationToken cancellation)
+    private async Task<(int Code, string Said)> RunAsync(
+        Detector detector, string mutant, CancellationToken cancellation)
     {
         ProcessStartInfo start = new("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true };
         foreach (string argument in Arguments(detector))

@@ -11,7 +11,7 @@ Option<int> seeds = new("--seeds")
     Description = "Seeds of the simulator for each fault, at most",
     DefaultValueFactory = _ => 2_000,
 };
-Option<int> jobs = new("--jobs") { Description = "Mutations that are tested in parallel", DefaultValueFactory = _ => 2 };
+Option<int> jobs = new("--jobs") { Description = "Faults tested in parallel", DefaultValueFactory = _ => 2 };
 Option<FileInfo?> page = new("--page")
 {
     Description = "Writes the table to this file too: artifacts/mutations.md",

@@ -12,7 +12,7 @@ internal static class Repository
     /// <summary>Every seeded fault, by name.</summary>
     public static IReadOnlyList<SeededFault> Faults(string repository) =>
     [
-        .. Directory.EnumerateFiles(Path.Combine(repository, "tests", "Tools", "Teeth", "faults"), "*.fault")
+        .. Directory.EnumerateFiles(Path.Combine(repository, "tests", "Tools", "Mutations", "faults"), "*.fault")
             .Order(StringComparer.Ordinal)
             .Select(file => FaultFile.Parse(Path.GetFileNameWithoutExtension(file), File.ReadLines(file))),
     ];

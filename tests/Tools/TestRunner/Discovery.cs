@@ -11,7 +11,8 @@ internal static class Discovery
 
     public static List<TestClass> Of(string root, string suite, string assembly)
     {
-        using ModuleDefinition module = ModuleDefinition.ReadModule(assembly, new ReaderParameters { ReadSymbols = true });
+        using ModuleDefinition module =
+            ModuleDefinition.ReadModule(assembly, new ReaderParameters { ReadSymbols = true });
         return
         [
             .. module.GetTypes()

@@ -22,7 +22,9 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
         ProcessStartInfo start = new(
             "sh",
             [
-                "-c", "exec \"$@\" >\"$0\" 2>&1 </dev/null", files + ".log", "dotnet", "vstest",
+                "-c", "exec \"$@\" >\"$0\" 2>&1 </dev/null", files + ".log",
+                "env", "--default-signal=INT,QUIT", // a shell makes its background jobs ignore them
+                "dotnet", "vstest",
                 checkout.AssemblyOf(job.First.Suite, hasPrecompiled && GainsFromPrecompiling(job.First)),
                 $"--TestCaseFilter:{string.Join('|', job.Classes.Select(row => $"({row.Class.Filter})"))}",
                 $"--logger:trx;LogFileName={job.Name}.trx", $"--ResultsDirectory:{results}",

@@ -105,9 +105,9 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
     [Needs("git")]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_last_release_leaves_the_branches_alone(bool isPostgreSql)
+    public async Task A_release_without_the_feature_leaves_the_branches_alone(bool isPostgreSql)
     {
-        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
+        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Third);
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         Db[] known = isPostgreSql ? [orders, stock, await DatabaseAsync("cart")] : [orders, stock];
         string[] settings = [$"Ccr:LogFolder={Folder}", "Ccr:RecoveryTimeoutMs=2000", .. DefaultsOf(known)];

@@ -48,9 +48,9 @@ public sealed class StandaloneRecoveryTests(Servers servers, ITestOutputHelper o
 
     [Fact]
     [Needs("git")]
-    public async Task The_last_release_leaves_them_alone_and_a_replica_with_the_store_finishes_them()
+    public async Task An_older_release_leaves_them_alone_and_a_replica_with_the_store_finishes_them()
     {
-        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
+        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Third);
         Db logs = await DownAsync(), orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         string[] settings = SettingsOf(logs, orders, stock);
         await CrashAsync(settings, isDecided: true, orders, stock);

@@ -35,7 +35,8 @@ public sealed class DebianMachine(string name, int number) : IAsyncDisposable
     {
         _keeper = Shell.Start(
         [
-            Path.Combine(ThisBuild.RepositoryRoot, "tests/Suites/Packaging/Packages/Machines/machine.sh"), _directory.FullName,
+            Path.Combine(ThisBuild.RepositoryRoot, "tests/Suites/Packaging/Packages/Machines/machine.sh"),
+            _directory.FullName,
             Path.GetFullPath("../..", AppContext.BaseDirectory), ThisBuild.RepositoryRoot + "deploy", Dotnet,
             .. Directory.GetDirectories("/etc", "java-*"),
         ]);

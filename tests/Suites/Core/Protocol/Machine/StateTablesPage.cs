@@ -28,7 +28,8 @@ internal static partial class StateTablesPage
         """;
 
     /// <summary>Where the page is in this checkout.</summary>
-    public static string Path { get; } = System.IO.Path.Combine(ThisBuild.RepositoryRoot, "src", "Protocol", "Machine", "README.md");
+    public static string Path { get; } =
+        System.IO.Path.Combine(ThisBuild.RepositoryRoot, "src/Protocol/Machine/README.md");
 
     /// <summary>What it has to say.</summary>
     public static string Text()
@@ -46,7 +47,7 @@ internal static partial class StateTablesPage
         where TAction : struct, Enum
     {
         string source = File.ReadAllText(
-            System.IO.Path.Combine(ThisBuild.RepositoryRoot, "src", "Protocol", "Machine", typeof(TState).Name[..^5] + "Machine.cs"));
+            $"{ThisBuild.RepositoryRoot}src/Protocol/Machine/{typeof(TState).Name[..^5]}Machine.cs");
         page.Append($"\n## The {end}'s events\n\n| event | means |\n|---|---|\n");
         foreach (TEvent happening in Enum.GetValues<TEvent>())
         {
