@@ -58,12 +58,19 @@ analyze() {
   eng/build.sh Ccr.sln -c Release -v q --nologo -p:RunAnalyzers=true 9>&- && mv "$stamp.new" "$stamp"
 }
 
+# check_whitespace: dotnet format takes a name without a final slash for a file, and passes if nothing matches.
+check_whitespace() {
+  local output
+  output=$(DOTNET_CLI_UI_LANGUAGE=en dotnet format whitespace . --folder --verify-no-changes -v d \
+    --include src/ tests/ bench/ demo/ samples/ 2>&1) || { echo "$output" && return 1; }
+  grep -qE 'Formatted 0 of [1-9][0-9]* files' <<<"$output" || { echo "No file was checked: $output" && return 1; }
+}
+
 lint_csharp() {
   # shellcheck source=/dev/null
   . eng/compiler-settings.sh
   check "C# analyzers" analyze
-  check "dotnet format whitespace" \
-    dotnet format whitespace . --folder --verify-no-changes --include src tests bench demo samples
+  check "dotnet format whitespace" check_whitespace
 }
 
 lint_c() {

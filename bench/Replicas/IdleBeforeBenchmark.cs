@@ -18,7 +18,7 @@ internal sealed class IdleBeforeBenchmark : IBenchmark
     {
         report.Progress($"{Name}: building the other version, once");
         string before = await OtherBuild.BenchAsync()
-            ?? await ReleaseBuild.OfAsync(ReleaseBuild.Third, "bench", "ccr-bench.dll");
+            ?? await ReleaseBuild.OfAsync(ReleaseBuild.Last, "bench", "ccr-bench.dll");
         await using ReplicaServers own = await ReplicaServers.StartAsync(), other = await ReplicaServers.StartAsync();
         report.Progress($"{Name}: counting");
 

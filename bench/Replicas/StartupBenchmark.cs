@@ -7,7 +7,7 @@ namespace Ccr.Bench.Replicas;
 /// <summary>samples/Replicas, built with this source and with the last release.</summary>
 internal sealed class StartupBenchmark : IBenchmark
 {
-    private const string Release = ReleaseBuild.Third;
+    private const string Release = ReleaseBuild.Last;
     private const double TimeTarget = 0.85, MemoryTarget = 1.1;
     private const int PollMs = 10, IdleMs = 1_000;
 

@@ -38,8 +38,13 @@ internal static class LogTransfer
         }
 
         using (FasterAtomicActionLog log = FasterAtomicActionLog.Open(
-            new LogOptions { Directory = fresh, Node = last.Node, NewIdentity = last.Log,
-                FirstEpoch = last.Epoch + 1 }))
+            new LogOptions
+            {
+                Directory = fresh,
+                Node = last.Node,
+                NewIdentity = last.Log,
+                FirstEpoch = last.Epoch + 1
+            }))
         {
             live.ToList().ForEach(log.Append);
             log.Force();

@@ -14,8 +14,11 @@ internal static class ListCommand
 
     public static Command Create(CommandContext context)
     {
-        Option<bool> held = new("--held") { Description = "only transactions that are in doubt, damaged or "
-            + "quarantined" };
+        Option<bool> held = new("--held")
+        {
+            Description = "only transactions that are in doubt, damaged or "
+            + "quarantined"
+        };
         Option<int?> limit = new("--limit")
         {
             Description = $"the maximum number, oldest first (default: {LimitAtTerminal} at a terminal, otherwise all)",

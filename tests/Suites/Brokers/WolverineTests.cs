@@ -31,6 +31,7 @@ public sealed class WolverineTests(WolverineShop shop) : IClassFixture<Wolverine
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(Fate.Throws)]
     [InlineData(Fate.CommitFails)]
     public async Task A_handler_that_is_rolled_back_stores_and_sends_nothing(Fate fate)
@@ -88,6 +89,7 @@ public sealed class WolverineTests(WolverineShop shop) : IClassFixture<Wolverine
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("bus")]
     [InlineData("outbox")]
     [InlineData("invoke")]

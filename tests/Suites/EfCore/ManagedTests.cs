@@ -32,6 +32,7 @@ public sealed class ManagedTests(Server server)
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task The_managed_connection_or_an_initializer_sets_the_defaults_of_all(bool isManaged)
@@ -111,6 +112,7 @@ public sealed class ManagedTests(Server server)
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task The_tenants_sample_prints_what_its_page_shows()
     {
         await server.Cluster.ExecuteAsync("CREATE USER shop CREATEDB IN ROLE pg_read_all_stats");

@@ -7,6 +7,7 @@ namespace Ccr.EfCore.Tests;
 
 /// <summary>Uses of connections that were right on 0.2.0.</summary>
 [Collection("PostgreSQL")]
+[Trait("Category", "Integration")]
 public sealed class ReleasedProgramTests(Server server)
 {
     [Theory]

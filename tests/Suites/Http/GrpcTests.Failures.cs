@@ -68,6 +68,7 @@ public sealed partial class GrpcTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(Kinds))]
     public async Task An_answer_that_is_lost_for_good_rolls_back(MethodType kind)
     {
@@ -143,6 +144,7 @@ public sealed partial class GrpcTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task After_a_rollback_the_caller_does_not_wait_for_a_handler_that_hangs()
     {
         AfterAddingAwait(_ => _gate.Task);

@@ -47,6 +47,7 @@ public sealed partial class GrpcTests(World world) : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(Kinds))]
     public async Task Calls_share_one_branch_and_are_committed_with_their_action(MethodType kind)
     {

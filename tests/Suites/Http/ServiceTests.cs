@@ -165,6 +165,7 @@ public sealed class ServiceTests(World world) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_service_that_hangs_is_waited_for_no_longer_than_its_action_can_commit()
     {
         TaskCompletionSource never = new();

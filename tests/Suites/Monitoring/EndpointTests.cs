@@ -52,6 +52,7 @@ public sealed class EndpointTests(EndpointTests.Fixture fixture) : IClassFixture
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_commit_appears_in_the_metrics_the_plots_and_a_chart()
     {
         await _node.GetAsync("api/activity");

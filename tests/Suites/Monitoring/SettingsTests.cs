@@ -48,6 +48,7 @@ public sealed class SettingsTests : IDisposable
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(""" "Manager": { "VoteTimeoutMs": -5 } """, "VoteTimeoutMs")]
     [InlineData(""" "Location": { "Listen": "0.0.0.0:7401" } """, "without certificates")]
     [InlineData(""" "Ccr": { "Databases": { "a": { "Connection": "Password=a;s3cret=b" } } } """, "a:Connection")]
@@ -61,6 +62,7 @@ public sealed class SettingsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_start_without_the_setting_removes_the_old_address()
     {
         using TestNode node = new("tokyo", "--http", "");

@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A callback runs when the data is visible in every database, and never after another outcome.</summary>
+[Trait("Category", "Integration")]
 public sealed class AfterCommitTests(Servers servers, ITestOutputHelper output) : TwoDatabasesTest(servers, output)
 {
     private readonly ConcurrentQueue<string> _called = [];

@@ -13,6 +13,7 @@ public sealed class BackgroundStatementTests(Servers servers, ITestOutputHelper 
     private readonly PostgreSqlCluster _cluster = servers.PostgreSql;
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false, true, true)]
     [InlineData(false, false, false)]
     [InlineData(true, false, false)]

@@ -4,6 +4,7 @@ namespace Ccr.Runtime.Tests;
 
 /// <summary>With a binary log, MariaDB answers XA COMMIT ... ONE PHASE before it would survive a crash.</summary>
 [Trait("Servers", "MariaDB")]
+[Trait("Category", "Integration")]
 public sealed class BinaryLogTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Fact]

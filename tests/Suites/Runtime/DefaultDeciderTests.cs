@@ -12,6 +12,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A database decides without a word in the code; where none can, the log says why, once.</summary>
+[Trait("Category", "Integration")]
 public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Fact]

@@ -10,6 +10,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>Failures whose errors do not pass through Ccr, and what the log and the metrics say.</summary>
+[Trait("Category", "Integration")]
 public sealed class FailedTransactionTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     private const string FailsAtLastRow = "SELECT 1 / (5000 - n) FROM generate_series(1, 5000) n";

@@ -17,6 +17,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class HabitTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("23505", false)]
     [InlineData("40001", true)]
     public async Task A_rollback_at_the_commit_is_thrown_and_says_whether_to_try_again(string state, bool isTransient)
@@ -119,6 +120,7 @@ public sealed class HabitTests(Servers servers, ITestOutputHelper output) : Host
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_database_by_its_connection_string_registers_itself_and_an_old_one_keeps_the_log()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>Hangfire's client and its server on one storage, whose connections come from OpenNpgsql.</summary>
+[Trait("Category", "Integration")]
 public sealed class HangfireTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     private static readonly ConcurrentQueue<int> Shipped = [];

@@ -29,6 +29,7 @@ public sealed class HostTests(Servers servers, ITestOutputHelper output) : Hosti
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_second_call_adds_to_the_first_and_code_before_the_hosts_start_has_scopes()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
@@ -70,6 +71,7 @@ public sealed class HostTests(Servers servers, ITestOutputHelper output) : Hosti
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Damage_degrades_the_health()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>What a library may do to the connection that OpenNpgsql lends it.</summary>
+[Trait("Category", "Integration")]
 public sealed class LentConnectionTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Theory]

@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>PgBouncer in transaction mode, with fewer sessions than workers.</summary>
+[Trait("Category", "Integration")]
 public sealed class PoolerTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     private const int Workers = 8, Sales = 10;

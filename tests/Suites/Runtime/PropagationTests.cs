@@ -24,6 +24,7 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
     private readonly ConcurrentQueue<(int Row, object? Visible)> _notified = [];
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_scope_goes_on_in_a_named_service(bool alsoByHand)
@@ -55,6 +56,7 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_service_runs_its_callbacks_only_after_its_callers_commit()
     {
         Db orders = await DatabaseAsync("orders"), bills = await DatabaseAsync("bills");
@@ -122,6 +124,7 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task One_trace_has_the_steps_of_every_database_also_behind_a_service()
     {
         Db orders = await DatabaseAsync("orders"), bills = await DatabaseAsync("bills");

@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>The password comes from the data source's provider, as a cloud's token does.</summary>
+[Trait("Category", "Integration")]
 public sealed class RecoveryLoginTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     private const string Password = "example";

@@ -28,6 +28,7 @@ public sealed class RestartTests(Servers servers, ITestOutputHelper output) : Ho
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Killed_before_the_decision_no_row_is_there_after_the_start()
     {
         Db orders = await DatabaseAsync("orders", isMariaDb: true), stock = await DatabaseAsync("stock");
@@ -44,6 +45,7 @@ public sealed class RestartTests(Servers servers, ITestOutputHelper output) : Ho
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task The_start_also_finishes_the_log_of_a_dead_neighbour_and_only_once()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
@@ -62,6 +64,7 @@ public sealed class RestartTests(Servers servers, ITestOutputHelper output) : Ho
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_database_that_is_down_stops_no_start_and_is_finished_before_the_end()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");

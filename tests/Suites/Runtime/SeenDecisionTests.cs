@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A manager that has seen a database's decision needs that database no more, across its own death.</summary>
+[Trait("Category", "Integration")]
 public sealed class SeenDecisionTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Theory]

@@ -10,6 +10,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class SessionStateTests(Servers servers, ITestOutputHelper output) : TwoDatabasesTest(servers, output)
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false, "SET LOCAL ROLE")]
     [InlineData(false, "SET ROLE")]
     [InlineData(true, "SET LOCAL ROLE")]
@@ -78,6 +79,7 @@ public sealed class SessionStateTests(Servers servers, ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("-c DateStyle=SQL,DMY -c TimeZone=Asia/Shanghai")]
     [InlineData("-c DateStyle=Postgres,MDY -c TimeZone=Asia/Kolkata -c IntervalStyle=sql_standard")]
     [InlineData("-c default_transaction_read_only=on -c default_transaction_isolation=serializable")]

@@ -47,6 +47,7 @@ public sealed class SettingsTests(Servers servers, ITestOutputHelper output) : H
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_server_that_prepares_nothing_stops_the_start_and_another_can_take_its_name()
     {
         await using PostgreSqlCluster stock = await PostgreSqlCluster.StartNewAsync("max_prepared_transactions=0");
@@ -82,6 +83,7 @@ public sealed class SettingsTests(Servers servers, ITestOutputHelper output) : H
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_new_user_is_taken_when_the_old_one_is_gone(bool isMariaDb)
@@ -102,6 +104,7 @@ public sealed class SettingsTests(Servers servers, ITestOutputHelper output) : H
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Without_a_word_the_log_lies_with_the_users_data_and_a_container_is_told_what_to_mount()
     {
         await using Worker worker = await Worker.StartAsync(

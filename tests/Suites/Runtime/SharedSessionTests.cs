@@ -40,6 +40,7 @@ public sealed class SharedSessionTests(Servers servers, ITestOutputHelper output
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_rollback_that_would_undo_work_through_OpenNpgsql_aborts_the_scope(bool isOpenedFirst)

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A program without a host gets SIGTERM within a commit.</summary>
+[Trait("Category", "Integration")]
 public sealed class SignalTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Fact]

@@ -12,6 +12,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A database already has a name that a transaction needs, as when a copy of the log has given it.</summary>
+[Trait("Category", "Integration")]
 public sealed class TakenNameTests(Servers servers, ITestOutputHelper output) : TwoDatabasesTest(servers, output)
 {
     private const string IsCopy = "is an old copy";

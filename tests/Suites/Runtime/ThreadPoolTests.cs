@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>In a burst of requests, every thread of the pool can be at the end of a scope.</summary>
+[Trait("Category", "Integration")]
 public sealed class ThreadPoolTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     /// <summary>The pool adds a thread only for one that waits for a task.</summary>

@@ -15,6 +15,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class TypedSettingsTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Databases_given_by_URL_commit_together_and_are_found_again()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock", isMariaDb: true);
@@ -133,6 +134,7 @@ public sealed class TypedSettingsTests(Servers servers, ITestOutputHelper output
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_variable_in_the_logs_path_is_expanded()
     {
         await using Worker worker = await Worker.StartAsync(["Ccr:LogFolder=${STATE}/log"], ("STATE", Folder));

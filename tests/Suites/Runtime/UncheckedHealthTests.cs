@@ -11,6 +11,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>The node does not say whether it can recover the program's database.</summary>
+[Trait("Category", "Integration")]
 public sealed class UncheckedHealthTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Theory]

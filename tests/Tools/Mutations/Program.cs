@@ -32,7 +32,7 @@ root.SetAction(async (parse, cancellation) =>
     bool wantsJson = parse.GetValue(json);
     Campaign campaign = new(repository, options)
     {
-        Doing = what => Console.Error.WriteLine($"teeth: {what}"),
+        Doing = what => Console.Error.WriteLine($"mutations: {what}"),
         Caught = one => Show(one, wantsJson),
     };
     try

@@ -48,7 +48,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
         }
 
         await ExecuteAsync(selected, report);
-        await UpdateTableAsync(found, suites, report);
+        await UpdateTableAsync(found, options.IsCi ? all : selected, suites, report);
         if (report.IsClean && _afterPass is not null)
         {
             await _afterPass.WriteAsync(checkout, Cache);
@@ -167,7 +167,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
     }
 
     /// <summary>A table that does not match the tests fails only CI. Other runs mention it.</summary>
-    private async Task UpdateTableAsync(TestClass[] found, string[] suites, Report report)
+    private async Task UpdateTableAsync(TestClass[] found, List<Cost> relevant, string[] suites, Report report)
     {
         if (options.Records)
         {
@@ -176,8 +176,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
             report.Problems.AddRange(_table.OverBudget());
         }
 
-        TestClass[] wrong =
-            [.. found.Where(one => !_table.Has(one)), .. _table.Obsolete(found, suites).Select(row => row.Class)];
+        IEnumerable<TestClass> wrong = relevant.Where(row => !_table.Has(row.Class))
+            .Concat(_table.Obsolete(found, suites)).Select(row => row.Class);
         foreach (IGrouping<string, TestClass> group in wrong.GroupBy(one => one.Group))
         {
             string tiers = string.Concat(group.Select(one => $" --{one.Tier}".ToLowerInvariant()).Distinct());

@@ -156,6 +156,7 @@ public sealed class BackupTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task What_is_folded_here_comes_over_and_the_backup_removes_what_it_replaces()
     {
         await using BackupBench bench = await BackupBench.StartAsync(chainMax: 2);

@@ -4,12 +4,12 @@ namespace Ccr.Artemis.Tests;
 public sealed class HeldStreamTests
 {
     [Theory]
-    [InlineData(true, 300)]
-    [InlineData(false, 300)]
-    [InlineData(true, 2_000)]
-    [InlineData(false, 2_000)]
-    public void Whatever_is_cut_committed_and_killed_the_outside_sees_one_run_of_the_program(bool leadsIn, int seeds)
+    [Trait("Category", "Integration")]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Whatever_is_cut_committed_and_killed_the_outside_sees_one_run_of_the_program(bool leadsIn)
     {
+        int seeds = Evidence.Soak.IsOn ? 2_000 : 300;
         int restarts = 0;
         for (int seed = 0; seed < seeds; seed++)
         {

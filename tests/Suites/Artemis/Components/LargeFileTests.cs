@@ -69,6 +69,7 @@ public sealed class LargeFileTests : IDisposable
     /// is let go on: each holds what the file was when it stood.
     /// </summary>
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Each_checkpoint_holds_a_large_file_as_it_was_when_the_program_stood()
     {
         await using ServerBench bench = await ServerBench.StartAsync();

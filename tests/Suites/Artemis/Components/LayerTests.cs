@@ -9,6 +9,7 @@ namespace Ccr.Artemis.Tests;
 /// The directories of src/Artemis are layers: code may use the types of its own layer and of earlier ones. All share
 /// one namespace, so the compiler tells which type a name means.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed class LayerTests
 {
     private const string Usings = "global using System; global using System.Collections.Generic; "

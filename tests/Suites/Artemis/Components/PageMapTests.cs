@@ -5,6 +5,7 @@ public sealed class PageMapTests
     private const ulong Page = JacketProtocol.PageBytes;
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void Whatever_is_set_and_removed_it_holds_what_a_dictionary_would()
     {
         for (int seed = 0; seed < 300; seed++)

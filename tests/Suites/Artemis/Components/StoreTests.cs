@@ -6,6 +6,7 @@ namespace Ccr.Artemis.Tests;
 public sealed class StoreTests
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -54,6 +55,7 @@ public sealed class StoreTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(11)]
     [InlineData(12)]
     public void A_crash_at_any_change_of_the_disk_loses_no_committed_checkpoint(int seed)

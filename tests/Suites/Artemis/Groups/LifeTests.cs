@@ -6,6 +6,7 @@ using Ccr.TestSupport;
 namespace Ccr.Artemis.Groups;
 
 /// <summary>Processes, servers and machines come and go: the group lasts until its last process ends.</summary>
+[Trait("Category", "Integration")]
 public sealed class LifeTests
 {
     private const string Waits = "until [ -e go ]; do sleep 0.05; done";

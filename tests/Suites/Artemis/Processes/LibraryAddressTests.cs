@@ -6,6 +6,7 @@ using static Ccr.Artemis.Processes.Support.LoaderSetup;
 namespace Ccr.Artemis.Processes;
 
 /// <summary>A restart does not depend on where the loader puts libraries, with any release's jacket.</summary>
+[Trait("Category", "Integration")]
 public sealed class LibraryAddressTests : IDisposable
 {
     private const string Today = "today", First = "3e8b2c7", Second = "2f236be";

@@ -4,6 +4,7 @@ using Ccr.Artemis.Processes.Support;
 namespace Ccr.Artemis.Processes;
 
 /// <summary>A restart needs no executable, library, open file or directory of the machine.</summary>
+[Trait("Category", "Integration")]
 public sealed class SelfContainedTests
 {
     private const string Installed = "env PYTHONHOME=/usr LD_LIBRARY_PATH=app app/python3";

@@ -4,6 +4,7 @@ using Ccr.TestSupport;
 namespace Ccr.Artemis.Processes;
 
 /// <summary>A trial restore fails where a restart would, and touches nothing of the running program.</summary>
+[Trait("Category", "Integration")]
 public sealed class TrialRestoreTests
 {
     /// <summary>A second copy of this program would collide with each of these, or change it.</summary>

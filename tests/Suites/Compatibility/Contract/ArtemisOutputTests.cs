@@ -6,6 +6,7 @@ namespace Ccr.Contract;
 
 /// <summary>Exit codes, columns and JSON fields of the commands for checkpoints.</summary>
 [Needs("checkpoints")]
+[Trait("Category", "Integration")]
 public sealed class ArtemisOutputTests : IDisposable
 {
     private readonly Scenario _scenario = new();

@@ -5,6 +5,7 @@ namespace Ccr.Contract;
 
 /// <summary>Exit codes, columns and JSON fields of the commands that work on a node's databases.</summary>
 [Needs("postgres")]
+[Trait("Category", "Integration")]
 public sealed class DatabaseOutputTests
 {
     /// <summary>The name of a prepared branch that belongs to a lost log of the node.</summary>

@@ -44,6 +44,7 @@ public sealed partial class LibraryTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Metrics_keep_their_names_kinds_and_units()
     {
         using Scenario scenario = new();
@@ -93,6 +94,7 @@ public sealed partial class LibraryTests
 
     /// <summary>The other contract tests record which code each command returns.</summary>
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Exit_codes_keep_their_numbers()
     {
         foreach (FieldInfo code in typeof(Ccrctl.ExitCodes).GetFields().Where(field => field.FieldType == typeof(int)))

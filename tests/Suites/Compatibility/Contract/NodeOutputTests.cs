@@ -11,6 +11,7 @@ public sealed class NodeOutputTests : IDisposable
 
     /// <summary>Two nodes commit a transaction. The next one is left in doubt, and then resolved wrongly.</summary>
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Commands_for_transactions_keep_their_output()
     {
         RunningProgram osaka = await _scenario.StartNodeAsync("osaka");

@@ -6,6 +6,7 @@ using Ccr.Contract.Support;
 namespace Ccr.Contract;
 
 /// <summary>The settings and exit codes of the services. To record a new setting, add a row to settings.txt.</summary>
+[Trait("Category", "Integration")]
 public sealed class ServiceTests : IDisposable
 {
     private readonly Scenario _scenario = new();

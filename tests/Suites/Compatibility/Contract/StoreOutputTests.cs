@@ -9,6 +9,7 @@ namespace Ccr.Contract;
 
 /// <summary>Exit codes, columns and JSON fields of the commands that read a log store, in its format 1.</summary>
 [Needs("postgres")]
+[Trait("Category", "Integration")]
 public sealed class StoreOutputTests
 {
     private const string Tables = """

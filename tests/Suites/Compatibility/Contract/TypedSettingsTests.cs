@@ -13,6 +13,7 @@ public sealed class TypedSettingsTests : IDisposable
     public void Dispose() => _scenario.Dispose();
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(""" "Cluster": false """, 2, "\"Etcd\": [")]
     [InlineData(""" "Cluster": "shop" """, 2, "\"Etcd\": [")]
     [InlineData(""" "Cluster": { "Etcd": [] } """, 2, "has no etcd")]
@@ -49,6 +50,7 @@ public sealed class TypedSettingsTests : IDisposable
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("ccr-node --node a --data d --check-config --cluster shop", "A=1")]
     [InlineData("ccr-manager --node a --data d --check-config --cluster shop", "A=1")]
     [InlineData("ccr-location --node a --data d --check-config", "CCR_CLUSTER=shop")]
@@ -65,6 +67,7 @@ public sealed class TypedSettingsTests : IDisposable
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("localhost")]
     [InlineData("etcd")]
     [InlineData("shop-etcd1")]
@@ -100,6 +103,7 @@ public sealed class TypedSettingsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_file_with_thousands_of_partners_is_checked() => Assert.Contains(
         "p2400:Title = 1.2.2400",
         await CheckAsync(

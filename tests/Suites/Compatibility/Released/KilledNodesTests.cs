@@ -8,6 +8,7 @@ namespace Ccr.Released.Tests;
 /// back tokyo:1.2 at osaka, against the decision. tokyo trusts osaka's next certificate, which is not in use yet.
 /// </summary>
 [Needs("checkpoints ip xz")]
+[Trait("Category", "Integration")]
 public sealed class KilledNodesTests
 {
     [Fact]

@@ -5,6 +5,7 @@ namespace Ccr.Released.Tests;
 /// <summary>
 /// A node whose log is lost goes on with a new one, and what was promised to the old log is ended by hand.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed class LostLogTests
 {
     [Theory]

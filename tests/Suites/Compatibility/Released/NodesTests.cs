@@ -3,6 +3,7 @@ using Ccr.TestSupport;
 namespace Ccr.Released.Tests;
 
 /// <summary>What a released version stored is opened whole by every later one.</summary>
+[Trait("Category", "Integration")]
 public sealed class NodesTests
 {
     /// <summary>The files are copies in another folder: neither inodes nor paths are what they were.</summary>

@@ -20,6 +20,7 @@ public sealed class RoundTripTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(FrameTypes))]
     public void Octets_to_json_to_octets_are_the_same(string module, string type)
     {

@@ -6,6 +6,7 @@ using Ccr.TestSupport.Core;
 namespace Ccr.AtomicActions.Tests;
 
 /// <summary>A Server that never answers, or never ends its report, costs bounded memory (I12).</summary>
+[Trait("Category", "Integration")]
 public sealed class PendingAnswersTests
 {
     private readonly Cluster _cluster = new(null, "tokyo", "osaka");

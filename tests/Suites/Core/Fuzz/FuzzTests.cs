@@ -8,6 +8,7 @@ namespace Ccr.Fuzz;
 /// <summary>
 /// Fuzzing with the coverage of the decoders, the framing and the log's recovery: nothing but verdicts comes out.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const long ExecutionsDefault = 1_000_000;

@@ -56,6 +56,7 @@ public sealed class Asn1ExtensionsTests
 
     // What one takes and the other refuses would be a mistake in one of them.
     [Fact]
+    [Trait("Category", "Integration")]
     public void Both_take_and_refuse_the_same_titles() => Prop.ForAll(Seeds, seed =>
     {
         Random random = new(seed);

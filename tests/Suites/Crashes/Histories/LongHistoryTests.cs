@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Ccr.Histories.Tests;
 
 /// <summary>The checker's time and memory grow with the history, not with its square.</summary>
+[Trait("Category", "Integration")]
 public sealed class LongHistoryTests(ITestOutputHelper output)
 {
     private const int OperationsDefault = 100_000;

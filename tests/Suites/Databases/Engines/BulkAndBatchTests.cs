@@ -32,6 +32,7 @@ public sealed class BulkAndBatchTests : SqlServerTestBase
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("(rows)")]
     [InlineData("@batched")]
     public async Task Neither_continues_after_a_swallowed_deadlock(string victim)

@@ -25,6 +25,7 @@ public sealed class DecidingTests(DecidingTests.Partner partner)
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("ended")]
     [InlineData("replaced")]
     [InlineData("doomed")]
@@ -54,6 +55,7 @@ public sealed class DecidingTests(DecidingTests.Partner partner)
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task After_a_lost_commit_the_outcome_is_read_at_READ_COMMITTED(bool hasArrived)
@@ -82,6 +84,7 @@ public sealed class DecidingTests(DecidingTests.Partner partner)
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("delayed_durability", 2, "DELAYED_DURABILITY")]
     [InlineData("ignore_dup_key", 1, "IGNORE_DUP_KEY")]
     [InlineData("is_primary_key", 0, "primary key")]

@@ -209,6 +209,7 @@ public sealed class SharedSessionTests : SqlServerTestBase
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Contexts_of_EF_Core_commit_together_and_a_deadlock_repeats_both(bool retriesOnFailure)

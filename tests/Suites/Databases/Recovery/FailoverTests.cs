@@ -13,6 +13,7 @@ namespace Ccr.Resources.Databases.Tests;
 /// A standby that takes the primary's place may never have heard of a branch that was prepared there, and gives the
 /// number of its transaction to another one.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed class FailoverTests
 {
     [Fact]

@@ -12,6 +12,7 @@ namespace Ccr.Resources.Databases.Tests;
 /// A number of a transaction that never reached the disk is given again when the database has crashed: whoever asks by
 /// it for the end of a lost COMMIT would be told of somebody else's.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed class NumberGivenAgainTests
 {
     // Nothing is written before it must be, and no backend waits for a lock as long as the test may take.

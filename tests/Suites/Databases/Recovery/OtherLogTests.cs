@@ -39,6 +39,7 @@ public sealed class OtherLogTests(Clusters clusters) : IClassFixture<Clusters>
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_decision_by_hand_does_not_apply_to_this_logs_action_of_the_same_number()
     {
         await using TestNode node = await TestNode.StartNewAsync();

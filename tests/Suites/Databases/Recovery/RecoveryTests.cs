@@ -187,6 +187,7 @@ public sealed class RecoveryTests(Clusters clusters) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task AManagerThatIsStartedAgainFinishesWhatItsLogSays()
     {
         int row = clusters.NewRow(), other = clusters.NewRow();

@@ -60,6 +60,7 @@ public sealed class RegistrationTests(Clusters clusters) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task ACopyOfAClustersFilesIsAnotherDatabase()
     {
         // Both are copies of one template: they have one system identifier.
@@ -117,6 +118,7 @@ public sealed class RegistrationTests(Clusters clusters) : IAsyncLifetime
 
     /// <summary>After a switch of roles the old primary may be gone, with another port than the new one's.</summary>
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task APromotedStandbyTakesTheNameOfAPrimaryThatDoesNotAnswer()
     {
         // Copies of one template, as a standby's files are one of its primary's.

@@ -6,6 +6,7 @@ namespace Ccr.Resources.Databases.Tests;
 
 /// <summary>A database is taken out of its node: by an operator, by the configuration, when it is gone.</summary>
 [Collection("Clusters")]
+[Trait("Category", "Integration")]
 public sealed class RemovalTests(Clusters clusters)
 {
     [Fact]

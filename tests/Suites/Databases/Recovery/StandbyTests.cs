@@ -4,6 +4,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Databases.Tests;
 
 /// <summary>After a switch of roles a database's address leads to a standby, which shows nothing.</summary>
+[Trait("Category", "Integration")]
 public sealed class StandbyTests
 {
     [Fact]

@@ -23,6 +23,7 @@ public sealed class DecidedScopeTests(DecidedShop shop) : IClassFixture<DecidedS
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_failed_branch_that_looks_prepared_is_refused()
     {
         TransactionAbortedException e = await Assert.ThrowsAsync<TransactionAbortedException>(() => shop.BuyAsync(
@@ -92,6 +93,7 @@ public sealed class DecidedScopeTests(DecidedShop shop) : IClassFixture<DecidedS
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task What_a_driver_leaves_prepared_the_manager_ends_while_the_application_lives()
     {
         await shop.DecidesAsync();

@@ -37,6 +37,7 @@ public sealed class DriverPhaseTests(ScopeFixture fixture)
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_rollback_from_elsewhere_at_any_moment_leaves_both_rows_or_none_and_no_lock()
     {
         for (int moment = 0; moment < 60; moment++)

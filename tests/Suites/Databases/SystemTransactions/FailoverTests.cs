@@ -15,6 +15,7 @@ namespace Ccr.SystemTransactions.Tests;
 /// A standby that never heard of a driver's PREPARE takes the primary's place, and gives the number of that transaction
 /// to another one, before the driver commits.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed class FailoverTests
 {
     [Fact]

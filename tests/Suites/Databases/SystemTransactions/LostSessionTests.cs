@@ -13,6 +13,7 @@ namespace Ccr.SystemTransactions.Tests;
 public sealed class LostSessionTests(MixedFixture fixture) : IClassFixture<MixedFixture>
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("orders", "orders")]
     [InlineData("stock", "stock")]
     [InlineData("orders", "orders stock")]

@@ -217,6 +217,7 @@ public sealed class ManagedConnectionTests(MixedFixture fixture) : IClassFixture
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(1)]
     [InlineData(3)]
     public async Task EF_Core_saves_through_it(int count)

@@ -141,6 +141,7 @@ public sealed class MariaDbScopeTests(MixedFixture fixture) : IClassFixture<Mixe
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_timeout_undoes_a_branch_in_the_middle_of_a_statement_of_MariaDB()
     {
         int row = fixture.NewRow();

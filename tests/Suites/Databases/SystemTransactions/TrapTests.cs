@@ -23,6 +23,7 @@ public sealed class TrapTests(ScopeFixture fixture)
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_second_durable_resource_is_an_error(bool assisted)

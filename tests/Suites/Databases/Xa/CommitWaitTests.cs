@@ -12,6 +12,7 @@ public sealed class CommitWaitTests(PostgreSqlFixture db)
     private static readonly PostgreSqlDialect Dialect = PostgreSqlDialect.Instance;
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task After_a_timeout_or_a_cancellation_the_outcome_is_unknown_and_the_server_still_waits()
     {
         await using PostgreSqlCluster cluster = await PostgreSqlCluster.StartNewAsync("synchronous_standby_names=none");

@@ -13,6 +13,7 @@ public sealed class LostAnswerTests
     private static readonly PostgreSqlDialect Dialect = PostgreSqlDialect.Instance;
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(true, false)]
     [InlineData(true, true)]
     [InlineData(false, false)]

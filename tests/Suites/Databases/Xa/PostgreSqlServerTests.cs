@@ -168,6 +168,7 @@ public sealed class PostgreSqlServerTests(PostgreSqlFixture db)
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Branches_survive_kill_9_of_the_server_and_lost_answers_are_unknown()
     {
         await using PostgreSqlCluster cluster = await PostgreSqlCluster.StartNewAsync();

@@ -62,6 +62,7 @@ public sealed class PrimaryTests
 
     /// <summary>The advice that the refusal gives.</summary>
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task With_several_hosts_the_driver_finds_the_primary()
     {
         await using PostgreSqlCluster standby = await PostgreSqlCluster.StartNewAsync();

@@ -78,6 +78,7 @@ public sealed class MariaDbRightsTests(MariaDbFixture db)
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("GRANT SELECT, PROCESS ON *.* TO `ccr`@`%`", "SELECT PROCESS")]
     [InlineData("GRANT XA_RECOVER_ADMIN,CONNECTION_ADMIN ON *.* TO `ccr`@`%` WITH GRANT OPTION",
         "XA_RECOVER_ADMIN CONNECTION_ADMIN")]

@@ -50,6 +50,7 @@ public sealed class ServerLifeTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_session_that_was_ended_before_the_question_is_rolled_back_for_certain(bool isTcp)
@@ -101,6 +102,7 @@ public sealed class ServerLifeTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("serializable")]
     [InlineData("repeatable read")]
     [InlineData("read committed")]

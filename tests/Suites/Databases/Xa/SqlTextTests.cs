@@ -7,6 +7,7 @@ namespace Ccr.Xa.Tests;
 public sealed class SqlTextTests(PostgreSqlFixture db)
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("ccr1/tokyo/c3.16", "'ccr1/tokyo/c3.16'")]
     [InlineData("x'; DROP TABLE t; --", "'x''; DROP TABLE t; --'")]
     [InlineData("it's \\ a \"thing\"", "E'it''s \\\\ a \"thing\"'")]

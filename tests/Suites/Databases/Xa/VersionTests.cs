@@ -8,6 +8,7 @@ namespace Ccr.Xa.Tests;
 /// Versions of MySQL and MariaDB that lose what they have prepared. MariaDB's server says of itself what it is told to.
 /// </summary>
 [Trait("Servers", "MariaDB")]
+[Trait("Category", "Integration")]
 public sealed class VersionTests
 {
     [Theory]

@@ -5,6 +5,7 @@ namespace Ccr.EfCore.Tests;
 
 /// <summary>Runs each scenario on plain Npgsql and on UseCcr, and compares tables, rows and exception types.</summary>
 [Collection("PostgreSQL")]
+[Trait("Category", "Integration")]
 public sealed class DifferentialTests(Server server, ITestOutputHelper output)
 {
     private static readonly Dictionary<string, MethodInfo> All = typeof(Shop).Assembly.GetTypes()

@@ -19,6 +19,7 @@ using Xunit.Abstractions;
 namespace Ccr.Http.Tests;
 
 /// <summary>A service's replicas behind a load balancer, without sticky sessions.</summary>
+[Trait("Category", "Integration")]
 public sealed class BalancedTests(World world, ITestOutputHelper output) : ReplicaServiceTest(world, output)
 {
     [Fact]

@@ -10,6 +10,7 @@ using Xunit.Abstractions;
 namespace Ccr.Http.Tests;
 
 /// <summary>Trust that belongs to an application (SEM-23). Everything listens on the loopback.</summary>
+[Trait("Category", "Integration")]
 public sealed class CertificateTests(World world, ITestOutputHelper output)
     : ReplicaServiceTest(world, output), IDisposable
 {

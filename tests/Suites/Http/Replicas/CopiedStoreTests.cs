@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace Ccr.Http.Tests;
 
 /// <summary>The service's store has a slot that was copied from the store of a production that keeps running.</summary>
+[Trait("Category", "Integration")]
 public sealed class CopiedStoreTests(World world, ITestOutputHelper output) : ReplicaServiceTest(world, output)
 {
     /// <summary>The row gets the origin of the copy, so that it is announced as by an earlier release.</summary>

@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Ccr.Http.Tests;
 
 /// <summary>Callers and services are replaced, and nobody names a peer or resets a node.</summary>
+[Trait("Category", "Integration")]
 public sealed class RedeploymentTests(World world, ITestOutputHelper output) : ReplicaServiceTest(world, output)
 {
     [Fact]

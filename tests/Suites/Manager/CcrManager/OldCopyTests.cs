@@ -12,6 +12,7 @@ namespace Ccr.CcrManager.Tests;
 public sealed class OldCopyTests
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(1)]
     [InlineData(3)]
     public async Task ARestoredBackupDoesNotStartWhereAPeerHasSeenALaterStart(int startsSince)

@@ -4,6 +4,7 @@ using Ccr.TestSupport;
 namespace Ccr.CcrManager.Tests;
 
 /// <summary>What a manager logs when it is stopped.</summary>
+[Trait("Category", "Integration")]
 public sealed class StopReportTests
 {
     [Fact]

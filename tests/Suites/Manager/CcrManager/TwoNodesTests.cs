@@ -68,6 +68,7 @@ public sealed class TwoNodesTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task ActionsOneAfterTheOtherAndSideBySideAllCommit()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();

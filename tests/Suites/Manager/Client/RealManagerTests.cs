@@ -5,6 +5,7 @@ using Ccr.TestSupport;
 namespace Ccr.Client.Tests;
 
 /// <summary>Client and Server APIs with a real manager between them, and the sample Server as a real process.</summary>
+[Trait("Category", "Integration")]
 public sealed class RealManagerTests
 {
     [Fact]

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Ccr.Client.Tests;
 
 /// <summary>The sample Client as a user runs it, with a manager and a file Server on each of two nodes.</summary>
+[Trait("Category", "Integration")]
 public sealed class TransferSampleTests : IAsyncLifetime
 {
     private static readonly (string Server, string Node)[] Places =

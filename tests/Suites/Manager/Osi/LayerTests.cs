@@ -48,6 +48,7 @@ public sealed class LayerTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void Damaged_streams_never_throw_and_get_only_well_formed_answers()
     {
         Random random = TestSeed.Random(2);

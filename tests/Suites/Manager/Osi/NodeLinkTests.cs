@@ -27,6 +27,7 @@ public sealed class NodeLinkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Concurrent_transactions_commit_and_roll_back()
     {
         CcrClient client = await _tokyo.ClientAsync();
@@ -132,6 +133,7 @@ public sealed class NodeLinkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task With_TLS_a_title_needs_the_certificate_of_its_name()
     {
         using Workspace workspace = new();

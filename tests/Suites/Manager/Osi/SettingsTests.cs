@@ -54,6 +54,7 @@ public sealed class SettingsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task The_example_of_the_manual_is_read()
     {
         string page = await File.ReadAllTextAsync(Path.Combine(ThisBuild.RepositoryRoot, "docs", "OSI.md"));

@@ -35,6 +35,7 @@ public sealed class GreetingPlacesTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task One_address_has_so_many_greetings_and_no_more()
     {
         using SocketFolder folder = new();

@@ -2,6 +2,7 @@ namespace Ccr.Health.Tests;
 
 /// <summary>ccrctl finds and drains an application, whose manager has not yet heard of its open transaction.</summary>
 [Needs("postgres")]
+[Trait("Category", "Integration")]
 public sealed class DrainTests(ITestOutputHelper output) : HealthTest(output)
 {
     [Fact]

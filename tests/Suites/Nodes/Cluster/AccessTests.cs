@@ -54,6 +54,7 @@ public sealed class AccessTests(ITestOutputHelper output) : EtcdTest(output)
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_rejected_certificate_is_named_and_a_flush_waits_for_a_new_one()
     {
         NewEtcd().Scheme = "https";
@@ -81,6 +82,7 @@ public sealed class AccessTests(ITestOutputHelper output) : EtcdTest(output)
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_user_needs_only_the_prefix_and_logs_in_again_after_a_restart()
     {
         await NewEtcd(1, "--bcrypt-cost=4").StartAsync();

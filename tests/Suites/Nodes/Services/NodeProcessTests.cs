@@ -33,6 +33,7 @@ public sealed class NodeProcessTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_node_that_starts_again_has_its_next_epoch_and_its_old_address()
     {
         using TestProcess first = Up("--node", "tokyo", "--data", "tokyo", "--listen", "127.0.0.1:0");
@@ -47,6 +48,7 @@ public sealed class NodeProcessTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_port_that_another_starting_node_has_chosen_is_left_to_it()
     {
         List<Socket> chosen = [];
@@ -71,6 +73,7 @@ public sealed class NodeProcessTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_folder_in_use_and_a_taken_port_are_said_in_one_sentence()
     {
         using TcpListener taken = new(IPAddress.Loopback, 0);
@@ -91,6 +94,7 @@ public sealed class NodeProcessTests : IDisposable
         AssertEndsAsync(1, "cannot be written", "--node", "tokyo", "--data", "/proc/none");
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task What_it_prints_for_copying_means_to_a_shell_what_it_says()
     {
         using TestProcess node = Up("--node", "tokyo", "--data", "my data; echo x", "--listen", "127.0.0.1:0");
@@ -103,6 +107,7 @@ public sealed class NodeProcessTests : IDisposable
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("'Tokyo' is not a node name", "--node", "Tokyo", "--data", "x")]
     [InlineData("without certificates", "--node", "tokyo", "--data", "x", "--listen", "0.0.0.0:7400")]
     [InlineData("'osaka:7400' is not a valid peer", "--node", "tokyo", "--data", "x", "--peer", "osaka:7400")]

@@ -5,6 +5,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Services.Tests;
 
 /// <summary>Two nodes without certificates on one machine, each the process of a user of its own.</summary>
+[Trait("Category", "Integration")]
 public sealed class OtherUsersNodeTests : IDisposable
 {
     private static readonly string[] AsNobody =

@@ -11,6 +11,7 @@ public sealed class ServiceProcessTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("ccr-svc-");
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_service_takes_its_configuration_tells_systemd_and_stops_cleanly_on_SIGTERM()
     {
         string config = Path.Combine(_folder.FullName, "node.json");
@@ -44,6 +45,7 @@ public sealed class ServiceProcessTests : IDisposable
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("has no data directory", "--node", "tokyo")]
     [InlineData("without certificates", "--node", "tokyo", "--data", "DIR", "--listen", "0.0.0.0:0")]
     [InlineData("'abc'", "--node", "tokyo", "--data", "DIR", "--cachems", "abc")]
@@ -56,6 +58,7 @@ public sealed class ServiceProcessTests : IDisposable
         AssertRefusedAsync("ccr-location", sentence, args);
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("ccr-manager", "without certificates", "--listen", "0.0.0.0:0")]
     [InlineData("ccr-files", "without certificates", "--listen", "0.0.0.0:0")]
     [InlineData("ccr-manager", "set Access:Group", "--access:resolve", "root")]
@@ -68,6 +71,7 @@ public sealed class ServiceProcessTests : IDisposable
         "ccr-manager", "is in memory", ["--node", "tokyo", "--data", Path.Combine("/dev/shm", _folder.Name)]);
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_manager_in_another_nodes_folder_is_not_started_again()
     {
         string[] data = ["--data", "DIR", "--listen", "127.0.0.1:0"];

@@ -4,6 +4,7 @@ using System.Text;
 namespace Ccr.Services.Tests;
 
 /// <summary>A shutdown stops units in the reverse of their start order, and the manager has to go first.</summary>
+[Trait("Category", "Integration")]
 public sealed class StopOrderTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("ccr-order-");

@@ -4,6 +4,7 @@ using Ccr.Client;
 namespace Ccr.Services.Tests;
 
 /// <summary>node.json, variables and arguments of the programs as people type them.</summary>
+[Trait("Category", "Integration")]
 public sealed class TypedSettingsTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("ccr-typ-");

@@ -6,6 +6,7 @@ namespace Ccr.Walkthroughs;
 public sealed class DemoTests
 {
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task The_demo_survives_its_kills_and_conserves_the_money()
     {
         ProcessResult demo = await Programs.RunAsync("Demo", Programs.Root, "--json");

@@ -8,6 +8,7 @@ namespace Ccr.Walkthroughs;
 /// Two nodes as a user types it: the examples of "run --help", a kill, a look at what is there, and a clean stop. The
 /// sessions of the pages go as they stand there: Pages/PageWalkTests.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed class WalkTests : IAsyncLifetime
 {
     private const int TriesMax = 100;

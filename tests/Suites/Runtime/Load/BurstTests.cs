@@ -2,6 +2,7 @@ namespace Ccr.Load.Tests;
 
 /// <summary>Hundreds of requests arrive at once in a process of their own, and block its thread pool.</summary>
 [Trait("Servers", "MariaDB")]
+[Trait("Category", "Integration")]
 public sealed class BurstTests(LoadServers servers) : LoadTest(servers)
 {
     private const int Requests = 200;

@@ -6,6 +6,7 @@ using Npgsql;
 namespace Ccr.Load.Tests;
 
 /// <summary>Transactions lock rows of several databases in different orders. No server sees a cycle (SEM-12).</summary>
+[Trait("Category", "Integration")]
 public sealed class DeadlockTests(LoadServers servers) : LoadTest(servers)
 {
     /// <summary>Half of the drivers' timeout, for a busy machine. The benchmark measures the real time.</summary>

@@ -4,6 +4,7 @@ using Npgsql;
 namespace Ccr.Load.Tests;
 
 /// <summary>What docs/TRANSACTIONS.md says about isolation.</summary>
+[Trait("Category", "Integration")]
 public sealed class IsolationTests(LoadServers servers) : LoadTest(servers)
 {
     private const string Fixes = "RunAsync.*IsolationLevel.ReadCommitted";

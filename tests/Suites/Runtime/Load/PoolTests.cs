@@ -8,6 +8,7 @@ namespace Ccr.Load.Tests;
 
 /// <summary>More transactions than the connection pools have room for.</summary>
 [Trait("Servers", "MariaDB")]
+[Trait("Category", "Integration")]
 public sealed class PoolTests(LoadServers servers) : LoadTest(servers)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);

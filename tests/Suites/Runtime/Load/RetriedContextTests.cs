@@ -6,6 +6,7 @@ namespace Ccr.Load.Tests;
 
 /// <summary>A DbContext believes that what it has saved is stored, also after a rollback.</summary>
 [Trait("Servers", "MariaDB")]
+[Trait("Category", "Integration")]
 public sealed class RetriedContextTests(LoadServers servers) : LoadTest(servers)
 {
     private DbContextOptions<Books> Options =>

@@ -7,6 +7,7 @@ namespace Ccr.Load.Tests;
 
 /// <summary>What RunAsync commits, retries and reports.</summary>
 [Trait("Servers", "MariaDB")]
+[Trait("Category", "Integration")]
 public sealed class RunTests(LoadServers servers) : LoadTest(servers)
 {
     private int _attempts;

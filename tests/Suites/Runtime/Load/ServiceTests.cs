@@ -8,6 +8,7 @@ namespace Ccr.Load.Tests;
 
 /// <summary>The second database belongs to a service.</summary>
 [Trait("Servers", "MariaDB")]
+[Trait("Category", "Integration")]
 public sealed class ServiceTests(LoadServers servers) : LoadTest(servers)
 {
     private const int Conflicting = 500;

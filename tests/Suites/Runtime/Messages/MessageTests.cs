@@ -2,6 +2,7 @@ using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
+[Trait("Category", "Integration")]
 public sealed class PostgreSqlMessageTests(Servers servers, ITestOutputHelper output) : MessageContract(servers, output)
 {
     private readonly PostgreSqlCluster _server = servers.PostgreSql;
@@ -50,6 +51,7 @@ public sealed class PostgreSqlMessageTests(Servers servers, ITestOutputHelper ou
     }
 }
 
+[Trait("Category", "Integration")]
 public sealed class MariaDbMessageTests(Servers servers, ITestOutputHelper output) : MessageContract(servers, output)
 {
     /// <summary>The run with the other servers has MySQL in the place of MariaDB.</summary>

@@ -82,6 +82,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task While_the_broker_is_down_transactions_commit_and_the_backlog_is_reported()
     {
         Db orders = await DatabaseAsync("orders");
@@ -111,6 +112,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(1, true)]
     [InlineData(501, false)]
     public async Task A_sender_that_throws_for_some_messages_sends_the_others(int count, bool looksLikeOutage)
@@ -151,6 +153,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
 
     /// <summary>Small messages are sent from memory, so no read would show that one is gone.</summary>
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("SAVEPOINT a", "ROLLBACK TO a", true)]
     [InlineData("SELECT age('3'::xid); SAVEPOINT a", "ROLLBACK TO a", true)]
     [InlineData("SELECT 1", "ROLLBACK AND CHAIN", false)]
@@ -174,6 +177,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_new_message_does_not_wait_for_another_replica_that_is_sending(bool hasKey)
@@ -202,6 +206,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
 
     /// <summary>The earlier message commits after the later one's transaction has taken its snapshot.</summary>
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(IsolationLevel.ReadCommitted)]
     [InlineData(IsolationLevel.RepeatableRead)]
     public async Task A_new_message_does_not_overtake_an_unsent_one_of_its_key(IsolationLevel level)
@@ -318,6 +323,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task An_assisted_scope_can_send()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");

@@ -14,6 +14,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class OnePhaseCommitTests(Servers servers, ITestOutputHelper output) : OnePhaseTest(servers, output)
 {
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task It_decides_in_any_order_and_callbacks_and_messages_follow()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock", isMariaDb: true);

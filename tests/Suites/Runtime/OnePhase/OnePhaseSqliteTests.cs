@@ -13,6 +13,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class OnePhaseSqliteTests(Servers servers, ITestOutputHelper output) : OnePhaseTest(servers, output)
 {
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Ef_core_creates_the_file_and_works_in_scopes()
     {
         Db orders = await DatabaseAsync("orders");

@@ -10,6 +10,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>Where the log is kept when the program does not say.</summary>
+[Trait("Category", "Integration")]
 public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     private const string Kept = "The log of shop is kept in";

@@ -56,6 +56,7 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_slot_in_a_copy_is_freed_when_nothing_is_unfinished(bool isMariaDb)
@@ -79,6 +80,7 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("branch")]
     [InlineData("vote")]
     [InlineData("database down")]
@@ -110,6 +112,7 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_slot_is_freed_when_its_missing_database_was_dropped(bool isMariaDb)

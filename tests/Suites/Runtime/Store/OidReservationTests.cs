@@ -3,6 +3,7 @@ using Ccr.Resources.Databases;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>What the proof of a clean switchover assumes of PostgreSQL's object IDs.</summary>
+[Trait("Category", "Integration")]
 public sealed class OidReservationTests
 {
     [Theory]

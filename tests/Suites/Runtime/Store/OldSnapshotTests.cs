@@ -23,6 +23,7 @@ public sealed class OldSnapshotTests(Servers servers, ITestOutputHelper output) 
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task The_row_of_the_slot_gets_few_versions_and_the_log_is_whole()
     {
         Db orders = await DatabaseAsync("orders");
@@ -101,6 +102,7 @@ public sealed class OldSnapshotTests(Servers servers, ITestOutputHelper output) 
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("heartbeat")]
     [InlineData("write")]
     [InlineData("snapshot")]

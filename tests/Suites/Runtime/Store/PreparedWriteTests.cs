@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>On a direct connection to PostgreSQL, the log is written by a prepared statement.</summary>
+[Trait("Category", "Integration")]
 public sealed class PreparedWriteTests(Servers servers, ITestOutputHelper output) : StoreTest(servers, output)
 {
     /// <summary>PostgreSQL changes to a generic plan after five executions.</summary>

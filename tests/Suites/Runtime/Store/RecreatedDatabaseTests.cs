@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>Programs that create, drop or empty the database of their log while they run.</summary>
+[Trait("Category", "Integration")]
 public sealed class RecreatedDatabaseTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     private const string CreateTable = "CREATE TABLE t (id int)";

@@ -11,6 +11,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class ReplicaStartTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task One_call_chooses_the_store_and_a_clean_stop_frees_the_slot(bool isMariaDb)
@@ -53,6 +54,7 @@ public sealed class ReplicaStartTests(Servers servers, ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_role_without_rights_is_told_the_grants_that_are_enough()
     {
         Db orders = await DatabaseAsync("orders");
@@ -92,6 +94,7 @@ public sealed class ReplicaStartTests(Servers servers, ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task When_all_replicas_are_lost_the_next_one_recovers_before_its_start_returns()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");

@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A session's name is the program's own, and a replica still finds the sessions of another.</summary>
+[Trait("Category", "Integration")]
 public sealed class SessionNameTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     private const string Named = "Application Name=till-7";

@@ -13,6 +13,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : StoreTest(servers, output)
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_living_owner_writes_again_what_the_store_has_lost(bool isMariaDb)
@@ -37,6 +38,7 @@ public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : S
 
     /// <summary>A scan would report a database's prepared branch, but not that of another Server.</summary>
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("orders", false)]
     [InlineData("files", true)]
     public async Task A_store_may_be_emptied_before_a_commit_of_databases_is_forgotten(string server, bool isReported)
@@ -82,6 +84,7 @@ public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : S
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("DELETE FROM ccr.log WHERE position = 2", "SlotDamaged")]
     [InlineData("UPDATE ccr.log SET batch = set_byte(batch, 9, 255 - get_byte(batch, 9))", "SlotDamaged")]
     [InlineData("UPDATE ccr.slots SET format = 2", "LaterFormat")]
@@ -149,6 +152,7 @@ public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : S
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task The_old_decisions_of_a_free_slot_are_deleted_and_no_others()
     {
         Db orders = await DatabaseAsync("orders");

@@ -9,6 +9,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A transaction that a database decides needs neither the log nor the store (ADR 0031).</summary>
+[Trait("Category", "Integration")]
 public sealed class StandaloneTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     [Theory]

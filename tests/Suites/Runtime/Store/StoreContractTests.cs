@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>What every store of slots promises. The long run repeats it with MySQL in place of MariaDB.</summary>
+[Trait("Category", "Integration")]
 public sealed class StoreContractTests(Servers servers, ITestOutputHelper output) : StoreTest(servers, output)
 {
     private const string First = "shop-r1";

@@ -12,6 +12,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>ccrctl reads the store without a replica's help, and sends its requests through it.</summary>
+[Trait("Category", "Integration")]
 public sealed class StoreReadingTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     private readonly Dictionary<string, string> _variables = [];

@@ -9,6 +9,7 @@ namespace Ccr.Explorer.Tests;
 /// one costs a fault (<see cref="WorldSpace"/>). What a run did not complete fails. With CCR_EXPLORER_DEPTH=deep there
 /// are more faults.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed partial class CoreExplorationTests : IClassFixture<CellsOfAllRuns>
 {
     private static readonly bool IsDeep = Environment.GetEnvironmentVariable("CCR_EXPLORER_DEPTH") == "deep";

@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 namespace Ccr.Model;
 
 /// <summary>Every history of the model, in several sizes and shapes, keeps the invariants and ends.</summary>
+[Trait("Category", "Integration")]
 public sealed class ConfigurationsTests(ITestOutputHelper output)
 {
     public static TheoryData<string> Names => [.. All.Select(c => c.Name)];

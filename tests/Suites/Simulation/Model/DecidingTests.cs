@@ -17,6 +17,7 @@ public sealed class DecidingTests(ITestOutputHelper output)
     public static TheoryData<string> Names => [.. Larger.Select(c => c.Name)];
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void A_small_configuration_keeps_the_invariants() =>
         Searches.Holds(new("a database decides", "-DFAULTS=2", "", Small, Model), output);
 

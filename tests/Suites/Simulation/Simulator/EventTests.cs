@@ -3,6 +3,7 @@ using Ccr.Simulation.Store;
 namespace Ccr.Simulation.Tests;
 
 /// <summary>Replicas go through ordinary events, and need no person (ADR 0030).</summary>
+[Trait("Category", "Integration")]
 public sealed class EventTests
 {
     private static readonly string[] s_required =

@@ -16,6 +16,7 @@ public sealed class FailureTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void A_seed_that_does_not_come_to_rest_fails()
     {
         SimulationResult result = Run(world =>

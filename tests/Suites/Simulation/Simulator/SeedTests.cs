@@ -3,6 +3,7 @@ using System.Globalization;
 namespace Ccr.Simulation.Tests;
 
 /// <summary>Seeds, each a small world under faults of its own.</summary>
+[Trait("Category", "Integration")]
 public sealed class SeedTests
 {
     private const ulong QuickSeeds = 100;

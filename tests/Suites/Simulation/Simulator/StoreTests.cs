@@ -14,6 +14,7 @@ public sealed class StoreTests
     ];
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void A_few_seeds_hold() => Hold(1, 10);
 
     [Fact]

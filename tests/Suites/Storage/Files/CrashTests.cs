@@ -63,6 +63,7 @@ public sealed class CrashTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(PointsOfCommit))]
     public async Task Killed_in_commit_a_branch_is_committed_whole_at_the_next_order(string point, int nth)
     {
@@ -82,6 +83,7 @@ public sealed class CrashTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(PointsOfOnePhase))]
     public async Task Killed_in_one_phase_a_branch_is_all_or_nothing_and_its_outcome_is_told(string point, int nth)
     {

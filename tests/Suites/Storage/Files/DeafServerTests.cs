@@ -21,6 +21,7 @@ public sealed class DeafServerTests
     private static readonly TimeSpan ActionTimeout = TimeSpan.FromSeconds(4); // it opens on a busy machine too
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Who_waits_for_an_answer_is_told_when_the_action_is_rolled_back()
     {
         await using ManagerFixture manager = await ManagerFixture.StartAsync("tokyo");

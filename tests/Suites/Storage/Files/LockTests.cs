@@ -143,6 +143,7 @@ public sealed class LockTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("flock")]
     [InlineData("fcntl")]
     public async Task Our_locks_keep_other_programs_out(string kind)

@@ -9,6 +9,7 @@ namespace Ccr.Resources.Files.Tests;
 public sealed class MemoryTests
 {
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Files_larger_than_the_memory_are_cut_and_deleted()
     {
         using Workbench bench = new();

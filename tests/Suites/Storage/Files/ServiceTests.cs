@@ -86,6 +86,7 @@ public sealed class ServiceTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Sixteen_clients_move_money_and_none_is_made_or_lost()
     {
         (FileNode tokyo, FileNode osaka) = await FileNode.StartTwoAsync();

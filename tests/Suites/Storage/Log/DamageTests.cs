@@ -49,6 +49,7 @@ public sealed class DamageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void Every_flipped_bit_outside_the_records_loses_nothing()
     {
         HashSet<int> inside = [];
@@ -163,6 +164,7 @@ public sealed class DamageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void After_a_clean_stop_no_record_at_all_can_be_lost_unseen()
     {
         using SmallLog clean = new(cleanStop: true);

@@ -99,6 +99,7 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void Whichever_write_or_force_fails_what_was_acknowledged_is_there_at_the_restart()
     {
         int failures = 0;

@@ -22,6 +22,7 @@ public sealed class SpaceTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void With_one_action_in_doubt_for_ever_the_log_stays_under_its_limit() =>
         Evidence.Evidence.Of("log-space", "one action in doubt for ever", Churn);
 

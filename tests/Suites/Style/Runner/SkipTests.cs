@@ -4,6 +4,7 @@ using System.Xml.Linq;
 namespace Ccr.Style.Tests;
 
 /// <summary>A test that cannot run is reported as skipped, with the command that enables it.</summary>
+[Trait("Category", "Integration")]
 public sealed class SkipTests : IDisposable
 {
     /// <summary>Makes the samples below meet a machine that lacks what they need.</summary>

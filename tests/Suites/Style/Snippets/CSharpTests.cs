@@ -4,6 +4,7 @@ namespace Ccr.Snippets;
 public sealed class CSharpTests
 {
     [Fact]
+    [Trait("Category", "Integration")]
     public void Every_piece_compiles()
     {
         Piece[] pieces = [.. ManualPage.All.SelectMany(ManualPage.PiecesOf)];

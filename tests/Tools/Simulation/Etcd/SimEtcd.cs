@@ -77,8 +77,11 @@ internal sealed class SimEtcd(SimClock clock) : IEtcd
     {
         if (op.RequestRange is { } get)
         {
-            return new ResponseOp { ResponseRange =
-                new() { Kvs = { In(get.Key, get.RangeEnd).Select(key => _rows[key]) } } };
+            return new ResponseOp
+            {
+                ResponseRange =
+                new() { Kvs = { In(get.Key, get.RangeEnd).Select(key => _rows[key]) } }
+            };
         }
 
         _revision++;

@@ -12,6 +12,7 @@ using Ccr.TestSupport;
 namespace Ccr.Artemis.Groups.Doors;
 
 /// <summary>What the outside sees of a program behind a door that is killed: a pause.</summary>
+[Trait("Category", "Integration")]
 public sealed class DoorTests
 {
     [Fact]

@@ -5,6 +5,7 @@ using Ccr.Demo;
 namespace Ccr.Artemis.Groups.Doors;
 
 /// <summary>up, stop, status and signals on one machine.</summary>
+[Trait("Category", "Integration")]
 public sealed class LifecycleTests
 {
     /// <summary>A restart cannot take back what went into a pipe, so a program that ran on would repeat it.</summary>

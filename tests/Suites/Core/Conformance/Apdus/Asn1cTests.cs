@@ -17,6 +17,7 @@ public sealed partial class Asn1cTests(Asn1cFixture asn1c) : IClassFixture<Asn1c
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
     public void Asn1c_finds_the_values_of_the_vectors()
     {
         string printed = Spaces().Replace(asn1c.Printed, "");

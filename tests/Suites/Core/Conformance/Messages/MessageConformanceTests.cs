@@ -11,6 +11,7 @@ public sealed class MessageConformanceTests
     private const int Values = 2_500;
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(Family.Names), MemberType = typeof(Family))]
     public void Octets_by_the_modules_decode_and_come_back_the_same(string module)
     {
@@ -117,6 +118,7 @@ public sealed class MessageConformanceTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(Family.Names), MemberType = typeof(Family))]
     public void Any_single_bit_wrong_never_throws(string module)
     {

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace Ccr.Fuzz.Properties;
 
 /// <summary>What a decoding costs: time in proportion to the octets, and room that a sender cannot blow up.</summary>
+[Trait("Category", "Integration")]
 public sealed class CostTests(ITestOutputHelper output)
 {
     private const int RepeatedOctets = 32 << 10;

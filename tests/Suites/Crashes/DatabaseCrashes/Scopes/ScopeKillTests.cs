@@ -7,6 +7,7 @@ namespace Ccr.DatabaseCrashes;
 /// An application whose TransactionScope spans PostgreSQL and MariaDB (managed mode) is killed while it commits: the
 /// manager finishes both, and nobody starts the application again.
 /// </summary>
+[Trait("Category", "Integration")]
 public sealed class ScopeKillTests : IAsyncLifetime
 {
     private const int Row = 1;

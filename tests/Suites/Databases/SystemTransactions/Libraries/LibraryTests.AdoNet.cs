@@ -13,6 +13,7 @@ public sealed partial class LibraryTests
     private string InsertFirst => $"INSERT INTO t VALUES ({_rows[0]}, 1)";
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(WaysAndEnds))]
     public Task A_batch_may_be_made_before_its_connection_is_opened(Way way, bool commits) =>
         InBothAsync(way, commits, async (_, connection) =>

@@ -26,6 +26,7 @@ public sealed partial class LibraryTests
 
     /// <summary>With CreateConnection all requests share one connection, so some are rejected.</summary>
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(Registration.UseCcr, true)]
     [InlineData(Registration.UseCcr, false)]
     [InlineData(Registration.CreateConnection, true)]
@@ -181,6 +182,7 @@ public sealed partial class LibraryTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(DatabasesAndRegistrations))]
     public async Task Two_contexts_of_one_database_save_in_parallel(string database, Registration registration)
     {

@@ -9,6 +9,7 @@ public sealed partial class LibraryTests
     private const string Insert = "INSERT INTO t VALUES (@id, 1)";
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(WaysAndEnds))]
     public Task Dapper_writes_reads_and_passes_lists(Way way, bool commits) =>
         InBothAsync(way, commits, async (database, connection) =>

@@ -12,6 +12,7 @@ namespace Ccr.SystemTransactions.Tests;
 public sealed partial class LibraryTests
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(WaysAndEnds))]
     public Task EF_Core_saves_queries_and_updates(Way way, bool commits) =>
         InBothAsync(way, commits, async (database, connection) =>
@@ -21,6 +22,7 @@ public sealed partial class LibraryTests
         });
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_context_that_is_older_than_its_scopes_works_in_each_and_after_them(bool assisted)

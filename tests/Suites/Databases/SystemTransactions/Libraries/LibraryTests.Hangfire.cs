@@ -37,6 +37,7 @@ public sealed partial class LibraryTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false, false, "Assist")]
     [InlineData(true, true, "NOTIFY")]
     public async Task Where_Hangfire_cannot_take_part_nothing_is_committed(bool assists, bool notifies, string said)

@@ -11,6 +11,7 @@ namespace Ccr.SystemTransactions.Tests;
 public sealed partial class LibraryTests
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(WaysAndEnds))]
     public Task LINQ_to_DB_inserts_copies_and_queries(Way way, bool commits) =>
         InBothAsync(way, commits, async (database, connection) =>

@@ -17,6 +17,7 @@ public sealed partial class LibraryTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("orders")]
     [InlineData("stock")]
     public async Task With_UseCcr_a_missing_database_is_created_and_dropped(string kind)
@@ -70,6 +71,7 @@ public sealed partial class LibraryTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(Registration.UseCcr)]
     [InlineData(Registration.CreateConnection)]
     public async Task A_migration_in_a_scope_is_rejected(Registration registration)

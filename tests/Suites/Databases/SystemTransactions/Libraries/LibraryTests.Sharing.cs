@@ -13,6 +13,7 @@ namespace Ccr.SystemTransactions.Tests;
 public sealed partial class LibraryTests
 {
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("orders", true)]
     [InlineData("orders", false)]
     [InlineData("stock", true)]
@@ -110,6 +111,7 @@ public sealed partial class LibraryTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [MemberData(nameof(WaysAndEnds))]
     public Task A_command_and_a_batch_of_the_connections_factory_run_on_it(Way way, bool commits) =>
         InBothAsync(way, commits, async (_, connection) =>
@@ -167,6 +169,7 @@ public sealed partial class LibraryTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_read_from_a_standby_that_enlists_by_itself_names_the_setting(bool isAssisted)

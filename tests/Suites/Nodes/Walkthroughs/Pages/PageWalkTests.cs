@@ -1,6 +1,7 @@
 namespace Ccr.Walkthroughs.Pages;
 
 /// <summary>Every session in the pages of a first hour goes as it is shown there.</summary>
+[Trait("Category", "Integration")]
 public sealed class PageWalkTests : IDisposable
 {
     private readonly DirectoryInfo _folder = TestFolder.Create();

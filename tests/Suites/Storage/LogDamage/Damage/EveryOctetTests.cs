@@ -58,6 +58,7 @@ public sealed class EveryOctetTests
     }
 
     [Theory]
+    [Trait("Category", "Integration")]
     [InlineData("zeroed")]
     [InlineData("garbage")]
     [InlineData("of another log")]
