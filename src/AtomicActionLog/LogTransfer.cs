@@ -43,7 +43,7 @@ internal static class LogTransfer
                 Directory = fresh,
                 Node = last.Node,
                 NewIdentity = last.Log,
-                FirstEpoch = last.Epoch + 1
+                FirstEpoch = last.Epoch + 1,
             }))
         {
             live.ToList().ForEach(log.Append);

@@ -16,8 +16,7 @@ internal static class ListCommand
     {
         Option<bool> held = new("--held")
         {
-            Description = "only transactions that are in doubt, damaged or "
-            + "quarantined"
+            Description = "only transactions that are in doubt, damaged or quarantined",
         };
         Option<int?> limit = new("--limit")
         {

@@ -55,8 +55,7 @@ internal sealed partial class SettingsReader
 
     /// <summary>Logs each warning.</summary>
     public static Action<string> LogTo(ILogger? logger) =>
-        logger is null ? static _ => { }
-    : warning => SettingDoubtful(logger, warning);
+        logger is null ? (static _ => { }) : warning => SettingDoubtful(logger, warning);
 
     private void Read(Node node, string path, SettingShape shape, string parent)
     {

@@ -11,11 +11,15 @@ namespace Ccr.TestSupport;
 /// </summary>
 internal sealed class CostRecorder(IMessageSink inner) : LongLivedMarshalByRefObject, IMessageSink
 {
-    private const double TicksPerSecond = 100; // USER_HZ
+    /// <summary>A sample reads many files. So a shorter test leaves its CPU time to the next one.</summary>
+    private static readonly TimeSpan ShortestSampled = TimeSpan.FromMilliseconds(20);
+
+    private static readonly TimeSpan SamplingInterval = TimeSpan.FromSeconds(1);
 
     private readonly string? _file = Environment.GetEnvironmentVariable("CCR_TEST_COSTS");
     private readonly Stopwatch _watch = Stopwatch.StartNew();
-    private long _ticks;
+    private readonly TreeCpuTime _cpu = new();
+    private double _cpuSeconds;
 
     /// <inheritdoc/>
     public bool OnMessage(IMessageSinkMessage message)
@@ -23,48 +27,30 @@ internal sealed class CostRecorder(IMessageSink inner) : LongLivedMarshalByRefOb
         if (_file is not null && message is ITestAssemblyStarting)
         {
             Environment.SetEnvironmentVariable("CCR_TEST_COSTS", null); // some tests run tests
-            _ticks = TicksOf("/proc/self");
+            _cpuSeconds = _cpu.Sample();
+            _ = SampleAsync();
         }
         else if (_file is not null && message is ITestMethodFinished test)
         {
-            long ticks = Math.Max(_ticks, TicksOf("/proc/self"));
-            (double seconds, double cpu) = (_watch.Elapsed.TotalSeconds, (ticks - _ticks) / TicksPerSecond);
+            (TimeSpan elapsed, double before) = (_watch.Elapsed, _cpuSeconds);
+            _cpuSeconds = elapsed < ShortestSampled ? before : _cpu.Sample();
             File.AppendAllText(_file, string.Create(
                 CultureInfo.InvariantCulture,
-                $"{test.TestClass.Class.Name}\t{test.TestMethod.Method.Name}\t{seconds:0.000}\t{cpu:0.00}\n"));
+                $"{test.TestClass.Class.Name}\t{test.TestMethod.Method.Name}\t{elapsed.TotalSeconds:0.000}\t"
+                + $"{_cpuSeconds - before:0.00}\n"));
             _watch.Restart();
-            _ticks = ticks;
         }
 
         return inner.OnMessage(message);
     }
 
-    /// <summary>The CPU time of a process, of the children that it has reaped, and of those that still run.</summary>
-    private static long TicksOf(string process)
+    /// <summary>Runs until the process ends.</summary>
+    private async Task SampleAsync()
     {
-        try
+        using PeriodicTimer timer = new(SamplingInterval);
+        while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
         {
-            string stat = File.ReadAllText($"{process}/stat");
-            long own = stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[11..15] // utime, stime, cutime, cstime
-                .Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
-            return own + Directory.GetDirectories($"{process}/task").SelectMany(ChildrenOf).Sum(TicksOf);
-        }
-        catch (Exception ended) when (ended is IOException or UnauthorizedAccessException)
-        {
-            return 0;
-        }
-    }
-
-    private static IEnumerable<string> ChildrenOf(string thread)
-    {
-        try
-        {
-            return File.ReadAllText($"{thread}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries)
-                .Select(child => $"/proc/{child}");
-        }
-        catch (IOException)
-        {
-            return []; // the thread has ended
+            _cpu.Sample();
         }
     }
 }

@@ -79,8 +79,7 @@ internal sealed class SimEtcd(SimClock clock) : IEtcd
         {
             return new ResponseOp
             {
-                ResponseRange =
-                new() { Kvs = { In(get.Key, get.RangeEnd).Select(key => _rows[key]) } }
+                ResponseRange = new() { Kvs = { In(get.Key, get.RangeEnd).Select(key => _rows[key]) } },
             };
         }
 
