@@ -15,7 +15,8 @@ usage() {
   --minutes N   about how long all layers together take (60), on two processors. Sizes grow with it, up to the full
                 ones at 390, some six and a half hours; what does not shrink takes some 45 minutes
   --layer NAME  this layer alone, beside what other layers have left: model explorer simulator mutations log-damage
-                log-space processes databases events histories fuzz artemis groups doors streams kernel packages
+                log-space processes databases events tenants histories fuzz artemis groups doors streams
+                kernel packages
   --portion K/N part K of N of the kills of --layer databases or processes, with seeds of its own: what the other
                 portions left stays, so that a long run can be made piece by piece
   --tests WORDS only those tests of --layer whose names have the words, such as KillAtCall or 'victim: "osaka manager"'
@@ -79,6 +80,7 @@ layers=(
   "artemis Artemis/Processes CCR_ARTEMIS_KILLS=$(part 200 4)"
   "packages Packaging/Packages -"
   "events Runtime/Events -"
+  "tenants Runtime/Store -"
   "streams Artemis/Components -"
   "groups Artemis/Groups CCR_ARTEMIS_KILLS=$(part 200 4)"
   "doors Artemis/Groups CCR_ARTEMIS_STEPS=$(part 88 3)"
@@ -135,6 +137,7 @@ for row in "${layers[@]}"; do
   [ "$layer" = doors ] && filter='FullyQualifiedName~at_whichever_step'
   [ "$layer" = log-space ] && filter='FullyQualifiedName~in_doubt_for_ever'
   [ "$layer" = events ] && filter='FullyQualifiedName~EventRunTests'
+  [ "$layer" = tenants ] && filter='FullyQualifiedName~More_tenants_than_connections'
   [ "$layer" = streams ] && filter='FullyQualifiedName~HeldStreamTests'
   namespace=$(find "tests/Suites/$group" -name '*.cs' -exec sed -n 's/^namespace \(.*\);/\1/p' {} + | sort | head -n 1)
   filter="($filter)&FullyQualifiedName~${namespace%.Tests*}."

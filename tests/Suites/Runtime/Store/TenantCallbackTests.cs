@@ -168,7 +168,7 @@ public sealed class TenantCallbackTests(Servers servers, ITestOutputHelper outpu
     public Task Unused_tenants_cost_nothing() => ServeManyAsync(12);
 
     [Fact]
-    public Task A_thousand_tenants_share_one_server() => ServeManyAsync(1_000);
+    public Task More_tenants_than_connections_share_one_server() => ServeManyAsync(Evidence.Soak.IsOn ? 1_000 : 300);
 
     private static async Task<string> ListedAsync(Db store, string slot) => string.Join(
         ' ',
