@@ -10,12 +10,12 @@ internal sealed record CiSelection(List<Cost> Classes, string[] ChangedAreas, Li
     /// <param name="areas">The areas of the paths.</param>
     /// <param name="changes">The changed files. Null: unknown, so every area counts as changed.</param>
     /// <param name="slice">The slice that is next.</param>
-    public static CiSelection Of(IEnumerable<Cost> all, Areas areas, string[]? changes, int slice)
+    public static CiSelection Of(IReadOnlyList<Cost> all, Areas areas, string[]? changes, int slice)
     {
         string[] changedAreas =
             [.. changes?.SelectMany(areas.Of).Distinct().Order(StringComparer.Ordinal) ?? areas.All];
         List<Cost> classes = [], deferred = [];
-        double left = CostTable.ChangedMinutes;
+        double left = CostTable.LongMinutes - all.Where(row => row.Slice == slice).Sum(row => row.Minutes);
 
         // A new class always runs. So does one whose own file has changed, but not its repetition on other servers.
         bool IsEdited(Cost row) =>

@@ -8,7 +8,10 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
     public const string File = "tests/costs.tsv";
 
     /// <summary>Budgets, in minutes on two idle cores. With the build and the lint they add up to CI's 30.</summary>
-    public const double QuickMinutes = 1.75, IntegrationMinutes = 8, SliceMinutes = 7, ChangedMinutes = 3;
+    public const double QuickMinutes = 2, IntegrationMinutes = 7;
+
+    /// <summary>The budget for long tests in one CI run. The changed areas get what the slice leaves of it.</summary>
+    public const double LongMinutes = 11;
 
     private const string Header = "group\tclass\ttier\tarea\tslice\tcores\tseconds";
 
@@ -57,7 +60,7 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
             ("the integration tier", MinutesOf(row => row.Class.Tier == Tier.Integration), IntegrationMinutes,
                 "Make tests cheaper, or give some the category Long."),
             .. Enumerable.Range(1, SliceCount).Select(slice => (
-                $"slice {slice}", MinutesOf(row => row.Slice == slice), SliceMinutes,
+                $"slice {slice}", MinutesOf(row => row.Slice == slice), LongMinutes,
                 "Move a class to another slice, or to a new one.")),
         ];
         return from part in parts

@@ -10,8 +10,8 @@ public sealed class SelectionTests : IDisposable
     private static readonly Cost[] s_classes =
     [
         Row("Quick", Tier.Quick, "nodes", 0, 1), Row("Integration", Tier.Integration, "nodes", 0, 1),
-        Row("First", Tier.Long, "nodes", 1, 5), Row("Cheap", Tier.Long, "database", 2, 1),
-        Row("Costly", Tier.Long, "database", 3, 6),
+        Row("First", Tier.Long, "nodes", 1, 7), Row("Cheap", Tier.Long, "database", 2, 1),
+        Row("Costly", Tier.Long, "database", 3, 8),
     ];
 
     private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("ccr-rotation-");
@@ -41,7 +41,7 @@ public sealed class SelectionTests : IDisposable
     [InlineData("docs/a.md", 3, "Costly Integration", "")]
     [InlineData("src/Xa/a.cs", 1, "Cheap First Integration", "Costly")]
     [InlineData("src/Xa/a.cs", 3, "Cheap Costly Integration", "")]
-    [InlineData("unknown", 2, "Cheap Integration", "Costly First")]
+    [InlineData("unknown", 2, "Cheap First Integration", "Costly")]
     [InlineData("docs/Costly.cs", 1, "Costly First Integration", "")]
     public void CI_takes_the_slice_and_what_fits_of_the_changed_areas(
         string changed, int slice, string runs, string deferred)
