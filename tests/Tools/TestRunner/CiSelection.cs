@@ -14,26 +14,26 @@ internal sealed record CiSelection(List<Cost> Classes, string[] ChangedAreas, Li
     {
         string[] changedAreas =
             [.. changes?.SelectMany(areas.Of).Distinct().Order(StringComparer.Ordinal) ?? areas.All];
-        List<Cost> classes = [], deferred = [];
-        double left = CostTable.LongMinutes - all.Where(row => row.Slice == slice).Sum(row => row.Minutes);
 
         // A new class always runs. So does one whose own file has changed, but not its repetition on other servers.
         bool IsEdited(Cost row) =>
             row.Slice == 0 || (!row.Class.UsesConda && changes?.Contains(row.Class.Files[0]) == true);
-        foreach (Cost row in all.OrderByDescending(IsEdited).ThenBy(row => row.Minutes))
+        Cost[] longs = [.. all.Where(row => row.Class.Tier == Tier.Long)];
+        List<Cost> classes = [.. longs.Where(row => row.Slice == slice || IsEdited(row))], deferred = [];
+        double left = CostTable.LongMinutes - classes.Sum(row => row.Minutes);
+        foreach (Cost[] unit in longs.Except(classes).Where(row => changedAreas.Contains(row.Area))
+            .GroupBy(UnitOf, (_, rows) => rows.ToArray()).OrderBy(MinutesOf).ToList())
         {
-            if (row.Class.Tier == Tier.Integration || row.Slice == slice)
-            {
-                classes.Add(row);
-            }
-            else if (row.Class.Tier == Tier.Long && (IsEdited(row) || changedAreas.Contains(row.Area)))
-            {
-                bool runs = IsEdited(row) || row.Minutes <= left;
-                (runs ? classes : deferred).Add(row);
-                left -= runs ? row.Minutes : 0;
-            }
+            left -= MinutesOf(unit);
+            (left >= 0 ? classes : deferred).AddRange(unit);
         }
 
+        classes.AddRange(all.Where(row => row.Class.Tier == Tier.Integration));
         return new CiSelection(classes, changedAreas, deferred);
     }
+
+    /// <summary>Packaging classes run together, because only the first one's cost includes their build.</summary>
+    private static string UnitOf(Cost row) => row.Class.Suite == "Packaging" ? $"{row.Slice}" : row.Class.Key;
+
+    private static double MinutesOf(Cost[] rows) => rows.Sum(row => row.Minutes);
 }

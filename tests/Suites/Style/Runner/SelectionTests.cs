@@ -56,6 +56,19 @@ public sealed class SelectionTests : IDisposable
         "New", NamesOf(CiSelection.Of([Row("New", Tier.Long, "nodes", 0, 60)], s_areas, [], slice: 1).Classes));
 
     [Fact]
+    public void A_cheap_packaging_class_does_not_run_without_the_one_that_pays_for_its_build()
+    {
+        Cost InPackaging(Cost row) => row with { Class = row.Class with { Group = "Packaging/Packages" } };
+        Cost[] all =
+        [
+            Row("First", Tier.Long, "nodes", 1, 7), InPackaging(Row("Packs", Tier.Long, "nodes", 2, 5)),
+            InPackaging(Row("Reads", Tier.Long, "nodes", 2, 0.1)),
+        ];
+
+        Assert.Equal("Packs Reads", NamesOf(CiSelection.Of(all, s_areas, ["src/a.cs"], slice: 1).Deferred));
+    }
+
+    [Fact]
     public void Without_the_history_all_areas_count_as_changed() =>
         Assert.Equal(s_areas.All, CiSelection.Of(s_classes, s_areas, changes: null, slice: 1).ChangedAreas);
 
