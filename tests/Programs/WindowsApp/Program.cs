@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.Versioning;
 using Ccr.WindowsApp;
 
@@ -12,7 +13,7 @@ return args switch
         await Shop.ScopesAsync(log, orders, stock, numbers),
     ["serve", string node, string stock] => await Shop.ServeAsync(node, stock),
     ["call", string node, string orders, string url] => await Shop.CallAsync(node, orders, url),
-    // As dotnet.exe: tests start their own library, to kill it.
-    [string library, .. string[] rest] => AppDomain.CurrentDomain.ExecuteAssembly(library, rest),
+    // As dotnet.exe: tests start their own library, to kill it. LoadFrom also finds the assemblies beside it.
+    [string library, .. string[] rest] => (int)Assembly.LoadFrom(library).EntryPoint!.Invoke(null, [rest])!,
     _ => throw new ArgumentException($"'{string.Join(' ', args)}' is not understood."),
 };

@@ -10,7 +10,8 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>Where MySQL differs from MariaDB: logins, privileges, temporary tables, and Oracle's driver.</summary>
-[Trait("Category", "Long")]
+[Trait("Category", "Integration")]
+[Trait("Servers", "MariaDB")] // It starts its own MySQL, so the repeated run would add nothing.
 [Needs(CondaServers.MySql)]
 public sealed class MySqlServerTests(Servers servers, ITestOutputHelper output)
     : TwoDatabasesTest(servers, output), IAsyncLifetime

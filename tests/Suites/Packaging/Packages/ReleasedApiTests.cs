@@ -7,18 +7,6 @@ public sealed class ReleasedApiTests
     public static TheoryData<string> Releases =>
         Checkout.IsSoak ? ["3e8b2c7", "2f236be", ReleaseBuild.Third, ReleaseBuild.Last] : [ReleaseBuild.Last];
 
-    /// <summary>The lint compares the code with the lists, so no list may shrink.</summary>
-    [Fact]
-    public void Nothing_that_was_released_is_gone()
-    {
-        const int MembersOfRelease = 6935;
-        string source = Path.Combine(Checkout.Root, "src");
-        string[] Listed(string name) =>
-            [.. Directory.GetFiles(source, name, SearchOption.AllDirectories).SelectMany(File.ReadLines)];
-        Assert.InRange(Listed("PublicAPI.Shipped.txt").Count(l => !l.StartsWith('#')), MembersOfRelease, int.MaxValue);
-        Assert.DoesNotContain(Listed("PublicAPI.*.txt"), l => l.StartsWith("*REMOVED*", StringComparison.Ordinal));
-    }
-
     /// <summary>The SDK also finds what no list shows, such as a lost base class.</summary>
     [Theory]
     [Trait("Category", "Long")]

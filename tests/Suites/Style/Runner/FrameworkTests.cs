@@ -4,6 +4,7 @@ using Ccr.TestRunner;
 namespace Ccr.Style.Tests;
 
 /// <summary>What the test framework gives to every suite.</summary>
+[Trait("Category", "Integration")]
 public sealed class FrameworkTests
 {
     /// <summary>Here the pool never grows by itself, so the sample fails if the runner holds all threads.</summary>
@@ -28,8 +29,8 @@ public sealed class FrameworkTests
         ]);
 
         Assert.True(succeeded, output);
-        Assert.Contains(listed, output, StringComparison.Ordinal);
-        Assert.DoesNotContain(omitted, output, StringComparison.Ordinal);
+        Assert.Contains($"Samples.{listed}", output, StringComparison.Ordinal);
+        Assert.DoesNotContain($"Samples.{omitted}", output, StringComparison.Ordinal);
     }
 
     private static async Task<string> RunAsync(string filter, params (string Name, string Value)[] variables)
