@@ -4,6 +4,7 @@
  */
 #define _GNU_SOURCE
 #include "messages.h"
+#include <poll.h>
 #include <sys/ioctl.h>
 #include "arena.h"
 #include "common.h"
@@ -130,6 +131,13 @@ static bool stream_save(struct descriptor *descriptor, int32_t waiting, uint64_t
     return true;
 }
 
+/* Without the module unix_diag, descriptor->shut does not show that the peer has shut down or closed. poll does. */
+static bool is_shut_for_reading(int64_t fd)
+{
+    struct pollfd state = {.fd = (int)fd, .events = POLLRDHUP};
+    return RAW(SYS_poll, &state, 1, 0) == 1 && (state.revents & POLLRDHUP);
+}
+
 /*
  * The kernel shows an empty message always while it is the first, and behind others only once: then nothing is known
  * about the socket until it is empty. The end of a connection looks like one, too.
@@ -138,7 +146,7 @@ static bool each_save(struct descriptor *descriptor, int64_t waiting, uint64_t *
 {
     struct look look;
     uint8_t *hides = &COMMON->hides_messages[descriptor->inode % SOCKETS_KNOWN];
-    bool may_end = descriptor->socket_type != SOCK_DGRAM && (descriptor->shut & 1);
+    bool may_end = descriptor->socket_type != SOCK_DGRAM && is_shut_for_reading(descriptor->fd);
     look_from(descriptor->fd, -1);
     for (unsigned i = 0; i < MESSAGES_MOST; i++, waiting -= look.length) {
         peek(descriptor->fd, LONGEST_MESSAGE, &look);
