@@ -4,6 +4,7 @@ set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 runner=$artifacts/bin/Ccr.TestRunner/release/Ccr.TestRunner.dll stamp=$artifacts/stamps/Ccr.TestRunner
+# shellcheck source=/dev/null
 . eng/changed.sh
 
 # A pipe of the caller would reach the programs under test, and change how ARTEMIS checkpoints them.

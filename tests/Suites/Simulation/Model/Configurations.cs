@@ -13,7 +13,7 @@ internal sealed record Configuration(
     public static readonly Configuration Quick =
         new("1 subordinate", "-DNODES=2 -DCRASHES=2 -DLOSSES=2 -DHANDS=1 -DNOCHANGE=1");
 
-    /// <summary>What <c>./ccr test</c> searches.</summary>
+    /// <summary>What the long tests search.</summary>
     public static readonly Configuration[] Ordinary =
     [
         new("2 subordinates", "-DNODES=3"),
