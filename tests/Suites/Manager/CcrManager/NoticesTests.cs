@@ -70,10 +70,13 @@ public sealed class NoticesTests
     }
 
     [Fact]
-    public void DamageFromBeforeTheStartIsNamedOnce()
+    public async Task DamageFromBeforeTheStartIsNamedOnce()
     {
         _core.Held.Add(InDoubt() with { State = "Damaged" });
-        Look(Watch(), TimeSpan.FromHours(1));
+        StuckWatch watch = Watch();
+        Look(watch, StuckWatch.Every);
+        await _around.Log.WaitForAsync("before this start"); // IsLooking does not cover the query for this line
+        Look(watch, TimeSpan.FromHours(1));
         Assert.StartsWith(
             "Warning: Transactions that were damaged or quarantined before this start, and need an operator: 1.",
             Assert.Single(_around.Log.Lines()), StringComparison.Ordinal);
