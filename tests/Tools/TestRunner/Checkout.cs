@@ -53,13 +53,22 @@ internal sealed record Checkout(string Root, string Artifacts)
         string plain = FormerGroups.GetValueOrDefault(name)
             ?? name.Replace("tests/Suites/", "", StringComparison.Ordinal).TrimEnd('/')
                 .Replace(".Tests", "", StringComparison.Ordinal);
-        return Suites.Select(suite => $"{suite}/{plain}").Prepend(plain).FirstOrDefault(IsGroup)
+        string[] groups =
+        [
+            .. Suites.SelectMany(suite => Directory
+                .GetDirectories(Path.Combine(SuitesDirectory, suite), "*", SearchOption.AllDirectories)
+                .Select(directory => Path.GetRelativePath(SuitesDirectory, directory).Replace('\\', '/'))
+                .Order(StringComparer.Ordinal).Prepend(suite)),
+        ];
+        return Suites.Select(suite => $"{suite}/{plain}").Prepend(plain)
+            .Select(path => Array.Find(groups, group => group.Equals(path, StringComparison.OrdinalIgnoreCase)))
+            .FirstOrDefault(group => group is not null)
             ?? throw new UsageException(
-                $"there is no group '{name}'. The groups are these directories of tests/Suites, and those inside them: "
-                + $"{string.Join(", ", Suites)}.");
+                $"there is no group '{name}'. A group is a directory of tests/Suites, such as: "
+                + $"{string.Join(", ", groups.Where(group => group.Count(c => c == '/') < 2 && HasTests(group)))}.");
 
-        bool IsGroup(string group) =>
-            Suites.Contains(group.Split('/')[0]) && Directory.Exists(Path.Combine(SuitesDirectory, group));
+        bool HasTests(string group) => Directory
+            .EnumerateFiles(Path.Combine(SuitesDirectory, group), "*Tests.cs", SearchOption.AllDirectories).Any();
     }
 
     /// <summary>Runs a command in the root. Its standard error is this program's.</summary>

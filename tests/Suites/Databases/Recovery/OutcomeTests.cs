@@ -1,6 +1,7 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
+using Ccr.TestSupport;
 using Npgsql;
 
 namespace Ccr.Resources.Databases.Tests;
@@ -30,6 +31,9 @@ public sealed class OutcomeTests(Clusters clusters)
         await client.DisposeAsync();
 
         await using CcrClient later = await CcrClient.ConnectAsync(node.Layout.ManagerSocket);
-        Assert.Equal(Outcome.Forgotten, (await later.AskOutcomeAsync(action.Id)).Outcome);
+        Outcome outcome = Outcome.Active; // the answer until the manager has seen the first session end
+        await Until.TrueAsync(
+            async () => (outcome = (await later.AskOutcomeAsync(action.Id)).Outcome) != Outcome.Active, "it has ended");
+        Assert.Equal(Outcome.Forgotten, outcome);
     }
 }

@@ -70,6 +70,7 @@ public sealed class TableTests
     [InlineData("Runtime", "Runtime")]
     [InlineData("tests/Suites/Runtime/Store/", "Runtime/Store")]
     [InlineData("Fuzz", "Core/Fuzz")]
+    [InlineData("runtime/messages", "Runtime/Messages")]
     public void A_group_is_a_directory(string name, string group) => Assert.Equal(group, s_checkout.GroupOf(name));
 
     [Fact]

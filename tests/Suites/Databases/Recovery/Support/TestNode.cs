@@ -27,8 +27,16 @@ internal sealed class TestNode : IAsyncDisposable
     public static async Task<TestNode> StartNewAsync(Action<DatabasesOptions>? configure = null)
     {
         TestNode node = new(configure);
-        await node.StartAsync();
-        return node;
+        try
+        {
+            await node.StartAsync();
+            return node;
+        }
+        catch
+        {
+            Directory.Delete(node._folder, recursive: true);
+            throw;
+        }
     }
 
     public async Task StartAsync()
