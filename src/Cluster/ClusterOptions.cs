@@ -44,20 +44,19 @@ public sealed class ClusterOptions
     /// <summary>The ports for the managers of lost nodes, such as "7410-7419". By default, any free port.</summary>
     public string? TakeoverPorts { get; set; }
 
-    /// <summary>Null when the section is absent. <see cref="Check"/> has to follow.</summary>
+    /// <summary>Null when the section is absent or empty. <see cref="Check"/> has to follow.</summary>
     /// <exception cref="ArgumentException">It has an unknown setting.</exception>
     internal static ClusterOptions? Read(IConfigurationSection section)
     {
-        // An empty value usually comes from an unset variable, and must not turn the cluster off.
-        if (section.Value is null && section.AsEnumerable().All(one => string.IsNullOrWhiteSpace(one.Value))
-            && !section.GetChildren().Any(one => one.Key.Equals(nameof(Etcd), StringComparison.OrdinalIgnoreCase)))
+        // An empty value usually comes from an unset variable. A member's manager does not start without its cluster.
+        if (section.AsEnumerable().All(one => string.IsNullOrWhiteSpace(one.Value)))
         {
             return null;
         }
 
-        // Entries may have names, as variables do. "Host" and "Port" are no URLs, though.
+        // Entries may have names, as variables do. "Port" is no URL, though.
         if (section.GetSection(nameof(Etcd)).GetChildren().Any(entry => entry.GetChildren().Any()
-            || !(entry.Key.All(char.IsAsciiDigit) || entry.Value?.Contains(':', StringComparison.Ordinal) == true)))
+            || (!entry.Key.All(char.IsAsciiDigit) && TypedAddress.IsNoHost(entry.Value ?? ""))))
         {
             throw new ArgumentException($"{section.Path}:Etcd takes a list of URLs: write {TypedAddress.ClusterForm}.");
         }

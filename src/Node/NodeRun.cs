@@ -70,7 +70,7 @@ internal static class NodeRun
     private static IHost Build(NodeOptions options, NodeLayout layout, string listen)
     {
         HostApplicationBuilder builder = ServiceProgram.NewBuilder(LogLevel.Warning);
-        TypedAddress.CheckClusterValue(string.Join(',', options.Cluster));
+        TypedAddress.CheckClusterValue(string.Join(',', options.Cluster), Warn);
         ClusterOptions? cluster = options.Cluster is [] ? null : new ClusterOptions { Etcd = options.Cluster }.Check();
         builder.Services.AddCluster(cluster).AddCcrLocationServer(location =>
         {

@@ -90,7 +90,8 @@ internal sealed class ClusterCommands(CommandContext context)
         IConfiguration settings = SettingsOf(parse);
         IConfigurationSection section = settings.GetSection(ClusterOptions.Section);
         section.Value = urls.Length > 0 ? urls : section.Value;
-        TypedAddress.CheckClusterValue(section.Value);
+        TypedAddress.CheckClusterValue(
+            section.Value, warning => parse.InvocationConfiguration.Error.WriteLine($"ccrctl: warning: {warning}"));
         return ClusterOptions.Read(section) is { Etcd.Count: > 0 } named ? named.Check()
             : MemberFile.Read(NodeOf(parse))?.Cluster
                 ?? throw new ArgumentException("The node is in no cluster. Name one with --cluster or --config.");

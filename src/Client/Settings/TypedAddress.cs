@@ -53,16 +53,18 @@ internal static partial class TypedAddress
     public static bool IsNoHost(string host) => NoHost().IsMatch(host.Trim());
 
     /// <summary>A single word for "Cluster" or --cluster is as likely the cluster's name as a host.</summary>
-    /// <exception cref="ArgumentException">The value is such a word.</exception>
-    public static void CheckClusterValue(string? value)
+    /// <exception cref="ArgumentException">The word is a number or a switch.</exception>
+    public static void CheckClusterValue(string? value, Action<string> warn)
     {
         if (value?.Trim().Trim(',') is [_, ..] word and not "localhost"
             && !word.Contains("etcd", StringComparison.OrdinalIgnoreCase) // the usual name of a service or a member
             && word.All(c => char.IsLetterOrDigit(c) || c is '-' or '_'))
         {
-            throw new ArgumentException(
-                "Cluster is a single word, which may be a host or the cluster's name: write https://HOST:2379/NAME, or "
-                + $"in a file {ClusterForm}.");
+            string form = $"write https://HOST:2379/NAME, or in a file {ClusterForm}.";
+            warn(IsNoHost(word)
+                ? throw new ArgumentException($"Cluster is a single word that names no host: {form}")
+                : $"Cluster is a single word, and is taken as etcd's host, {word}:2379. If it is the cluster's name, "
+                    + form);
         }
     }
 

@@ -48,7 +48,8 @@ internal sealed class CcrSettings
     public static IConfiguration Read(CcrBuilder code, IConfiguration? ofHost, ILogger? logger)
     {
         IConfiguration all = code.Configuration ?? ofHost ?? new ConfigurationBuilder().Build();
-        TypedAddress.CheckClusterValue(code.Cluster is null ? null : all[$"{Section}:Cluster"]);
+        TypedAddress.CheckClusterValue(
+            code.Cluster is null ? null : all[$"{Section}:Cluster"], SettingsReader.LogTo(logger));
         bool isPlaceInCode =
             (code.Settings.LogFolder ?? code.Settings.NodeFolder ?? code.Settings.LogDatabase) is not null;
         string? log = Said(isPlaceInCode ? code.Settings.LogFolder : all[$"{Section}:{nameof(LogFolder)}"]);

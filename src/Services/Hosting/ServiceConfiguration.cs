@@ -19,6 +19,8 @@ internal static class ServiceConfiguration
     private const string Shared = "Ccr";
     private const int KeyLengthMax = 1_024;
     private const string Manager = "Manager";
+    private const string EmptyCluster = "Cluster has no etcd, so this node runs without a cluster. Remove the setting, "
+        + "or give it URLs such as https://etcd1:2379.";
 
     private static readonly SettingShape Common = SettingShape.Section()
         .With(SettingShape.Text, "Node", "Data", "Host")
@@ -61,7 +63,8 @@ internal static class ServiceConfiguration
         reader.Report(warnings.Add);
         host.Sources.Add(new IndexedSettings(reader.Values));
         ServiceSettings.CheckLogLevels(host);
-        TypedAddress.CheckClusterValue(host["Cluster"]);
+        TypedAddress.CheckClusterValue(host["Cluster"], warnings.Add);
+        warnings.AddRange(IsEmpty(host.GetSection("Cluster")) ? [EmptyCluster] : []);
 
         IEnumerable<string> variables = Environment.GetEnvironmentVariables().Keys.Cast<string>();
         warnings.AddRange(
@@ -71,6 +74,10 @@ internal static class ServiceConfiguration
     }
 
     /// <summary>Unknown keys are rejected in files and arguments, and have their own warning in variables.</summary>
+    /// <summary>True if it is there, but has no value.</summary>
+    private static bool IsEmpty(IConfigurationSection section) =>
+        section.Exists() && section.AsEnumerable().All(one => string.IsNullOrWhiteSpace(one.Value));
+
     private static SettingShape ShapeOf(ServicePart part) =>
         SettingShape.Of(part.Options).With(SettingShape.Any, "Node", "Data", "Host", "Access") with
         {

@@ -15,9 +15,12 @@ public sealed class TypedSettingsTests : IDisposable
     [Theory]
     [Trait("Category", "Integration")]
     [InlineData(""" "Cluster": false """, 2, "\"Etcd\": [")]
-    [InlineData(""" "Cluster": "shop" """, 2, "\"Etcd\": [")]
-    [InlineData(""" "Cluster": { "Etcd": [] } """, 2, "has no etcd")]
-    [InlineData(""" "Cluster": { "Etcd": null } """, 2, "has no etcd")]
+    [InlineData(""" "Cluster": "shop" """, 0, "taken as etcd's host, shop:2379")]
+    [InlineData(""" "Cluster": { "Etcd": { "a": "db1" } } """, 0, "http://db1:2379")]
+    [InlineData(""" "Cluster": "" """, 0, "has no etcd")]
+    [InlineData(""" "Cluster": { "Etcd": "", "Name": "shop" } """, 2, "has no etcd")]
+    [InlineData(""" "Cluster": { "Etcd": [] } """, 0, "has no etcd")]
+    [InlineData(""" "Cluster": { "Etcd": null } """, 0, "has no etcd")]
     [InlineData(""" "Cluster": null, "Manager": { "ActionTimeoutMs": null } """, 0, "ActionTimeoutMs = 60000")]
     [InlineData(""" "Host": 7400 """, 2, "write a host name")]
     public async Task A_file_is_read_as_meant_or_rejected(string json, int code, string expected) =>
@@ -39,8 +42,8 @@ public sealed class TypedSettingsTests : IDisposable
 
     [Theory]
     [InlineData("Ccr:Cluster=false", null)]
-    [InlineData("Other=1", "shop")]
-    public void An_applications_cluster_is_no_single_word(string setting, string? inCode)
+    [InlineData("Other=1", "7400")]
+    public void An_applications_cluster_is_no_number_or_switch(string setting, string? inCode)
     {
         IConfiguration typed = new ConfigurationBuilder().AddCommandLine([setting]).Build();
         using ServiceProvider services = new ServiceCollection()
@@ -56,13 +59,13 @@ public sealed class TypedSettingsTests : IDisposable
     [InlineData("ccr-location --node a --data d --check-config", "CCR_CLUSTER=shop")]
     [InlineData("ccrctl cluster --cluster shop --config node.json", "A=1")]
     [InlineData("ccrctl cluster --config node.json", "CCR_CLUSTER=shop")]
-    public async Task A_cluster_in_an_argument_or_a_variable_is_no_single_word(string command, string variable)
+    public async Task A_single_word_as_the_cluster_gets_a_warning(string command, string variable)
     {
-        // The missing file stops a program that accepts the word, before it looks that host up.
+        // The missing file stops ccrctl before it looks that host up.
         await File.WriteAllTextAsync(_scenario.PathOf("node.json"), """{ "Cluster": { "CaFile": "missing" } }""");
         RunningProgram program = _scenario.Start(command.Split(' '), variable);
 
-        Assert.Equal(2, await program.ExitCodeAsync());
+        Assert.Equal(command.StartsWith("ccrctl", StringComparison.Ordinal) ? 2 : 0, await program.ExitCodeAsync());
         Assert.Contains("https://HOST:2379/NAME", program.Output);
     }
 
