@@ -37,6 +37,13 @@ internal sealed class ManagerChoice : IAsyncDisposable
             if (request is null or { IsFromVariable: true, Slot: null })
             {
                 choice._local = await context.ConnectAsync(parse, cancel);
+                if (request is not null)
+                {
+                    context.Terminal.Error.WriteLine(
+                        $"ccrctl: warning: this goes to the local manager {choice.Node}, and not to the store in "
+                        + "CCR_STORE, whose IDs may be the same. Choose with --store or --data.");
+                }
+
                 return choice;
             }
         }

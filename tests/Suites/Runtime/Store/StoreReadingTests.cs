@@ -200,6 +200,25 @@ public sealed class StoreReadingTests(Servers servers, ITestOutputHelper output)
     private async Task<JsonNode> JsonAsync(int code, string[] arguments) =>
         JsonNode.Parse((await RunAsync(code, [.. arguments, "--json"])).Output)!;
 
+    [Fact]
+    public async Task A_command_that_prefers_the_local_manager_to_the_stores_variable_says_so()
+    {
+        _variables["CCR_STORE"] = (await DatabaseAsync("orders")).Text;
+        using IHost node = await StartNodeAsync();
+        Environment.SetEnvironmentVariable("CCR_DATA", NodeFolder);
+        try
+        {
+            Assert.Contains("local manager tokyo", (await RunAsync(1, ["forget", "1.1", .. Sure])).Error);
+            Assert.DoesNotContain(
+                "CCR_STORE", (await RunAsync(1, ["forget", "1.1", "--data", NodeFolder, .. Sure])).Error);
+        }
+        finally
+        {
+            Environment.SetEnvironmentVariable("CCR_DATA", null);
+            await node.StopAsync();
+        }
+    }
+
     private async Task<(string Output, string Error)> RunAsync(int code, string[] arguments)
     {
         using StringWriter printed = new(), error = new();
