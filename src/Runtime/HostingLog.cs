@@ -42,6 +42,9 @@ internal static partial class HostingLog
         + "recovers those. {Why}")]
     public static partial void UnreadableStore(ILogger logger, string application, string why);
 
+    [LoggerMessage(1214, LogLevel.Warning, "This replica gets no transactions, because others cannot reach it. {Why}")]
+    public static partial void ReplicaUnreachable(ILogger logger, string why);
+
     [LoggerMessage(1471, LogLevel.Warning, "Transactions are failing. {Cause}")]
     public static partial void TransactionsFailing(ILogger logger, string cause);
 

@@ -18,6 +18,7 @@ internal sealed class ReplicaNetwork : IServiceNetwork
     private static readonly TimeSpan IntroductionWait = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan IntroductionPause = TimeSpan.FromMilliseconds(10);
 
+    private volatile string? _announced, _listenFailure;
     private volatile OwnRoster? _own;
     private volatile Tuple<int, string>? _forwarded;
     private volatile bool _isForwardedExpected;
@@ -50,7 +51,16 @@ internal sealed class ReplicaNetwork : IServiceNetwork
     public Func<NodeLayout> Layout { get; set; } = null!;
 
     /// <inheritdoc/>
-    public IPAddress ListenAddress { get; set; } = IPAddress.Loopback;
+    public IPAddress ListenAddress => field ??= AddressIn(ListenOf(Options));
+
+    /// <summary>As the program gives them. They are known before a slot is, which may need a database.</summary>
+    public CcrManagerOptions Options { get; init; } = new();
+
+    /// <summary>Why the other replicas cannot forward requests to this one, or null.</summary>
+    public string? WhyUnreachable => _listenFailure ?? (
+        _isForwardedExpected && IPAddress.TryParse(_announced, out IPAddress? announced) && !IsListeningAt(announced)
+            ? $"It listens on {ListenAddress}, but announces {announced}. Make Ccr:Listen and Ccr:Host agree."
+            : null);
 
     /// <summary>That of the process's own manager.</summary>
     public OwnRoster? Own
@@ -64,25 +74,21 @@ internal sealed class ReplicaNetwork : IServiceNetwork
 
     /// <summary>True when the program can work in new branches.</summary>
     public bool TakesBranches =>
-        HasStarted() && !IsUnavailable() && !IsDrained && (!_isForwardedExpected || _forwarded is not null);
+        HasStarted() && !IsUnavailable() && !IsDrained && (!_isForwardedExpected || _forwarded is not null)
+        && WhyUnreachable is null;
 
-    /// <summary>With a certificate a manager listens on all interfaces, unless its options say otherwise.</summary>
+    /// <summary>Completes the options of a manager that is about to start.</summary>
     public void Configure(CcrManagerOptions options, bool isAdopted)
     {
         (options.Network, options.IsAdopted) = (this, isAdopted);
-        if (Certificate is not null && options.Listen == new CcrManagerOptions().Listen)
+        options.Listen = ListenOf(options);
+        if (Certificate is not null && AddressIn(options.Listen) is var listen
+            && (listen.Equals(IPAddress.Any) || listen.Equals(IPAddress.IPv6Any)))
         {
             options.Host ??= AddressOfMachine().ToString();
-            options.Listen = options.Host.Contains(':', StringComparison.Ordinal) ? "[::]:0" : "0.0.0.0:0";
         }
 
-        if (IPEndPoint.TryParse(options.Listen, out IPEndPoint? listen) && Certificate is not null)
-        {
-            bool isAny = listen.Address.Equals(IPAddress.Any) || listen.Address.Equals(IPAddress.IPv6Any);
-            options.Host ??= isAny ? AddressOfMachine().ToString() : null;
-        }
-
-        ListenAddress = listen?.Address ?? IPAddress.Loopback;
+        _announced = options.Host;
     }
 
     /// <inheritdoc/>
@@ -116,12 +122,28 @@ internal sealed class ReplicaNetwork : IServiceNetwork
     public void AcceptsForwarded(int port, string key) => _forwarded = Tuple.Create(port, key);
 
     /// <inheritdoc/>
+    public void CannotListen(string why) => _listenFailure = why;
+
+    /// <inheritdoc/>
     public async ValueTask<(string Address, string Key)?> FindAsync(
         NodeName node, uint epoch, CancellationToken cancellation) =>
         Own?.Addresses is { } addresses
         && await addresses.FindForwardingAsync(node, epoch, cancellation).ConfigureAwait(false) is { } found
             ? (found.Forward, found.Key)
             : null;
+
+    private static IPAddress AddressIn(string listen) =>
+        IPEndPoint.TryParse(listen, out IPEndPoint? found) ? found.Address : IPAddress.Loopback;
+
+    /// <summary>With a certificate a manager listens on all interfaces, unless its options say otherwise.</summary>
+    private string ListenOf(CcrManagerOptions options) =>
+        Certificate is null || options.Listen != new CcrManagerOptions().Listen ? options.Listen
+        : (options.Host ?? $"{AddressOfMachine()}").Contains(':', StringComparison.Ordinal) ? "[::]:0"
+        : "0.0.0.0:0";
+
+    /// <summary>Another address than the listener's may be translated to it, unless that is a loopback one.</summary>
+    private bool IsListeningAt(IPAddress announced) =>
+        IPAddress.IsLoopback(announced) || !IPAddress.IsLoopback(ListenAddress);
 
     /// <summary>In a container that is its only address. IPv4 and interfaces with a gateway come first.</summary>
     private static IPAddress AddressOfMachine() =>

@@ -30,6 +30,9 @@ internal interface IServiceNetwork
     /// <summary>Publishes the port that accepts forwarded requests, and the key that they have to carry.</summary>
     void AcceptsForwarded(int port, string key);
 
+    /// <summary>The listener for forwarded requests could not start.</summary>
+    void CannotListen(string why);
+
     /// <summary>Where the store says that this start of a node accepts forwarded requests, or null.</summary>
     ValueTask<(string Address, string Key)?> FindAsync(NodeName node, uint epoch, CancellationToken cancellation);
 }

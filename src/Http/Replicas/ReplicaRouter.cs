@@ -55,6 +55,7 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
         catch (Exception e)
         {
             service.Warn($"This replica gets no transactions: it cannot listen for forwarded requests. {e.Message}");
+            network.CannotListen($"It cannot listen for forwarded requests. {e.Message}");
             return null;
         }
     }

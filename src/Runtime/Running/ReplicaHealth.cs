@@ -24,7 +24,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
 
     private volatile Dictionary<string, ReplicaReport> _others = [];
     private long _writtenAtMs;
-    private bool _isFailing;
+    private bool _isFailing, _isUnreachable;
 
     public TransactionJournal Journal { get; } = new(
         TimeProvider.System, setup.Container is { } container ? OptionalHttp.Support?.RouteOf(container) : null);
@@ -44,6 +44,13 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
     public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
         Journal.Check(findings);
+        if (setup.Network?.WhyUnreachable is { } why)
+        {
+            findings.Add(new HealthProblem(
+                ProblemKinds.ServerLost, HealthLevel.Critical, setup.Settings.ServeAs ?? "",
+                $"This replica gets no transactions. {why}", ""));
+        }
+
         await (Messages?.CheckAsync(findings, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         if (runner is not { Own.Slot: SharedSlot own, Store: { Heartbeat.Failure: null } store })
         {
@@ -82,6 +89,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
             {
                 await Task.Delay(Interval, stop).ConfigureAwait(false);
                 LogFailures();
+                LogUnreachable();
                 SlotManager? own = runner?.Own;
                 HealthProblem[] problems = await OwnProblemsAsync(own, stop).ConfigureAwait(false);
                 history.Observe(
@@ -113,6 +121,15 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
         else if (wasFailing && !_isFailing)
         {
             HostingLog.TransactionsNoLongerFailing(setup.Logger);
+        }
+    }
+
+    private void LogUnreachable()
+    {
+        if (!_isUnreachable && setup.Network?.WhyUnreachable is { } why)
+        {
+            _isUnreachable = true;
+            HostingLog.ReplicaUnreachable(setup.Logger, why);
         }
     }
 

@@ -39,6 +39,7 @@ internal static class ServiceNetwork
             {
                 Certificate = settings.CertificateDirectory is { } path ? new ApplicationCertificate(path) : null,
                 Services = [.. settings.Services.Keys],
+                Options = ManagerOptionsOf(setup),
                 Discover = (service, isUrgent, cancellation) => OptionalHttp.Support!.DiscoverAsync(
                     setup.Container, service, settings.Services[service], isUrgent, cancellation),
             };
