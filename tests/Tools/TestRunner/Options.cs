@@ -15,6 +15,7 @@ internal sealed class Options
           --resume       leaves out the classes that have passed since the last run without --resume
           --group NAME   only this directory of tests/Suites, such as Runtime or Runtime/Store; may be repeated.
                          Without a tier it runs the quick and the integration tests
+          --class NAME   only this class, such as OutboxTests; may be repeated
           --area NAME    only this area of tests/costs.tsv; may be repeated
           --ci           the integration tier, long tests of the areas that changed, and the next slice
           --record       writes the measured costs to tests/costs.tsv
@@ -27,6 +28,9 @@ internal sealed class Options
 
     /// <summary>Directories, relative to tests/Suites.</summary>
     public List<string> Groups { get; } = [];
+
+    /// <summary>Names of classes, without their namespaces.</summary>
+    public List<string> Classes { get; } = [];
 
     public List<string> Areas { get; } = [];
 
@@ -57,14 +61,14 @@ internal sealed class Options
             options.Set(word, Value, groupOf);
         }
 
-        if (options.IsCi && options.Tiers.Count + options.Groups.Count + options.Areas.Count + options.Slices.Count > 0)
+        bool isNarrowed = options.Groups.Count + options.Areas.Count + options.Classes.Count > 0;
+        if (options.IsCi && (isNarrowed || options.Tiers.Count + options.Slices.Count > 0))
         {
-            throw new UsageException("--ci selects its own tests. Leave out the tiers, --slice, --group and --area.");
+            throw new UsageException("--ci selects its own tests. Leave out the tiers, --slice and the filters.");
         }
 
         if (options.Tiers.Count + options.Slices.Count == 0 && !options.IsCi)
         {
-            bool isNarrowed = options.Groups.Count + options.Areas.Count > 0;
             options.Tiers.UnionWith(isNarrowed ? [Tier.Quick, Tier.Integration] : [Tier.Quick]);
         }
 
@@ -86,6 +90,9 @@ internal sealed class Options
                 break;
             case "--group":
                 Groups.Add(groupOf(value()));
+                break;
+            case "--class":
+                Classes.Add(value());
                 break;
             case "--area":
                 Areas.Add(value());

@@ -76,6 +76,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
         List<Cost> narrowed =
         [
             .. all.Where(row => options.Groups.Count == 0 || options.Groups.Any(row.Class.IsIn))
+                .Where(row => options.Classes.Count == 0 || options.Classes.Contains(row.Class.TypeName.Split('.')[^1]))
                 .Where(row => options.Areas.Count == 0 || options.Areas.Contains(row.Area)),
         ];
         List<Cost> selected =
