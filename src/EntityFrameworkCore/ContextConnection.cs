@@ -30,6 +30,9 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private DbDataSource? _laterSource;
     private JoiningConnection? _joining;
 
+    /// <summary>A later connection string in the options that differs from Ccr's only in its user.</summary>
+    private string? _withOtherUser;
+
     /// <summary>True if the provider was given a connection string, a connection or a source after UseCcr.</summary>
     public bool HasLaterChoice => _provider.Connection != _ccr.Placeholder || SourceIn(_provider) is not null;
 
@@ -70,7 +73,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         bool isIntercepted =
             context.GetRequiredService<IInterceptors>().Aggregate<IDbConnectionInterceptor>() is not null;
         connection.SetDbConnection(isIntercepted ? null : Create(), contextOwnsConnection: true);
-        connection.ConnectionString = source.FullString;
+        connection.ConnectionString = _withOtherUser ?? source.ConnectionString; // programs log it, so no password
         return connection;
     }
 
@@ -90,7 +93,8 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
                 ? Home.Find(supplied.ConnectionString)?.FullString
                 : null;
         }
-        else if (HasLaterChoice || DriverTraits.Property(_connection, "DbDataSource") is not null)
+        else if ((HasLaterChoice || DriverTraits.Property(_connection, "DbDataSource") is not null)
+            && chosen != _withOtherUser)
         {
             chosen = Home.Find(chosen)?.FullString;
         }
@@ -122,6 +126,26 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         DbConnection connection, ConnectionEventData eventData, InterceptionResult result,
         CancellationToken cancellationToken = default) => new(ConnectionOpening(connection, eventData, result));
 
+    /// <summary>An interceptor has tried to cast the joining connection to the driver's class.</summary>
+    public DbConnection CallWithDriver(JoiningConnection joining, Func<DbConnection, DbConnection> created)
+    {
+        DbConnection driver = joining.DriverConnection;
+        string before = driver.ConnectionString;
+        created(driver);
+        if (driver.ConnectionString is var after && after != before)
+        {
+            driver.ConnectionString = before;
+            joining.ConnectionString = after;
+        }
+
+        if (_ccr.IsFirst(nameof(ContextLog.InterceptorCasts)))
+        {
+            ContextLog.InterceptorCasts(Logger, _connection!.Context.GetType().Name);
+        }
+
+        return joining;
+    }
+
     /// <summary>The context returns to its pool.</summary>
     public void ResetState() => _joining?.ForgetSettings();
 
@@ -135,6 +159,12 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private JoiningDataSource? ChosenBy(IRelationalConnection connection)
     {
         _laterSource = SourceIn(_provider);
+        if (_laterSource is null && _provider.Connection is null && Home.DiffersInUser(connection.ConnectionString))
+        {
+            _withOtherUser = connection.ConnectionString; // as scaffolding leaves it in OnConfiguring
+            return Home;
+        }
+
         return _laterSource is JoiningDataSource joining ? joining
             : _laterSource is not null ? Home.Find(_laterSource.ConnectionString)
             : _provider.Connection is null ? Home.Find(connection.ConnectionString)
@@ -145,8 +175,17 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private JoiningConnection Create()
     {
         _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OpensUnmanaged, IsKeptOpen);
+        _joining.OtherUser = _withOtherUser is null ? null : (_withOtherUser, JoinsWithoutUser);
         _joining.Initialize = Home.Database.Outcomes is null ? null : OnePhaseProviders.InitializerOf(_connection!);
         return _joining;
+    }
+
+    private void JoinsWithoutUser()
+    {
+        if (_ccr.IsFirst(nameof(ContextLog.UserReplaced)))
+        {
+            ContextLog.UserReplaced(Logger, _connection!.Context.GetType().Name, Home.Database.Name);
+        }
     }
 
     /// <summary>EF Core has no event for CloseConnection on a connection that its transaction has closed.</summary>
@@ -163,8 +202,8 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         {
             throw new InvalidOperationException(
                 $"{name} was pointed from {Home.Database.Name} to a connection that Ccr does not manage, so it cannot "
-                + "join this transaction, and nothing was executed. Pass that database to UseCcr. To work outside the "
-                + "transaction, use CcrAmbient.EnterNothing().");
+                + "join this transaction, and nothing was executed. Pass that database to UseCcr. For work that "
+                + "commits on its own, use CcrAmbient.EnterNothing().");
         }
 
         if (Transaction.Current is not null && _ccr.IsFirst(nameof(ContextLog.ContextNotManaged)))

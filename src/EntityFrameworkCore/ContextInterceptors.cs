@@ -24,7 +24,8 @@ internal sealed class ContextInterceptors(IServiceProvider context, IInterceptor
         if (!_isResolved)
         {
             ContextConnection own = context.GetRequiredService<ContextConnection>();
-            _ofConnections = application.Aggregate<IDbConnectionInterceptor>() is { } others ? Chain(others, own)
+            _ofConnections = application.Aggregate<IDbConnectionInterceptor>() is { } others
+                ? Chain(CastGuard.Around(others, own), own)
                 : own.HasLaterChoice ? own
                 : null;
             _isResolved = true;

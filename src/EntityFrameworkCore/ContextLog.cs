@@ -17,4 +17,18 @@ internal static partial class ContextLog
         "{Context} works in {Database}, because UseCcr comes last. The connection string that the provider was given "
         + "before names another server, database, user or search path. Remove it, or give it to Ccr.")]
     public static partial void ConnectionStringReplaced(ILogger logger, string context, string database);
+
+    [LoggerMessage(
+        1032, LogLevel.Warning,
+        "{Context} has a connection string after UseCcr that names {Database} with another user. In a transaction it "
+        + "works as Ccr's user, and outside as that one. Remove the string, for example from OnConfiguring. To work "
+        + "in a tenant's role, use SET ROLE.")]
+    public static partial void UserReplaced(ILogger logger, string context, string database);
+
+    [LoggerMessage(
+        1033, LogLevel.Warning,
+        "A ConnectionCreated interceptor of {Context} casts the connection to the driver's class. It was given the "
+        + "driver's connection, which the context uses only outside transactions. Use DbConnection, or the argument "
+        + "'configure' of the database in AddCcr.")]
+    public static partial void InterceptorCasts(ILogger logger, string context);
 }

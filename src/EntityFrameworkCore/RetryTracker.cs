@@ -16,6 +16,7 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
 {
     private readonly HashSet<object> _tracked = new(ReferenceEqualityComparer.Instance);
     private RunAttempt? _attempt;
+    private GeneratedValues? _generated;
     private bool _hasOlderEntity;
 
     public static void AddTo(IServiceCollection services)
@@ -33,7 +34,7 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
     /// <summary>The context returns to its pool, and may belong to another request by the time of the retry.</summary>
     public void ResetState()
     {
-        (_attempt, _hasOlderEntity) = (null, false);
+        (_attempt, _generated, _hasOlderEntity) = (null, null, false);
         _tracked.Clear();
     }
 
@@ -76,6 +77,16 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
     /// <summary>An object from outside the work keeps the values that a rolled-back attempt has given it.</summary>
     private void OnTracked(InternalEntityEntry entry, RunAttempt attempt)
     {
+        if (entry.EntityState == EntityState.Added)
+        {
+            if (_generated is null)
+            {
+                attempt.BeforeRetry((_generated = new GeneratedValues()).Reset); // the context may be gone by then
+            }
+
+            _generated.Remember(entry.Entity, entry.EntityType);
+        }
+
         if (!_tracked.Add(entry.Entity) || entry.EntityState is not (EntityState.Unchanged or EntityState.Modified))
         {
             return;

@@ -1,117 +1,124 @@
+using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
-using System.Runtime.ExceptionServices;
+using System.Reflection;
+using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
-using Microsoft.EntityFrameworkCore;
-using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Lets EnableRetryOnFailure retry Ccr's transient errors, with its own limits and delays. The providers retry only
-/// their driver's exceptions and TimeoutException, so such an error passes through their strategy as the latter.
+/// Adapts the strategy of EnableRetryOnFailure. It also retries Ccr's transient errors, with its own limits and delays.
+/// In RunAsync it retries nothing itself, and RunAsync retries the errors that it would have. Programs cast the
+/// strategy to the provider's class, so the adapter is a generated subclass of that.
 /// </summary>
-internal sealed class RetryingStrategy(IExecutionStrategy provider, ICurrentDbContext current) : IExecutionStrategy
+internal static class RetryingStrategy
 {
-    /// <inheritdoc/>
-    public bool RetriesOnFailure => Strategy.RetriesOnFailure;
+    private const string AssemblyName = "Ccr.EntityFrameworkCore.Generated";
+    private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
-    /// <summary>RunAsync retries the whole transaction, and the provider's strategy would reject it.</summary>
-    private IExecutionStrategy Strategy => RunAttempt.Current is not null && Transaction.Current is not null
-        ? new NonRetryingExecutionStrategy(current.Context)
-        : provider;
+    private static readonly ConcurrentDictionary<Type, Lazy<(Type Type, FieldInfo[] Fields)>> Subclasses = new();
 
-    /// <inheritdoc/>
-    public TResult Execute<TState, TResult>(
-        TState state, Func<DbContext, TState, TResult> operation,
-        Func<DbContext, TState, ExecutionResult<TResult>>? verifySucceeded)
+    private static bool IsInRun => RunAttempt.Current is not null && Transaction.Current is not null;
+
+    /// <summary>The generated override of ShouldRetryOn passes the provider's answer.</summary>
+    internal static bool ShouldRetryOn(bool byProvider, Exception? error)
     {
-        try
+        if (!IsInRun)
         {
-            return Strategy.Execute(state, Attempt, verifySucceeded);
-        }
-        catch (Exception e) when (Unwrapped(e) is { } original)
-        {
-            ExceptionDispatchInfo.Throw(original);
-            throw;
+            return byProvider || IsTransient(error);
         }
 
-        TResult Attempt(DbContext context, TState given)
+        if (byProvider && error is not null)
         {
-            try
-            {
-                return operation(context, given);
-            }
-            catch (Exception e) when (IsTransient(e))
-            {
-                throw new TransientException(e);
-            }
+            TransientErrors.Mark(error);
         }
+
+        return false;
     }
 
-    /// <inheritdoc/>
-    public async Task<TResult> ExecuteAsync<TState, TResult>(
-        TState state, Func<DbContext, TState, CancellationToken, Task<TResult>> operation,
-        Func<DbContext, TState, CancellationToken, Task<ExecutionResult<TResult>>>? verifySucceeded,
-        CancellationToken cancellationToken = default)
-    {
-        try
-        {
-            return await Strategy.ExecuteAsync(state, AttemptAsync, verifySucceeded, cancellationToken)
-                .ConfigureAwait(false);
-        }
-        catch (Exception e) when (Unwrapped(e) is { } original)
-        {
-            ExceptionDispatchInfo.Throw(original);
-            throw;
-        }
+    /// <summary>The generated override of RetriesOnFailure passes the provider's answer.</summary>
+    internal static bool RetriesOnFailure(bool byProvider) => byProvider && !IsInRun;
 
-        async Task<TResult> AttemptAsync(DbContext context, TState given, CancellationToken cancellation)
-        {
-            try
-            {
-                return await operation(context, given, cancellation).ConfigureAwait(false);
-            }
-            catch (Exception e) when (IsTransient(e))
-            {
-                throw new TransientException(e);
-            }
-        }
-    }
+    /// <summary>False if OnFirstExecution is skipped, because it would reject the transaction.</summary>
+    internal static bool ChecksTransaction() => !IsInRun;
 
     /// <summary>
     /// A failed commit is not retried, as without Ccr. The contexts have accepted their changes by then, so a second
     /// attempt with them would save nothing, and succeed.
     /// </summary>
-    private static bool IsTransient(Exception error) => ExecutionStrategy.CallOnWrappedException(error, static e =>
-        e is (CcrException { IsTransient: true } and not CcrRolledBackException)
+    private static bool IsTransient(Exception? error) =>
+        error is (CcrException { IsTransient: true } and not CcrRolledBackException)
             or XaSessionEndedException { IsTransient: true }
-            or XaSessionEndedException { InnerException: DbException { IsTransient: true } });
+            or XaSessionEndedException { InnerException: DbException { IsTransient: true } };
 
-    private static Exception? Unwrapped(Exception error) => error switch
+    private static IExecutionStrategy Adapt(IExecutionStrategy provider)
     {
-        TransientException => error.InnerException,
-        RetryLimitExceededException { InnerException: TransientException last } =>
-            new RetryLimitExceededException(error.Message, last.InnerException!),
-        _ => null,
-    };
+        (Type type, FieldInfo[] fields) = Subclasses.GetOrAdd(provider.GetType(), static parent => new(
+            () => (Derive(parent), [.. FieldsOf(parent)]))).Value;
+        object adapter = RuntimeHelpers.GetUninitializedObject(type);
+        Array.ForEach(fields, field => field.SetValue(adapter, field.GetValue(provider)));
+        return (IExecutionStrategy)adapter;
+    }
+
+    private static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
+        type?.GetFields(Instance | BindingFlags.DeclaredOnly).Concat(FieldsOf(type.BaseType)) ?? [];
+
+    private static Type Derive(Type parent)
+    {
+        TypeBuilder type = AssemblyBuilder
+            .DefineDynamicAssembly(new AssemblyName(AssemblyName), AssemblyBuilderAccess.Run)
+            .DefineDynamicModule(AssemblyName).DefineType(parent.Name, TypeAttributes.Sealed, parent);
+        type.DefineConstructor(MethodAttributes.Private, CallingConventions.HasThis, [])
+            .GetILGenerator().ThrowException(typeof(NotSupportedException)); // instances are copies
+
+        ILGenerator code = Override(nameof(ShouldRetryOn), out MethodInfo inherited);
+        code.Emit(OpCodes.Ldarg_0);
+        code.Emit(OpCodes.Ldarg_1);
+        code.Emit(OpCodes.Call, inherited);
+        code.Emit(OpCodes.Ldarg_1);
+        code.Emit(OpCodes.Call, new Func<bool, Exception?, bool>(ShouldRetryOn).Method);
+        code.Emit(OpCodes.Ret);
+
+        code = Override($"get_{nameof(RetriesOnFailure)}", out inherited);
+        code.Emit(OpCodes.Ldarg_0);
+        code.Emit(OpCodes.Call, inherited);
+        code.Emit(OpCodes.Call, new Func<bool, bool>(RetriesOnFailure).Method);
+        code.Emit(OpCodes.Ret);
+
+        code = Override("OnFirstExecution", out inherited);
+        Label end = code.DefineLabel();
+        code.Emit(OpCodes.Call, new Func<bool>(ChecksTransaction).Method);
+        code.Emit(OpCodes.Brfalse, end);
+        code.Emit(OpCodes.Ldarg_0);
+        code.Emit(OpCodes.Call, inherited);
+        code.MarkLabel(end);
+        code.Emit(OpCodes.Ret);
+        return type.CreateType();
+
+        ILGenerator Override(string name, out MethodInfo method)
+        {
+            method = parent.GetMethod(name, Instance)!;
+            MethodBuilder own = type.DefineMethod(
+                name, MethodAttributes.Public | MethodAttributes.Virtual | MethodAttributes.HideBySig,
+                method.ReturnType, [.. method.GetParameters().Select(parameter => parameter.ParameterType)]);
+            return own.GetILGenerator();
+        }
+    }
 
     /// <summary>An application's own strategy is left alone: it decides for itself what it retries.</summary>
-    internal sealed class Factory(IExecutionStrategyFactory provider, ICurrentDbContext current)
-        : IExecutionStrategyFactory
+    internal sealed class Factory(IExecutionStrategyFactory provider) : IExecutionStrategyFactory
     {
         public IExecutionStrategy Create()
         {
             IExecutionStrategy strategy = provider.Create();
-            return strategy is ExecutionStrategy && strategy.GetType().Assembly == provider.GetType().Assembly
-                ? new RetryingStrategy(strategy, current)
+            return strategy is ExecutionStrategy && strategy.GetType() is { IsSealed: false, IsPublic: true } type
+                && type.Assembly == provider.GetType().Assembly && RuntimeFeature.IsDynamicCodeSupported
+                ? Adapt(strategy)
                 : strategy;
         }
     }
-
-    [SuppressMessage("Design", "CA1064", Justification = "It never reaches the application.")]
-    private sealed class TransientException(Exception error) : TimeoutException(error.Message, error);
 }

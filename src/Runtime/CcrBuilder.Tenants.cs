@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Resources.Databases;
-using Ccr.Resources.Xa;
 using MySqlConnector;
 using Npgsql;
 
@@ -30,14 +29,21 @@ public sealed partial class CcrBuilder
         AddTenants(find, PostgreSqlDatabase("", null, configure));
 
     /// <summary>Adds any number of MariaDB databases; otherwise as <see cref="AddPostgreSqlTenants"/>.</summary>
-    [DynamicDependency(ByName, typeof(MySqlConnectorFactory))]
-    [DynamicDependency(ByName, typeof(MySqlConnection))]
-    [DynamicDependency(ByName, typeof(MySqlException))]
     public CcrBuilder AddMariaDbTenants(Func<string, CancellationToken, Task<string?>> find) =>
-        AddTenants(find, new NamedDatabase("", UsualDriver.MySqlConnector, null));
+        AddMariaDbTenants(find, configure: null);
+
+    /// <summary>The same. <paramref name="configure"/> sets up each data source.</summary>
+    public CcrBuilder AddMariaDbTenants(
+        Func<string, CancellationToken, Task<string?>> find, Action<MySqlDataSourceBuilder>? configure) =>
+        AddTenants(find, MySqlDatabase("", null, configure));
 
     /// <summary>Adds any number of MySQL databases; otherwise as <see cref="AddPostgreSqlTenants"/>.</summary>
     public CcrBuilder AddMySqlTenants(Func<string, CancellationToken, Task<string?>> find) => AddMariaDbTenants(find);
+
+    /// <summary>The same. <paramref name="configure"/> sets up each data source.</summary>
+    public CcrBuilder AddMySqlTenants(
+        Func<string, CancellationToken, Task<string?>> find, Action<MySqlDataSourceBuilder>? configure) =>
+        AddMariaDbTenants(find, configure);
 
     private CcrBuilder AddTenants(Func<string, CancellationToken, Task<string?>> find, NamedDatabase template)
     {

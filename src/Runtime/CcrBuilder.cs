@@ -60,15 +60,22 @@ public sealed partial class CcrBuilder
 
     /// <summary>Adds a MariaDB database.</summary>
     /// <inheritdoc cref="AddPostgreSql"/>
-    [DynamicDependency(ByName, typeof(MySqlConnectorFactory))]
-    [DynamicDependency(ByName, typeof(MySqlConnection))]
-    [DynamicDependency(ByName, typeof(MySqlException))]
     public CcrBuilder AddMariaDb(string name, string? connectionString = null) =>
-        Add(new NamedDatabase(name, UsualDriver.MySqlConnector, connectionString));
+        Add(MySqlDatabase(name, connectionString, configure: null));
+
+    /// <summary>Adds a MariaDB database, with a password provider or other settings of its data source.</summary>
+    /// <inheritdoc cref="AddPostgreSql"/>
+    public CcrBuilder AddMariaDb(string name, string? connectionString, Action<MySqlDataSourceBuilder>? configure) =>
+        Add(MySqlDatabase(name, connectionString, configure));
 
     /// <summary>Adds a MySQL database.</summary>
     /// <inheritdoc cref="AddPostgreSql"/>
     public CcrBuilder AddMySql(string name, string? connectionString = null) => AddMariaDb(name, connectionString);
+
+    /// <summary>Adds a MySQL database, with a password provider or other settings of its data source.</summary>
+    /// <inheritdoc cref="AddPostgreSql"/>
+    public CcrBuilder AddMySql(string name, string? connectionString, Action<MySqlDataSourceBuilder>? configure) =>
+        AddMariaDb(name, connectionString, configure);
 
     /// <summary>
     /// Keeps the embedded manager's log in this directory, which has to outlive the program: in a container, a volume.
@@ -208,6 +215,28 @@ public sealed partial class CcrBuilder
                 tune(source.ConnectionStringBuilder);
                 // The manager's polls are no part of the application's logs and traces.
                 return source.UseLoggerFactory(null).WithoutTracing().Build();
+            }),
+        };
+
+    [DynamicDependency(ByName, typeof(MySqlConnectorFactory))]
+    [DynamicDependency(ByName, typeof(MySqlConnection))]
+    [DynamicDependency(ByName, typeof(MySqlException))]
+    private static NamedDatabase MySqlDatabase(
+        string name, string? connectionString, Action<MySqlDataSourceBuilder>? configure) => configure is null
+        ? new(name, UsualDriver.MySqlConnector, connectionString)
+        : new(name, UsualDriver.MySqlConnector, connectionString, text =>
+        {
+            MySqlDataSourceBuilder source = new(text);
+            configure(source);
+            return source.Build();
+        })
+        {
+            RecoverySource = new SourceMaker(UsualDriver.MySqlConnector.Kind, (text, tune) =>
+            {
+                MySqlDataSourceBuilder source = new(text);
+                configure(source);
+                tune(source.ConnectionStringBuilder);
+                return source.UseLoggerFactory(null).Build();
             }),
         };
 

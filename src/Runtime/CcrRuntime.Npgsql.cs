@@ -45,10 +45,37 @@ public sealed partial class CcrRuntime
 
         // Such libraries would make a scope of their own, and Npgsql would try to begin a second transaction.
         return CcrAmbient.Branch is null && CcrAmbient.Action is null
-            ? source.OpenConnection()
+            ? OpenOutside(known, source)
             : throw new InvalidOperationException(
                 $"An NpgsqlConnection to {known.Name} joins an action only in a TransactionScope: create one around "
-                + "this work, or use CcrAmbient.EnterNothing() for work outside the action.");
+                + "this work, or use CcrAmbient.EnterNothing() for work that commits on its own.");
+    }
+
+    /// <summary>Ccr does not see the statements of this connection, so the server must reject a write.</summary>
+    private static NpgsqlConnection OpenOutside(XaDatabase database, NpgsqlDataSource source)
+    {
+        if (!EscapedWrites.AreWatched)
+        {
+            return source.OpenConnection();
+        }
+
+        EscapedWrites.Warn(database.Name);
+        bool isReadOnly = Blocking.Run(EscapedWrites.AreForbiddenAsync(database.Name));
+        NpgsqlConnection connection = source.OpenConnection();
+        try
+        {
+            if (isReadOnly)
+            {
+                Blocking.Run(Sql.ExecuteAsync(connection, database.Engine.ReadOnly!.Begin, default, blocks: true));
+            }
+
+            return connection;
+        }
+        catch
+        {
+            connection.Dispose();
+            throw;
+        }
     }
 
     private static XaConnection Join(BranchContext branch, XaDatabase database, Transaction scope)

@@ -158,10 +158,15 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
     public void Assist(params IReadOnlyList<string> databases) => Transactions.Assist(NamesOf(databases));
 
     /// <inheritdoc cref="CcrClient.BeginAsync(CancellationToken)"/>
-    public async ValueTask<AtomicAction> BeginAsync(CancellationToken cancellationToken = default)
+    public ValueTask<AtomicAction> BeginAsync(CancellationToken cancellationToken = default)
     {
-        RunningParts parts = await PartsAsync(cancellationToken).ConfigureAwait(false);
-        return await parts.Client.BeginAsync(cancellationToken).ConfigureAwait(false);
+        return EscapedWrites.Watch(WhenStartedAsync());
+
+        async ValueTask<AtomicAction> WhenStartedAsync()
+        {
+            RunningParts parts = await PartsAsync(cancellationToken).ConfigureAwait(false);
+            return await parts.Client.BeginAsync(null, isAssisted: false, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Finishes what is decided, closes the connections, and stops an embedded manager.</summary>

@@ -19,7 +19,6 @@ public sealed class CcrTransactions : IAsyncDisposable
     private readonly Dictionary<string, XaDatabase> _databases = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Transaction, Lazy<Task<ScopeAction>>> _scopes = new();
     private readonly ConcurrentDictionary<string, AssistedDatabases> _assisted = new(StringComparer.Ordinal);
-    private readonly LineLog _lines;
     private int _warned;
 
     /// <summary>Creates the instance for the scopes of a process.</summary>
@@ -36,7 +35,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(databases);
         Client = client;
         Options = options ?? new CcrTransactionsOptions();
-        _lines = new LineLog(Options.Log, Options.LoggerFactory, "Ccr.Transactions");
+        Lines = new LineLog(Options.Log, Options.LoggerFactory, "Ccr.Transactions");
         foreach (XaDatabase database in databases)
         {
             SourceCheck.DoesNotEnlist(database);
@@ -48,7 +47,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         }
 
         StockScopes = new StockScopes(this);
-        PrivateMembers.Report(_lines);
+        PrivateMembers.Report(Lines);
         AmbientScopes.Add(this);
     }
 
@@ -58,6 +57,8 @@ public sealed class CcrTransactions : IAsyncDisposable
     internal CcrClient Client { get; }
 
     internal CcrTransactionsOptions Options { get; }
+
+    internal LineLog Lines { get; }
 
     internal StockScopes StockScopes { get; }
 
@@ -137,7 +138,7 @@ public sealed class CcrTransactions : IAsyncDisposable
             : new XaOpenOptions { Mode = mode }, cancellation);
     }
 
-    internal void Log(string line) => _lines.Warn(line);
+    internal void Log(string line) => Lines.Warn(line);
 
     internal AssistedDatabases Together(IReadOnlyList<XaDatabase> databases) => _assisted.GetOrAdd(
         AssistedDatabases.NameOf(databases), _ => new AssistedDatabases(databases, Options.Time, Log));
@@ -173,7 +174,7 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     internal void Report(AtomicAction action, CcrOutcome outcome)
     {
-        _lines.Write(LogLevel.Error, ErrorMessages.Damage(action, outcome));
+        Lines.Write(LogLevel.Error, ErrorMessages.Damage(action, outcome));
         try
         {
             Damaged?.Invoke(this, new CcrDamagedEventArgs(action.Id, outcome.IsCommitted, outcome.Damages));

@@ -30,6 +30,9 @@ internal sealed class ActionState(AtomicActionId id)
     /// <summary>Null unless the client has a journal.</summary>
     public TransactionWatch? Watch { get; set; }
 
+    /// <summary>False once the commit or the rollback was requested.</summary>
+    public bool IsOpen => _stage == Stage.Open;
+
     /// <summary>How it ended, as soon as that is known.</summary>
     public CcrOutcome? Outcome
     {

@@ -281,6 +281,18 @@ public sealed class AtomicAction : IAsyncDisposable
         }
     }
 
+    /// <inheritdoc cref="ISessionBranch.NoteError"/>
+    internal void NoteError(Exception error)
+    {
+        lock (State.Lock)
+        {
+            for (int i = 0; State.IsOpen && i < Enlisted.All.Count; i++)
+            {
+                (Enlisted.All[i] as ISessionBranch)?.NoteError(error);
+            }
+        }
+    }
+
     /// <inheritdoc cref="EndAlone.TryBlocking"/>
     internal CcrOutcome? TryCloseAlone() => new ActionEnd(this).TryBlocking();
 

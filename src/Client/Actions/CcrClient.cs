@@ -81,8 +81,12 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     /// <param name="cancellation">Cancels the wait. A transaction that begins nevertheless is rolled back.</param>
     /// <exception cref="CcrRefusedException">A Server could not begin its branch. No transaction was begun.</exception>
     /// <exception cref="CcrManagerLostException">The manager is unreachable. No transaction was begun.</exception>
-    public async Task<AtomicAction> TransOpenAsync(
-        IReadOnlyList<string> servers, TimeSpan? timeout = null, CancellationToken cancellation = default)
+    public Task<AtomicAction> TransOpenAsync(
+        IReadOnlyList<string> servers, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        EscapedWrites.Watch(OpenAtServersAsync(servers, timeout, cancellation)).AsTask();
+
+    private async ValueTask<AtomicAction> OpenAtServersAsync(
+        IReadOnlyList<string> servers, TimeSpan? timeout, CancellationToken cancellation)
     {
         timeout = TimeLimit.OfAction(timeout, nameof(timeout));
         await PrepareHostAsync(cancellation).ConfigureAwait(false);
@@ -121,7 +125,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     /// <param name="cancellation">Cancels the wait for the manager.</param>
     /// <exception cref="CcrManagerLostException">The manager is unreachable. No transaction was begun.</exception>
     public ValueTask<AtomicAction> OpenAsync(TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        BeginAsync(timeout, isAssisted: false, cancellation);
+        EscapedWrites.Watch(BeginAsync(timeout, isAssisted: false, cancellation));
 
     /// <summary>The names that stock drivers give have no standalone form, so their actions need a manager.</summary>
     internal async ValueTask<AtomicAction> BeginAsync(

@@ -40,7 +40,7 @@ public sealed record CcrRetryOptions
 
 /// <summary>
 /// Runs work in a transaction, and retries it as a new transaction after a transient failure, such as a deadlock or an
-/// unreachable node. An unknown outcome is never retried.
+/// unreachable node. An unknown outcome or a partial commit is never retried.
 /// </summary>
 public static class CcrRetry
 {
@@ -79,7 +79,7 @@ public static class CcrRetry
             }
 
             last = await OnceAsync(client, servers, work, options, retries, cancellation).ConfigureAwait(false);
-            return !last.IsCommitted && IsPassing(last.Refusal!) && retries < options.RetriesMax;
+            return last is { Refusal: { } why, Damages.Count: 0 } && IsPassing(why) && retries < options.RetriesMax;
         }
     }
 
@@ -95,10 +95,10 @@ public static class CcrRetry
         CcrClient client, IReadOnlyList<string> servers, Func<AtomicAction, CancellationToken, Task> work,
         CcrRetryOptions options, int retries, CancellationToken cancellation)
     {
+        AtomicAction? action = null;
         try
         {
-            AtomicAction action = await client.TransOpenAsync(servers, options.Timeout, cancellation)
-                .ConfigureAwait(false);
+            action = await client.TransOpenAsync(servers, options.Timeout, cancellation).ConfigureAwait(false);
             await using (action.ConfigureAwait(false))
             {
                 action.State.Watch?.IsRetried = retries < options.RetriesMax;
@@ -108,11 +108,12 @@ public static class CcrRetry
         }
         catch (CcrRefusedException e)
         {
-            return CcrOutcome.RolledBack(e.Refusal);
+            return CcrOutcome.RolledBack(e.Refusal, action?.State.Outcome?.Damages);
         }
         catch (CcrManagerLostException e) when (retries < options.RetriesMax)
         {
-            return CcrOutcome.RolledBack(new Refusal(RefusalCode.AssociationLost, e.Message));
+            return CcrOutcome.RolledBack(
+                new Refusal(RefusalCode.AssociationLost, e.Message), action?.State.Outcome?.Damages);
         }
     }
 }

@@ -15,13 +15,10 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
     public void Warn(string line) => Write(LogLevel.Warning, line);
 
     /// <summary>Says a line the first time only: it describes how things are, and nothing has failed.</summary>
-    public void InformOnce(string line)
-    {
-        if (!_said.ContainsKey(line) && _said.Count < SaidMax && _said.TryAdd(line, true))
-        {
-            Write(LogLevel.Information, line);
-        }
-    }
+    public void InformOnce(string line) => WriteOnce(LogLevel.Information, line);
+
+    /// <inheritdoc cref="InformOnce"/>
+    public void WarnOnce(string line) => WriteOnce(LogLevel.Warning, line);
 
     public void Write(LogLevel level, string line) => Write(line, logger => ClientNotice(logger, level, line));
 
@@ -34,6 +31,14 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
         logger => AfterCommitSkipped(logger, action, why));
 
     /// <summary>Foreign code: what it throws decides about no action.</summary>
+    private void WriteOnce(LogLevel level, string line)
+    {
+        if (!_said.ContainsKey(line) && _said.Count < SaidMax && _said.TryAdd(line, true))
+        {
+            Write(level, line);
+        }
+    }
+
     private void Write(string line, Action<ILogger> write)
     {
         try

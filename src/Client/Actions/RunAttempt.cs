@@ -14,14 +14,14 @@ internal sealed class RunAttempt(RunAttempt? previous)
     private static readonly AsyncLocal<RunAttempt?> Ambient = new();
 
     private readonly Lock _lock = new();
+    private AttemptFence? _fence;
     private Action? _beforeRetry;
     private ConcurrentDictionary<object, object?[]?>? _saved;
 
-    public static RunAttempt? Current
-    {
-        get => Ambient.Value is { HasEnded: false } running ? running : null;
-        set => Ambient.Value = value;
-    }
+    public static RunAttempt? Current => Ambient.Value is { HasEnded: false } running ? running : null;
+
+    /// <summary>That of the attempt which has started the running code, also after its end.</summary>
+    public static AttemptFence? Fence => Ambient.Value?._fence;
 
     public bool HasEnded { get; set; }
 
@@ -36,6 +36,13 @@ internal sealed class RunAttempt(RunAttempt? previous)
     /// <summary>The changed contexts (by ID) and entities (by reference), with their values if known.</summary>
     public ConcurrentDictionary<object, object?[]?> Saved =>
         LazyInitializer.EnsureInitialized(ref _saved, static () => new(1, 4, SavedComparer.Instance));
+
+    /// <summary>Makes it current for the rest of the calling method, which runs the work in a scope.</summary>
+    public void Enter(AttemptFence fence)
+    {
+        (Ambient.Value, _fence) = (this, fence);
+        fence.BeginWork();
+    }
 
     /// <summary>The error for state that a retry must not use.</summary>
     /// <param name="what">The subject of the message: "The OrdersContext".</param>

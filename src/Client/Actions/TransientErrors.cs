@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using System.Transactions;
 
 namespace Ccr.Client;
@@ -9,13 +10,21 @@ internal sealed class PoolTimeoutException(string message) : TimeoutException(me
 /// <summary>Classifies the error of a transaction. Libraries wrap errors, so inner exceptions count too.</summary>
 internal static class TransientErrors
 {
-    /// <summary>True for a serialization failure or a deadlock.</summary>
-    public static bool IsConflict(Exception error) => CausesOf(error).Any(
-        static cause => cause is DbException { SqlState: "40001" or "40P01" } || IsSqlServerConflict(cause));
+    private static readonly ConditionalWeakTable<Exception, object?> Marked = [];
 
-    public static bool IsTransient(Exception error) => IsConflict(error) || CausesOf(error).Any(
+    /// <summary>True for a serialization failure or a deadlock.</summary>
+    public static bool IsConflict(Exception error) => Has(error, ErrorKind.Conflict);
+
+    /// <summary>True for a lost connection, or a server that takes no work for the moment.</summary>
+    public static bool IsUnavailable(Exception error) =>
+        Has(error, ErrorKind.Unavailable) || CausesOf(error).Any(static cause => Marked.TryGetValue(cause, out _));
+
+    public static bool IsTransient(Exception error) => IsConflict(error) || IsUnavailable(error) || CausesOf(error).Any(
         static cause => cause is CcrException { IsTransient: true } or DbException { IsTransient: true }
             || IsWithoutPrimary(cause));
+
+    /// <summary>Records that an error is transient whatever its code, as when its session is gone.</summary>
+    public static void Mark(Exception error) => Marked.TryAdd(error, null);
 
     /// <summary>
     /// Npgsql remembers that none of several hosts is a primary, as during a switchover. That error has no code.
@@ -27,10 +36,13 @@ internal static class TransientErrors
     public static bool IsOfFailedBranch(Exception error) => CausesOf(error).Any(
         static cause => cause is CcrRolledBackException or DbException { SqlState: "25P02" or "XAE07" });
 
-    /// <summary>True if something may have committed, or a retry would be wrong or add to an overload.</summary>
-    public static bool ForbidsRetry(Exception error) => CausesOf(error).Any(static cause => cause
-        is CcrOutcomeUnknownException or TransactionInDoubtException or DbException { SqlState: "40003" or "08007" }
-        or CcrRolledBackException { Outcome.Damages.Count: > 0 } or PoolTimeoutException or StaleStateException);
+    /// <summary>True if something may have committed, or a retry would use wrong state. Nothing overrides it.</summary>
+    public static bool ForbidsRetry(Exception error) => Has(error, ErrorKind.InDoubt) || CausesOf(error).Any(
+        static cause => cause is CcrOutcomeUnknownException or TransactionInDoubtException
+            or CcrRolledBackException { Outcome.Damages.Count: > 0 } or StaleStateException);
+
+    /// <summary>True if a retry would add to an overload.</summary>
+    public static bool IsOverload(Exception error) => CausesOf(error).OfType<PoolTimeoutException>().Any();
 
     /// <summary>The error and all its inner exceptions.</summary>
     public static IEnumerable<Exception> CausesOf(Exception? error) => error switch
@@ -40,7 +52,6 @@ internal static class TransientErrors
         _ => CausesOf(error.InnerException).Prepend(error),
     };
 
-    /// <summary>SqlException sets neither SqlState nor IsTransient. Its Data has the error number.</summary>
-    private static bool IsSqlServerConflict(Exception error) =>
-        error is DbException && error.Data["HelpLink.EvtID"] is "1205" or "3960";
+    private static bool Has(Exception error, ErrorKind kind) =>
+        CausesOf(error).Any(cause => DatabaseErrors.KindOf(cause) == kind);
 }

@@ -61,7 +61,9 @@ internal sealed class ActionEnd
 
     private async Task<CcrOutcome> DecideAsync(CloseAnswer answer, CancellationToken cancellation)
     {
-        if (_action.Enlisted.All.Count > 0 && (_action.State.RollbackOnly ?? _action.AtManager.WhyLost) is { } why)
+        if (_action.Enlisted.All.Count > 0
+            && (_action.State.RollbackOnly ?? _action.AtManager.WhyLost ?? _action.Enlisted.EndedByApplication)
+            is { } why)
         {
             return await _phases.UndoAsync(why).ConfigureAwait(false);
         }

@@ -28,6 +28,23 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <summary>Set once a database has decided to commit: the manager hears of a second phase that is late.</summary>
     public Func<Task, Task<bool>>? IsOverdueAsync { get; set; }
 
+    /// <inheritdoc cref="ISessionBranch.EndedByApplication"/>
+    public Refusal? EndedByApplication
+    {
+        get
+        {
+            foreach (IApplicationBranch branch in _branches)
+            {
+                if ((branch as ISessionBranch)?.EndedByApplication is { } why)
+                {
+                    return why;
+                }
+            }
+
+            return null;
+        }
+    }
+
     public void Add(IApplicationBranch branch) => _branches.Add(branch);
 
     public IApplicationBranch? Find(string database)
@@ -70,7 +87,12 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <summary>Prepares all, side by side; null when nothing stands against committing, else why.</summary>
     public async Task<Refusal?> PrepareAsync(CancellationToken cancellation)
     {
-        Refusal? why = null;
+        Refusal? why = EndedByApplication;
+        if (why is not null)
+        {
+            return why; // the rollback reports the damage
+        }
+
         List<(ApplicationBranch, BranchEnd)> over = [];
         _ready.Clear();
         (IApplicationBranch, ApplicationVote)[] votes = await SideBySideAsync(

@@ -87,6 +87,16 @@ public interface IDecidingBranch : IApplicationBranch
     ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation);
 }
 
+/// <summary>A branch in a database session, whose transaction can end before Ccr ends it.</summary>
+internal interface ISessionBranch
+{
+    /// <summary>Set if the application's own SQL has ended the transaction. The branch must be rolled back.</summary>
+    Refusal? EndedByApplication { get; }
+
+    /// <summary>Marks the error as transient if it comes from the loss of this branch's connection.</summary>
+    void NoteError(Exception error);
+}
+
 /// <summary>A branch whose database may have registered itself with a manager of this process.</summary>
 internal interface IRegisteredBranch
 {

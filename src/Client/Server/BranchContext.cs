@@ -11,6 +11,7 @@ public sealed class BranchContext
     private readonly IBranchOwner _owner;
     private readonly Dictionary<string, Task<IApplicationBranch>> _opening = new(0, StringComparer.Ordinal);
     private CancellationTokenSource? _stopped;
+    private RefusalCode? _transientCause;
     private TaskCompletionSource? _rollbackOrdered;
     private CommitCallbacks? _callbacks;
     private int _below;
@@ -56,10 +57,17 @@ public sealed class BranchContext
     /// called, and then the manager is notified. Returns false, without effect, if the branch is prepared.
     /// </summary>
     public bool Refuse(Refusal refusal) => _owner.Refuse(
-        this, refusal.Code == RefusalCode.Resource && HadConflict ? new(RefusalCode.Deadlock, refusal.Text) : refusal);
+        this, refusal.Code == RefusalCode.Resource && _transientCause is { } code ? new(code, refusal.Text) : refusal);
 
-    /// <summary>A statement has met a serialization failure or a deadlock, so the caller may retry.</summary>
-    internal bool HadConflict { get; set; }
+    /// <summary>After a conflict or a lost connection, the failure of a request lets the caller retry.</summary>
+    internal void NoteError(Exception error)
+    {
+        Work.NoteError(error);
+        _transientCause ??= TransientErrors.ForbidsRetry(error) ? null
+            : TransientErrors.IsConflict(error) ? RefusalCode.Deadlock
+            : TransientErrors.IsUnavailable(error) ? RefusalCode.AssociationLost
+            : null;
+    }
 
     /// <summary>Adds another Server to the transaction, below this branch.</summary>
     /// <exception cref="CcrRefusedException">That Server could not begin its branch. Roll this branch back.</exception>

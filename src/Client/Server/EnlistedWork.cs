@@ -97,6 +97,15 @@ internal sealed class EnlistedWork(BranchContext context)
         }
     }
 
+    /// <inheritdoc cref="ISessionBranch.NoteError"/>
+    public void NoteError(Exception error)
+    {
+        lock (_lock)
+        {
+            _all.ForEach(one => (one.Branch as ISessionBranch)?.NoteError(error));
+        }
+    }
+
     /// <summary>Takes no branches any more.</summary>
     public void Shut()
     {

@@ -12,6 +12,9 @@ internal sealed record FailureReason(string Subject, string Code, string Text)
 
     public string Text { get; } = Text.Length <= TextMax ? Text : string.Concat(Text.AsSpan(0, TextMax), "...");
 
+    /// <summary>A violated constraint. Programs use these on purpose, for example to skip a repeated message.</summary>
+    public bool IsOfData => Code is ['2', '3', _, _, _];
+
     /// <summary>The message, for a sentence that has named the subject.</summary>
     public string Detail => WirePhrases.About(Subject) is var prefix
         && Text.StartsWith(prefix, StringComparison.Ordinal) ? Text[prefix.Length..] : Text;

@@ -28,6 +28,7 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
     private readonly HashSet<TransactionWatch> _open = [];
     private readonly Queue<FailedTransaction> _failures = [];
     private readonly (long Second, long Committed, long Failed)[] _seconds = new (long, long, long)[WindowSeconds];
+    private long? _committedAt;
     private long _failedInRow, _committed, _rolledBack, _unknown;
 
     public TimeProvider Time => time;
@@ -89,11 +90,16 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
             second = second.Second == now ? second : (now, 0, 0);
             if (isCommitted)
             {
-                (second.Committed, _failedInRow) = (second.Committed + 1, 0);
+                (second.Committed, _failedInRow, _committedAt) = (second.Committed + 1, 0, now);
             }
             else if (failure is not null)
             {
-                (second.Failed, _failedInRow) = (second.Failed + 1, _failedInRow + 1);
+                // Violated constraints count only if nothing commits for long, as after a faulty migration.
+                if (!failure.IsOfData || _committedAt is not { } last || now - last > RunSeconds)
+                {
+                    (second.Failed, _failedInRow) = (second.Failed + 1, _failedInRow + 1);
+                }
+
                 _ = _failures.Count == FailuresKept && _failures.TryDequeue(out _);
                 _failures.Enqueue(new(watch.Id, time.GetUtcNow(), now, watch.Route, watch.TraceId, failure));
             }

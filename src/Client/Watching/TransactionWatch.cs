@@ -64,7 +64,8 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
         else if (error is not CcrManagerLostException) // that is a problem of its own
         {
             string code = TransientErrors.IsConflict(error) ? nameof(RefusalCode.Deadlock)
-                : (error as DbException)?.SqlState ?? (error as CcrRefusedException)?.Refusal.Code.ToString()
+                : (error as DbException)?.SqlState ?? DatabaseErrors.ImpliedStateOf(error)
+                ?? (error as CcrRefusedException)?.Refusal.Code.ToString()
                     ?? error.GetType().Name;
             string text = error.InnerException is TimeoutException { Message: var late } && late != error.Message
                 ? $"{Printable.Clause(error.Message)}: {late}"

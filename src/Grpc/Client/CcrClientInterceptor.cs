@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Http;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -25,11 +26,18 @@ public sealed class CcrClientInterceptor : Interceptor
     /// <exception cref="NotSupportedException">The calling code works for a transaction.</exception>
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
         TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
-        BlockingUnaryCallContinuation<TRequest, TResponse> continuation) => ServiceRequest.IsWithinAction
-        ? throw new NotSupportedException(
-            $"A blocking call cannot join an atomic action: use {context.Method.Name}Async, or "
-            + "CcrAmbient.EnterNothing().")
-        : continuation(request, context);
+        BlockingUnaryCallContinuation<TRequest, TResponse> continuation)
+    {
+        if (ServiceRequest.IsWithinAction)
+        {
+            throw new NotSupportedException(
+                $"A blocking call cannot join an atomic action: use {context.Method.Name}Async. "
+                + ServiceRequest.OptOut);
+        }
+
+        CheckOutside();
+        return continuation(request, context);
+    }
 
     /// <inheritdoc/>
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
@@ -67,7 +75,17 @@ public sealed class CcrClientInterceptor : Interceptor
         ClientInterceptorContext<TRequest, TResponse> context,
         Func<ClientInterceptorContext<TRequest, TResponse>, SentCall<TRequest, TResponse>> send)
         where TRequest : class
-        where TResponse : class => ServiceRequest.Begin(_server) is { } request
-        ? new(request, context.Options, options => send(new(context.Method, context.Host, options)))
-        : null;
+        where TResponse : class
+    {
+        if (ServiceRequest.Begin(_server) is { } request)
+        {
+            return new(request, context.Options, options => send(new(context.Method, context.Host, options)));
+        }
+
+        CheckOutside();
+        return null;
+    }
+
+    /// <summary>A gRPC method does not say whether it writes. This blocks only during its attempt's commit.</summary>
+    private void CheckOutside() => EscapedWrites.CheckAsync(_server).AsTask().GetAwaiter().GetResult();
 }

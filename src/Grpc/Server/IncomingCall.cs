@@ -60,6 +60,7 @@ internal sealed class IncomingCall<TResponse>(
         }
         catch (Exception e)
         {
+            branch.NoteError(e);
             GiveUp(branch, service.Failed(e));
             throw;
         }

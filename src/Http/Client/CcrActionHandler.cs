@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Http;
@@ -32,6 +33,7 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
         if (request.Headers.Contains(ServiceRequest.GrpcHeader) || (IsSecond && RequestAttempts.IsOfCurrent(request))
             || ServiceRequest.Begin(server) is not { } underWay)
         {
+            await CheckOutsideAsync(request).ConfigureAwait(false);
             return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
         }
 
@@ -88,11 +90,20 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
 
     /// <summary>Nothing is sent in silence outside the action.</summary>
     /// <exception cref="NotSupportedException">The calling code works for an action.</exception>
-    protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
-        !ServiceRequest.IsWithinAction
-            ? base.Send(request, cancellationToken)
-            : throw new NotSupportedException(
-                "A synchronous request cannot join an atomic action: use SendAsync, or CcrAmbient.EnterNothing().");
+    protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        if (ServiceRequest.IsWithinAction)
+        {
+            throw new NotSupportedException(
+                $"A synchronous request cannot join an atomic action: use SendAsync. {ServiceRequest.OptOut}");
+        }
+
+        CheckOutsideAsync(request).AsTask().GetAwaiter().GetResult();
+        return base.Send(request, cancellationToken);
+    }
+
+    private ValueTask CheckOutsideAsync(HttpRequestMessage request) =>
+        request.Method.Method is "GET" or "HEAD" or "OPTIONS" or "QUERY" ? default : EscapedWrites.CheckAsync(server);
 
     private async Task<(HttpResponseMessage Response, Refusal? Refused)> AnswerAsync(
         HttpRequestMessage request, RequestAttempts attempts, CancellationToken cancellation)

@@ -13,6 +13,8 @@ internal abstract class ServiceRequest(string server)
     /// <summary>The metadata in which a gRPC call carries its context; the middleware of HTTP passes it by.</summary>
     public const string GrpcHeader = RequestContext.Header + "-bin";
 
+    public const string OptOut = "Under CcrAmbient.EnterNothing() it is sent, and commits on its own.";
+
     private int _ended;
 
     /// <summary>True when the calling code works for an action.</summary>

@@ -47,8 +47,8 @@ internal sealed class OutgoingRequests(Func<Uri?, string?>? serviceOf) : IHttpMe
                 ? null
                 : throw new InvalidOperationException(
                     $"This gRPC call to {name} would work outside the atomic action, and was not sent: add "
-                    + $"AddCcrInterceptor(\"{name}\") of the package Ccr.Grpc to its client, or use "
-                    + "CcrAmbient.EnterNothing().");
+                    + $"AddCcrInterceptor(\"{name}\") of the package Ccr.Grpc to its client. "
+                    + ServiceRequest.OptOut);
         }
     }
 }

@@ -230,6 +230,7 @@ public sealed partial class CcrService
         }
         catch (Exception e)
         {
+            branch.NoteError(e);
             branch.Refuse(Failed(e));
             throw;
         }

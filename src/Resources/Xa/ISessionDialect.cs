@@ -25,6 +25,18 @@ internal interface ISessionDialect
     /// <summary>The SQLSTATE that the server gives to the victim of a deadlock.</summary>
     string DeadlockState => "40001";
 
+    /// <summary>Ends the session that runs it. Null if a pool's reset cannot harm a prepared branch.</summary>
+    string? EndOwnSession => null;
+
+    /// <summary>Makes a session outside any branch read-only. Null if the engine has no way.</summary>
+    ReadOnlySql? ReadOnly => null;
+
+    /// <summary>
+    /// If this error of ROLLBACK TO may mean that the server has rolled the whole transaction back, a statement that
+    /// fails exactly in that case. Otherwise null.
+    /// </summary>
+    string? TransactionProbeAfter(Exception error) => null;
+
     /// <summary>True if the SQL would end the session's transaction. False if that cannot be told.</summary>
     bool EndsTransaction(string sql) => false;
 

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Data;
 using System.Data.Common;
 using System.Net.Sockets;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -173,10 +174,9 @@ public abstract partial class XaDialect : ISessionDialect
 
     /// <summary>
     /// True when the exception is the database's own answer to a statement, so that the statement surely failed. A
-    /// lost connection, a cancelled wait and a database that is going down are no answers.
+    /// lost connection, a cancelled or interrupted statement and a database that is going down are no answers.
     /// </summary>
     protected internal static bool IsAnswer(Exception exception, DbConnection connection) =>
-        exception is DbException { SqlState: { Length: 5 } state }
-        && (connection.State == ConnectionState.Open || state == OutOfMemory)
-        && !state.StartsWith("57P", StringComparison.Ordinal) && !state.StartsWith("08", StringComparison.Ordinal);
+        DatabaseErrors.IsRejection(exception)
+        && (connection.State == ConnectionState.Open || exception is DbException { SqlState: OutOfMemory });
 }

@@ -5,14 +5,21 @@ namespace Ccr.SystemTransactions;
 /// <summary>
 /// Keeps assisted scopes from deadlocking the application's own connection pools, which Ccr cannot see (ADR 0029). A
 /// deadlock needs every connection of two pools, each held by another scope. So while two pools are in such demand,
-/// fewer scopes than that run at once. Each pool is assumed to have the size of the one that Ccr was given.
+/// fewer scopes than that run at once. Each pool is assumed to have the size of the one that Ccr was given,
+/// until the connection of a running scope shows a larger one.
 /// </summary>
 internal sealed class AssistedQueue
 {
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly Lock _lock = new();
     private readonly Dictionary<ScopeAction, HashSet<DriverPool>> _running = [];
     private readonly Dictionary<DriverPool, int> _demand = [];
     private readonly LinkedList<Waiter> _waiting = [];
+
+    /// <summary>The smallest pool of the application that was seen for each of Ccr's.</summary>
+    private readonly Dictionary<DriverPool, int> _seenSizes = [];
+    private bool _isLooking;
 
     /// <summary>Completes when the scope may open its connections. It counts until it has ended.</summary>
     public async ValueTask EnterAsync(ScopeAction scope, XaDatabase[] databases, CancellationToken cancellation)
@@ -30,6 +37,7 @@ internal sealed class AssistedQueue
             }
 
             node = _waiting.AddLast(new Waiter(scope, pools));
+            _ = _isLooking ? Task.CompletedTask : LookWhileWaitingAsync();
         }
 
         DriverPool smallest = pools.MinBy(pool => pool.Size)!;
@@ -70,6 +78,42 @@ internal sealed class AssistedQueue
         }
     }
 
+    /// <summary>Started under the lock. The running scopes may not have opened a connection yet.</summary>
+    private async Task LookWhileWaitingAsync()
+    {
+        for (_isLooking = true; ;)
+        {
+            await Task.Delay(LookInterval).ConfigureAwait(false);
+            lock (_lock)
+            {
+                foreach ((ScopeAction scope, HashSet<DriverPool> pools) in _running)
+                {
+                    Look(scope, pools);
+                }
+
+                AdmitWaiting();
+                if (!(_isLooking = _waiting.Count > 0))
+                {
+                    return;
+                }
+            }
+        }
+    }
+
+    private void Look(ScopeAction scope, HashSet<DriverPool> pools)
+    {
+        foreach ((string database, int size) in EnlistedDrivers.PoolSizes(scope.Transaction))
+        {
+            // The application may spell the host in another way, so only the database's name is compared.
+            foreach (DriverPool pool in pools.Where(one => one.Catalog == database))
+            {
+                _seenSizes[pool] = Math.Min(size, _seenSizes.GetValueOrDefault(pool, size));
+            }
+        }
+    }
+
+    private int SizeOf(DriverPool pool) => Math.Max(pool.Size, _seenSizes.GetValueOrDefault(pool));
+
     private bool Fits(DriverPool[] pools)
     {
         if (!pools.Any(IsScarce))
@@ -77,12 +121,13 @@ internal sealed class AssistedQueue
             return true;
         }
 
-        long[] sizes = [.. _demand.Keys.Union(pools).Where(IsScarce).Select(pool => (long)pool.Size).Order().Take(2)];
+        long[] sizes =
+            [.. _demand.Keys.Union(pools).Where(IsScarce).Select(pool => (long)SizeOf(pool)).Order().Take(2)];
         return sizes.Length < 2 || _running.Count + 1 < sizes.Sum();
 
         // A pool counts once it can be full, because its holders may name another database later.
         bool IsScarce(DriverPool pool) =>
-            _demand.GetValueOrDefault(pool) + (pools.Contains(pool) ? 1 : 0) >= pool.Size;
+            _demand.GetValueOrDefault(pool) + (pools.Contains(pool) ? 1 : 0) >= SizeOf(pool);
     }
 
     private void AdmitWaiting()

@@ -1,4 +1,3 @@
-using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
@@ -44,16 +43,20 @@ internal static class AmbientScopes
     private static IEnumerable<object> FindSuspended() => SuspendedScopes.Find()
         .SelectMany(static outer => Volatile.Read(ref s_live).Select(one => one.FindAction(outer))).OfType<object>();
 
-    private static void OnStockCommand(DbConnection connection, Transaction scope)
+    private static void OnStockCommand(StockCommand command)
     {
         CcrTransactions[] live = Volatile.Read(ref s_live);
-        if (Array.Find(live, one => one.Has(scope)) is { } owner)
+        if (command.Scope is not { } scope)
         {
-            owner.StockScopes.ExecutesInRun(connection, owner.FindScope(scope));
+            live.FirstOrDefault()?.StockScopes.WarnIfOutside(command);
+        }
+        else if (Array.Find(live, one => one.Has(scope)) is { } owner)
+        {
+            owner.StockScopes.ExecutesInRun(command, owner.FindScope(scope));
         }
         else
         {
-            Array.ForEach(live, one => one.StockScopes.Executes(connection, scope));
+            Array.ForEach(live, one => one.StockScopes.Executes(command, scope));
         }
     }
 

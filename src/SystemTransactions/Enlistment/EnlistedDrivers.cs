@@ -68,13 +68,33 @@ internal static class EnlistedDrivers
         return new DriverCount(npgsql, (IReadOnlyList<string>?)others ?? []);
     }
 
+    /// <summary>False if it is aborted, or has several participants. The runtime then prepares each of them.</summary>
+    public static bool MayCommitInOnePhase(Transaction transaction) =>
+        ScopeStatus.Of(transaction.TransactionInformation) == TransactionStatus.Active
+        && Known?.Enlistments(transaction).Count is null or 1;
+
+    /// <summary>The database and the pool's size of each enlisted Npgsql connection.</summary>
+    public static IEnumerable<(string Database, int Size)> PoolSizes(Transaction transaction) =>
+        from session in NpgsqlSessions(transaction)
+        let settings = session?.GetType().GetProperty("Settings", Fields)?.GetValue(session)
+        where settings is not null
+        select (PlaceOf(session).Database, DriverTraits.Property(settings, "Pooling") is false
+            ? int.MaxValue
+            : DriverTraits.Property(settings, "MaxPoolSize") as int? ?? 0);
+
+    /// <summary>The database of an enlisted Npgsql connection, by Ccr's name if it has one. Null if unknown.</summary>
+    public static string? NameOfDatabase(Transaction transaction, IEnumerable<XaDatabase> databases) =>
+        NpgsqlSessions(transaction).FirstOrDefault(session => session is not null) is { } first
+            ? FindDatabase(first, databases)?.Name ?? PlaceOf(first).Database
+            : null;
+
     /// <summary>
     /// A driver that enlisted without Assist may fail to prepare, on a standby for example, before Ccr is asked and can
     /// reject it. Its exception does not name the cause, so it is wrapped in one that does.
     /// </summary>
-    public static void ExplainFailure(Transaction transaction) => Known?.ReplaceReason(transaction, reason =>
-        reason is not TimeoutException && Count(transaction) is { All: > 0 }
-            ? new TransactionAbortedException(ErrorMessages.DriverWithoutAssist, reason)
+    public static void ExplainFailure(Transaction transaction, Func<string> explain) => Known?.ReplaceReason(
+        transaction, reason => reason is not TimeoutException && Count(transaction) is { All: > 0 }
+            ? new TransactionAbortedException(explain(), reason)
             : reason);
 
     /// <summary>When PREPARE fails, Npgsql may throw an error of its own cleanup instead of the server's.</summary>
@@ -82,8 +102,8 @@ internal static class EnlistedDrivers
         reason is NotSupportedException or InvalidOperationException && reason.Source == "Npgsql"
             ? new TransactionAbortedException(
                 "A connection that Npgsql has enlisted could not prepare its transaction. A standby cannot do that: "
-                + "set Enlist=false in the connection string of a standby, and of any database that Assist does not "
-                + "name. The server's log has the cause.", reason)
+                + "set Enlist=false in its connection string. With that setting, writes to a primary commit on their "
+                + "own, so name such a database in Assist instead. The server's log has the cause.", reason)
             : reason);
 
     /// <summary>
@@ -131,21 +151,10 @@ internal static class EnlistedDrivers
     /// The database in which a statement of Npgsql has failed, or null. It is empty unless one of these has the same
     /// host, port and name. Ask before the drivers roll back.
     /// </summary>
-    public static string? FailedDatabase(Transaction transaction, IEnumerable<XaDatabase> databases)
-    {
-        object? session = Known?.Enlisted(transaction).Where(driver => DriverOf(driver) == "Npgsql").Select(SessionOf)
-            .FirstOrDefault(DriverTraits.IsFailedSession);
-        return session is null ? null
-            : databases.FirstOrDefault(one => PlaceOf(one.Source) == PlaceOf(session))?.Name ?? "";
-
-        static (string, string, string) PlaceOf(object owner)
-        {
-            object? settings = owner.GetType().GetProperty("Settings", Fields)?.GetValue(owner);
-            return (Of("Host"), Of("Port"), Of("Database"));
-
-            string Of(string name) => $"{DriverTraits.Property(settings, name)}";
-        }
-    }
+    public static string? FailedDatabase(Transaction transaction, IEnumerable<XaDatabase> databases) =>
+        NpgsqlSessions(transaction).FirstOrDefault(DriverTraits.IsFailedSession) is { } session
+            ? FindDatabase(session, databases)?.Name ?? ""
+            : null;
 
     /// <summary>
     /// Gives the seats of a transaction's drivers to somebody, while its state cannot change. False, and nothing is
@@ -171,6 +180,20 @@ internal static class EnlistedDrivers
             take(seats[1..]);
             return true;
         }
+    }
+
+    private static IEnumerable<object?> NpgsqlSessions(Transaction transaction) =>
+        Known?.Enlisted(transaction).Where(driver => DriverOf(driver) == "Npgsql").Select(SessionOf) ?? [];
+
+    private static XaDatabase? FindDatabase(object session, IEnumerable<XaDatabase> databases) =>
+        databases.FirstOrDefault(one => PlaceOf(one.Source) == PlaceOf(session));
+
+    private static (string Host, string Port, string Database) PlaceOf(object owner)
+    {
+        object? settings = owner.GetType().GetProperty("Settings", Fields)?.GetValue(owner);
+        return (Of("Host"), Of("Port"), Of("Database"));
+
+        string Of(string name) => $"{DriverTraits.Property(settings, name)}";
     }
 
     private static string DriverOf(object notification) => Assemblies.GetOrAdd(

@@ -22,16 +22,14 @@ internal static class ErrorMessages
 
     public const string NoSecondDurable =
         "Ccr coordinates this transaction, and a second durable resource cannot join it (EnlistDurable, a promotion to "
-        + "MSDTC, a propagation token). Open its database through Ccr, or leave it out of the TransactionScope.";
+        + "MSDTC, a propagation token). Open its database through Ccr. Outside the TransactionScope it would "
+        + "commit on its own.";
 
     public const string AssistBeforeOpen =
         "A driver enlisted in this transaction before Assist was called, and may use a name that cannot be recovered. "
         + "Call Assist directly after creating the TransactionScope.";
 
-    public const string DriverWithoutAssist =
-        "A driver enlisted by itself in a transaction that Ccr coordinates, and would prepare a branch that cannot be "
-        + "recovered. Open that database through Ccr, or call Assist with its name directly after creating the "
-        + "TransactionScope, or set Enlist=false in the driver's connection string.";
+    private const string DriverEnlisted = "A driver enlisted by itself in a transaction that Ccr coordinates";
 
     public const string Subordinate =
         "The transaction is a SubordinateTransaction, which needs MSDTC. Use a TransactionScope or a "
@@ -54,6 +52,24 @@ internal static class ErrorMessages
     public const string RolledBackElsewhere =
         "The transaction was rolled back while the application was using it (Transaction.Rollback, or an inner "
         + "TransactionScope that was not completed). Nothing was committed.";
+
+    /// <param name="context">The class of the DbContext, if one was seen.</param>
+    /// <param name="database">The connection's database, if it is known.</param>
+    public static string DriverWithoutAssist(string? context, string? database) =>
+        $"{DriverEnlisted}, and would prepare a branch that cannot be recovered, so nothing was committed. "
+        + (context is null ? "" : $"The DbContext {context} lacks UseCcr. ")
+        + $"Open {database ?? "that database"} through Ccr (UseCcr or OpenAsync), or call Assist with its name "
+        + "directly after creating the TransactionScope. With Enlist=false, the connection would commit on its own, "
+        + "even if the transaction is rolled back.";
+
+    public static bool IsDriverWithoutAssist(Exception error) =>
+        error.Message.StartsWith(DriverEnlisted, StringComparison.Ordinal);
+
+    public static string ContextOutside(string context, string database) =>
+        $"The DbContext {context} has written to {database} during a transaction, over a connection that is not part "
+        + "of it. That write commits on its own, even if the transaction is rolled back. To make it part of the "
+        + "transaction, register the context with UseCcr, and without Enlist=false. If it is meant so, use "
+        + "TransactionScopeOption.Suppress, or CcrAmbient.EnterNothing() in a service. This is logged once.";
 
     public static string TimeOver(TimeSpan after) => string.Create(CultureInfo.InvariantCulture,
         $"The transaction timed out after {after.TotalSeconds:0.0} s. It was rolled back, and its running statements "

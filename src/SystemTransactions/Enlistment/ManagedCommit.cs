@@ -59,7 +59,7 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
         {
             if (hasDriver)
             {
-                await UndoAsync(ErrorMessages.DriverWithoutAssist).ConfigureAwait(false);
+                await UndoAsync(scope.ExplainDriver()).ConfigureAwait(false);
             }
             else if (await DecideAsync().ConfigureAwait(false) is { } outcome)
             {

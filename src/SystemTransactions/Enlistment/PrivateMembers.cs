@@ -24,6 +24,12 @@ internal static class PrivateMembers
             return;
         }
 
+        if (!CurrentScope.IsKnown)
+        {
+            warn($"Ccr cannot see the current TransactionScope in {dotnet}. So it only warns if a task of a failed "
+                + "attempt of RunAsync writes, and does not reject that. Update Ccr.");
+        }
+
         if (!runtime.CanReplace)
         {
             inform($"Ccr does not change private members of System.Transactions in {dotnet}. In assisted mode the "

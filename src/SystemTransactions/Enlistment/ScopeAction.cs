@@ -61,6 +61,13 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <summary>A DbContext has worked in a database that Ccr does not have, as in a test.</summary>
     public bool HasOtherContext { get; set; }
 
+    /// <summary>The class of the first DbContext whose connection has enlisted by itself.</summary>
+    public string? StockContext { get; set; }
+
+    /// <summary>Why a driver that has enlisted by itself is rejected.</summary>
+    public string ExplainDriver() => ErrorMessages.DriverWithoutAssist(
+        StockContext, EnlistedDrivers.NameOfDatabase(Transaction, _owner.Databases));
+
     /// <summary>Enlists, once: nobody durable may be there.</summary>
     public void Enlist()
     {
@@ -94,6 +101,9 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
             _ = RollbackAsync(enlistment: null, isAbrupt: !HasWorkEnded);
         }
     };
+
+    /// <summary>MySqlConnector throws if its connection is lost. The runtime then tells nobody else.</summary>
+    public void EndAfterFailedDriver() => _ = RollbackAsync(enlistment: null, isAbrupt: false);
 
     /// <summary>The connection of one database, whose work is a branch of the action.</summary>
     public async ValueTask<XaConnection> OpenAsync(
@@ -183,7 +193,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     {
         if (Assisted is null)
         {
-            EnlistedDrivers.ExplainFailure(Transaction);
+            EnlistedDrivers.ExplainFailure(Transaction, ExplainDriver);
         }
         else
         {
@@ -205,6 +215,10 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
             }
 
             await (Assisted?.RollbackAsync() ?? Action.RollbackAsync()).ConfigureAwait(false);
+            if (Action.State.Outcome is { Damages.Count: > 0 } damaged)
+            {
+                _owner.Report(Action, damaged);
+            }
         }
         catch (Exception e)
         {

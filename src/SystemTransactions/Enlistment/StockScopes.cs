@@ -1,19 +1,26 @@
 using System.Data.Common;
+using System.Text.RegularExpressions;
 using System.Transactions;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// Warns once of a scope that stock drivers commit in two phases without Ccr. Neither the runtime nor the drivers
-/// report enlistments, so this is noticed only when EF Core executes a command.
+/// Warns once of a scope that stock drivers commit in two phases without Ccr, and of a write beside the transaction.
+/// Neither the runtime nor the drivers report enlistments, so this is noticed only when EF Core executes a command.
 /// </summary>
-internal sealed class StockScopes(CcrTransactions owner)
+internal sealed partial class StockScopes(CcrTransactions owner)
 {
     private int _hasWarned;
 
-    public void Executes(DbConnection connection, Transaction scope)
+    public void Executes(StockCommand command, Transaction scope)
     {
+        DbConnection connection = command.Connection;
+        if (command.Writes && OptsOut(connection) && owner.Databases.Any(database => IsTo(database, connection)))
+        {
+            WarnIfOutside(command);
+        }
+
         if (_hasWarned == 0 && EnlistedDrivers.Count(scope) is { All: > 1 }
             && owner.Databases.FirstOrDefault(database => IsTo(database, connection)) is { } known
             && Interlocked.Exchange(ref _hasWarned, 1) == 0)
@@ -23,8 +30,16 @@ internal sealed class StockScopes(CcrTransactions owner)
     }
 
     /// <summary>Contexts that a test has pointed to its own databases commit in RunAsync as in a scope.</summary>
-    public void ExecutesInRun(DbConnection connection, ScopeAction? run)
+    public void ExecutesInRun(StockCommand command, ScopeAction? run)
     {
+        DbConnection connection = command.Connection;
+        if (OptsOut(connection))
+        {
+            WarnIfOutside(command);
+            return;
+        }
+
+        run?.StockContext ??= command.Context;
         if (run is { IsEnlisted: false })
         {
             run.HasOtherContext = run.HasOtherContext || !owner.Databases.Any(database => IsTo(database, connection));
@@ -35,6 +50,20 @@ internal sealed class StockScopes(CcrTransactions owner)
             }
         }
     }
+
+    /// <summary>For a command on a connection that has not enlisted.</summary>
+    public void WarnIfOutside(StockCommand command)
+    {
+        if (command.Writes && !OpenTransaction.HasSession(command.Connection))
+        {
+            owner.Lines.WarnOnce(ErrorMessages.ContextOutside(command.Context, command.Connection.Database));
+        }
+    }
+
+    private static bool OptsOut(DbConnection connection) => NoEnlistment().IsMatch(connection.ConnectionString);
+
+    [GeneratedRegex(@"(^|;)\s*(Auto ?)?Enlist\s*=\s*(false|no)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex NoEnlistment();
 
     private static bool IsTo(XaDatabase database, DbConnection connection)
     {

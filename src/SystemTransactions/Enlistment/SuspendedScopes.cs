@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Transactions;
+using Ccr.Client;
 
 namespace Ccr.SystemTransactions;
 
@@ -11,24 +12,15 @@ internal static class SuspendedScopes
 {
     private const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
 
-    private static readonly MethodInfo? Lookup = typeof(Transaction).GetMethod(
-        "GetCurrentTransactionAndScope", BindingFlags.Static | BindingFlags.NonPublic);
-
     private static readonly FieldInfo? OuterScope = typeof(TransactionScope).GetField("_savedCurrentScope", Private);
     private static readonly FieldInfo? OuterTransaction = typeof(TransactionScope).GetField("_savedCurrent", Private);
 
     public static IEnumerable<Transaction> Find()
     {
-        if (Lookup?.GetParameters() is not [{ ParameterType.IsEnum: true }, { IsOut: true }, { IsOut: true }, _])
+        (TransactionScope? innermost, Transaction? current) = CurrentScope.Find();
+        for (object? scope = innermost; scope is TransactionScope; scope = OuterScope?.GetValue(scope))
         {
-            yield break;
-        }
-
-        object?[] found = new object?[4]; // the default lookup; the transaction, the scope, the context's transaction
-        Lookup.Invoke(null, found);
-        for (object? scope = found[2]; scope is TransactionScope; scope = OuterScope?.GetValue(scope))
-        {
-            if (OuterTransaction?.GetValue(scope) is Transaction outer && !outer.Equals(found[1]))
+            if (OuterTransaction?.GetValue(scope) is Transaction outer && !outer.Equals(current))
             {
                 yield return outer;
             }

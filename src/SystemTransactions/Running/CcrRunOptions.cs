@@ -48,4 +48,12 @@ public sealed record CcrRunOptions
         get;
         init => field = TimeLimit.Checked(value, nameof(value));
     } = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// Decides whether a failed attempt is retried. It gets the error, and whether Ccr would retry it. It is asked only
+    /// after a certain rollback: never after an unknown outcome, a partial commit or the caller's cancellation.
+    /// <see cref="RetriesMax"/> and <see cref="RetryTimeout"/> still apply.
+    /// </summary>
+    /// <example><c>ShouldRetry = (error, isTransient) => isTransient &amp;&amp; error is not InUse</c></example>
+    public Func<Exception, bool, bool>? ShouldRetry { get; init; }
 }

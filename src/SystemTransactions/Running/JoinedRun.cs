@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -11,8 +12,13 @@ namespace Ccr.SystemTransactions;
 /// </summary>
 internal static class JoinedRun
 {
+    private static readonly ConditionalWeakTable<Exception, object?> Vetoes = [];
+
     public static bool IsInTransaction =>
         Transaction.Current is not null || CcrAmbient.Branch is not null || CcrAmbient.Action is not null;
+
+    /// <summary>True if this error of an inner RunAsync has rolled a transaction back before its commit.</summary>
+    public static bool IsVeto(Exception error) => Vetoes.TryGetValue(error, out _);
 
     public static async Task RunAsync(
         Func<CancellationToken, Task> work, DataIsolation level, CancellationToken cancellation)
@@ -25,6 +31,7 @@ internal static class JoinedRun
 
         // The outer scope may be bound to its thread.
         using TransactionScope? flowing = scope is null ? null : new(scope, TransactionScopeAsyncFlowOption.Enabled);
+        AttemptFence? fence = scope is not null && RunAttempt.Fence is { } outer && outer.TryJoin(scope) ? outer : null;
         try
         {
             cancellation.ThrowIfCancellationRequested();
@@ -35,6 +42,8 @@ internal static class JoinedRun
             Refusal why = new(
                 TransientErrors.IsConflict(e) ? RefusalCode.Deadlock : RefusalCode.Resource,
                 $"The work of an inner RunAsync failed: {e.Message}");
+            fence?.End(hasCommitted: false);
+            branch?.NoteError(e);
             branch?.Refuse(why);
             action?.State.CanOnlyRollBack(why);
             PreventCommit(scope, e);
@@ -69,6 +78,7 @@ internal static class JoinedRun
     {
         try
         {
+            Vetoes.TryAdd(cause, null);
             scope?.EnlistVolatile(new Veto(cause), EnlistmentOptions.EnlistDuringPrepareRequired);
         }
         catch (Exception e) when (e is TransactionException or ObjectDisposedException)

@@ -53,6 +53,7 @@ internal sealed class TransactionRun(
     /// <summary>A commit ignores the token: once it has begun, only its outcome is a true answer.</summary>
     private static async Task CommitAsync(CommittableTransaction transaction, ScopeAction scope)
     {
+        bool isLeftToDriver = !scope.IsEnlisted && EnlistedDrivers.MayCommitInOnePhase(transaction);
         try
         {
             if (!scope.IsEnlisted && !scope.HasOtherContext && EnlistedDrivers.Count(transaction) is { All: > 1 })
@@ -74,6 +75,21 @@ internal sealed class TransactionRun(
             static inner => inner is not TransactionException) is CcrException cause)
         {
             throw cause;
+        }
+        catch (TransactionAbortedException e) when (isLeftToDriver && e.InnerException is DbException cause
+            && !DatabaseErrors.IsRejection(cause) && !JoinedRun.IsVeto(cause))
+        {
+            // Npgsql reports every error of the server as a rollback, also one that ends the session after the commit.
+            throw new CcrOutcomeUnknownException(
+                scope.Action.Id,
+                "The work's own connection failed during its COMMIT, so the transaction may have committed. Check the "
+                + $"data. With a connection from OpenAsync or UseCcr, Ccr could ask the server. {cause.Message}",
+                cause);
+        }
+        catch (TransactionAbortedException e) when (TransientErrors.CausesOf(e).FirstOrDefault(
+            ErrorMessages.IsDriverWithoutAssist) is { } explained)
+        {
+            throw new TransactionAbortedException(explained.Message, e.InnerException);
         }
     }
 
@@ -103,7 +119,7 @@ internal sealed class TransactionRun(
     private async ValueTask<bool> AttemptAsync(int retries)
     {
         _attempt?.PrepareRetry();
-        RunAttempt attempt = RunAttempt.Current = _attempt = new RunAttempt(_attempt);
+        RunAttempt attempt = _attempt = new RunAttempt(_attempt);
         CcrAmbient.Clear();
         TimeSpan timeout = options.Timeout ?? TransactionManager.DefaultTimeout;
         using CommittableTransaction transaction = new(new TransactionOptions
@@ -112,6 +128,7 @@ internal sealed class TransactionRun(
             Timeout = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.Zero : timeout,
         });
         using Transaction clone = transaction.Clone(); // after its commit, the original gives no reason
+        AttemptFence fence = new(transaction, transaction.TransactionInformation, owner.Options.Time, owner.Lines);
         ScopeAction? scope = null;
         try
         {
@@ -119,13 +136,15 @@ internal sealed class TransactionRun(
                 .ConfigureAwait(false);
             _watch = scope.Action.State.Watch;
             _watch?.IsRetried = true;
-            await WorkAsync(transaction, scope).ConfigureAwait(false);
+            await WorkAsync(transaction, scope, fence).ConfigureAwait(false);
             await CommitAsync(transaction, scope).ConfigureAwait(false);
+            fence.End(hasCommitted: true);
             _committed = scope;
             return false;
         }
         catch (Exception e)
         {
+            fence.End(hasCommitted: false);
             attempt.Failure = e;
             if (e is not OperationCanceledException
                 && TransientErrors.CausesOf(e).FirstOrDefault(static cause => cause is DbException) is { } ofDriver)
@@ -137,8 +156,8 @@ internal sealed class TransactionRun(
             await WaitForServiceReasonAsync(e, scope?.Action).ConfigureAwait(false);
             bool isTransient = IsTransient(e, scope?.Action); // the rollback replaces the action's reason
             return (scope is null || await IsRolledBackAsync(transaction, scope).ConfigureAwait(false))
-                && isTransient && AbruptEnd.WhyAborted(clone) is not TimeoutException
-                && retries < options.RetriesMax && HasTimeLeft;
+                && !TransientErrors.ForbidsRetry(e) && retries < options.RetriesMax && HasTimeLeft
+                && IsWanted(e, isTransient && AbruptEnd.WhyAborted(clone) is not TimeoutException);
         }
         finally
         {
@@ -146,10 +165,18 @@ internal sealed class TransactionRun(
         }
     }
 
+    private bool IsWanted(Exception error, bool isTransient) =>
+        options.ShouldRetry is { } ask && !cancellation.IsCancellationRequested ? ask(error, isTransient) : isTransient;
+
     /// <summary>The work may have seen only a consequence, such as a cancelled COPY or a service's 500.</summary>
-    private static bool IsTransient(Exception error, AtomicAction? action) => !TransientErrors.ForbidsRetry(error)
-        && (TransientErrors.IsTransient(error) || (action?.RolledBackBecause is { } why && CcrRetry.IsPassing(why))
-            || (action is { HadConflict: true } && TransientErrors.IsOfFailedBranch(error)));
+    private static bool IsTransient(Exception error, AtomicAction? action)
+    {
+        action?.NoteError(error); // the errors of readers do not pass through Ccr
+        return !TransientErrors.IsOverload(error)
+            && (TransientErrors.IsTransient(error)
+                || (action?.RolledBackBecause is { } why && CcrRetry.IsPassing(why))
+                || (action is { HadConflict: true } && TransientErrors.IsOfFailedBranch(error)));
+    }
 
     /// <summary>A service's error response can overtake its reason, which comes through the managers.</summary>
     private static async Task WaitForServiceReasonAsync(Exception error, AtomicAction? action)
@@ -168,7 +195,16 @@ internal sealed class TransactionRun(
     {
         if (!scope.Ended.IsCompleted)
         {
-            transaction.Rollback();
+            try
+            {
+                transaction.Rollback();
+            }
+            catch (Exception e) when (XaDialect.IsOfDriver(e)
+                && transaction.TransactionInformation.Status == TransactionStatus.Aborted)
+            {
+                scope.EndAfterFailedDriver();
+            }
+
             await scope.Ended.ConfigureAwait(false);
         }
 
@@ -176,13 +212,14 @@ internal sealed class TransactionRun(
             && scope.Action.State.Outcome is not { Damages.Count: > 0 };
     }
 
-    private async Task WorkAsync(CommittableTransaction transaction, ScopeAction scope)
+    private async Task WorkAsync(CommittableTransaction transaction, ScopeAction scope, AttemptFence fence)
     {
         CancellationToken rolledBack = scope.Action.State.Undone;
         using CancellationTokenSource? either = cancellation.CanBeCanceled
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellation, rolledBack)
             : null;
         using TransactionScope ambient = new(transaction, TransactionScopeAsyncFlowOption.Enabled);
+        _attempt!.Enter(fence);
         try
         {
             await work(either?.Token ?? rolledBack).ConfigureAwait(false);
@@ -197,6 +234,7 @@ internal sealed class TransactionRun(
         }
         finally
         {
+            fence.EndWork();
             scope.HasWorkEnded = true;
             ambient.Complete(); // the transaction itself is committed or rolled back next
         }

@@ -15,7 +15,7 @@ public sealed class PgBouncer : IAsyncDisposable
         (_folder, _port, _process) = (folder, port, process);
 
     /// <summary>Starts one, and returns when it takes connections.</summary>
-    public static async Task<PgBouncer> StartAsync(PostgreSqlCluster cluster, int sessions = 2)
+    public static async Task<PgBouncer> StartAsync(PostgreSqlCluster cluster, int sessions = 2, int? via = null)
     {
         string program = Prerequisites.Find("pgbouncer");
         string folder = await Scratch.MakeAsync("ccr-pb-");
@@ -23,7 +23,7 @@ public sealed class PgBouncer : IAsyncDisposable
         string settings = Path.Combine(folder, "pgbouncer.ini");
         await File.WriteAllTextAsync(settings, $"""
             [databases]
-            * = host={cluster.SocketFolder} port={cluster.Port} user=ccr
+            * = host={(via is null ? cluster.SocketFolder : "127.0.0.1")} port={via ?? cluster.Port} user=ccr
             [pgbouncer]
             listen_addr = 127.0.0.1
             listen_port = {port}
@@ -41,6 +41,9 @@ public sealed class PgBouncer : IAsyncDisposable
         await Until.TrueAsync(pooler.IsReadyAsync, "PgBouncer takes connections");
         return pooler;
     }
+
+    /// <summary>Where it listens.</summary>
+    public int Port => _port;
 
     /// <summary>A connection string: the driver must not reset sessions that are not its own.</summary>
     public string ConnectionString(string more = "") =>

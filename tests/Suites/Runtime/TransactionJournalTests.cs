@@ -37,6 +37,22 @@ public sealed class TransactionJournalTests
         Assert.Empty(Report().Problems);
     }
 
+    [Theory]
+    [InlineData(true, HealthLevel.Ok)]
+    [InlineData(false, HealthLevel.Critical)]
+    public void Violated_constraints_are_no_problem_while_other_transactions_commit(bool commits, HealthLevel level)
+    {
+        End(commits ? 'c' : 'a');
+        for (int i = 0; i < 10; i++)
+        {
+            TransactionWatch watch = _journal.Begin(null);
+            watch.Note("orders", new Npgsql.PostgresException("duplicate key", "ERROR", "ERROR", "23505"));
+            watch.End(CcrOutcome.RolledBack(new Refusal(RefusalCode.Asked, "")));
+        }
+
+        Assert.Equal((level, 10), (Report().Level, _journal.Failures.Length));
+    }
+
     [Fact]
     public void The_most_frequent_reason_is_named_unless_its_cause_is_reported()
     {

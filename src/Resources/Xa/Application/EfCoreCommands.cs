@@ -6,6 +6,13 @@ using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
+/// <summary>A command that EF Core executes on a driver's connection during a transaction.</summary>
+/// <param name="Connection">The connection.</param>
+/// <param name="Scope">Null in an entered action, or in the transaction of a service's caller.</param>
+/// <param name="Context">The class of the DbContext.</param>
+/// <param name="Writes">False for a query.</param>
+internal readonly record struct StockCommand(DbConnection Connection, Transaction? Scope, string Context, bool Writes);
+
 /// <summary>
 /// Sees the commands that EF Core executes on a driver's connection, through its diagnostic events. A context that was
 /// given <see cref="XaDatabase.Source"/> writes outside the current transaction, which gets one warning. The
@@ -21,7 +28,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     private static readonly Lazy<IDisposable> Subscription =
         new(static () => DiagnosticListener.AllListeners.Subscribe(new EfCoreCommands()));
 
-    private static volatile Action<DbConnection, Transaction>? s_inScope;
+    private static volatile Action<StockCommand>? s_inScope;
     private static volatile Action<XaDatabase, string>? s_warn;
 
     /// <summary>For a source whose enlisting Ccr has turned off, and not the application.</summary>
@@ -31,8 +38,8 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         _ = Subscription.Value;
     }
 
-    /// <summary>Sets who is told of commands on other connections in a scope, and who logs warnings.</summary>
-    public static void ReportTo(Action<DbConnection, Transaction> inScope, Action<XaDatabase, string> warn)
+    /// <summary>Sets who is told of commands on other connections, and who logs warnings.</summary>
+    public static void ReportTo(Action<StockCommand> inScope, Action<XaDatabase, string> warn)
     {
         (s_inScope, s_warn) = (inScope, warn);
         _ = Subscription.Value;
@@ -65,9 +72,10 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
                 Warn(database);
             }
         }
-        else if (scope is not null)
+        else if (scope is not null || JoinedBranch.IsWithinAction)
         {
-            s_inScope?.Invoke(connection, scope);
+            string context = DriverTraits.Property(value.Value, "Context")?.GetType().Name ?? "DbContext";
+            s_inScope?.Invoke(new StockCommand(connection, scope, context, Writes(value.Value)));
         }
     }
 

@@ -26,6 +26,9 @@ internal interface IStatementOwner
     {
     }
 
+    /// <summary>Called in the turn of a statement that runs outside any branch. It may reject the statement.</summary>
+    ValueTask BeforeOutsideAsync(IDriverStatement statement, SettingEffects? effects, bool blocks) => default;
+
     /// <summary>Where a statement is executed now. Throws if that would be the wrong transaction.</summary>
     StatementRoute RouteFor(ManagedStatement statement);
 

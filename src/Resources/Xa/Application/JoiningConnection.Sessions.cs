@@ -33,6 +33,9 @@ internal partial class JoiningConnection
         NoteKeptOpen();
     }
 
+    ValueTask IStatementOwner.BeforeOutsideAsync(IDriverStatement statement, SettingEffects? effects, bool blocks) =>
+        _outside.BeforeStatementAsync(statement, effects is { Calls.Count: > 0 }, _transaction?.Pending, blocks);
+
     /// <summary>Also called at a branch's end, because an interceptor runs before EF Core counts the Open.</summary>
     private void NoteKeptOpen()
     {
@@ -41,6 +44,12 @@ internal partial class JoiningConnection
             _wasKeptOpen = true;
         }
     }
+
+    /// <summary>The branch has ended while this connection is open, and is about to return its session.</summary>
+    private Task ReadSettingsAsync(SettingsSession session) =>
+        _lasting is { NeedsReading: true } lasting && _joined is { Connection.Statements.Settings: { } shared } joined
+            ? lasting.ReadAsync(session, name => shared.KeepsValueOf(joined.Settings, name))
+            : Task.CompletedTask;
 
     /// <summary>Moves an open connection into the current transaction.</summary>
     private void Reopen(bool mayLoseState)
@@ -68,6 +77,11 @@ internal partial class JoiningConnection
         bool isMoving = IsOpen, wasReopened = _isReopened;
         if (isMoving)
         {
+            if (_lasting is { NeedsReading: true })
+            {
+                Blocking.Run(_lasting.ReadAsync(new SettingsSession(_alone, Blocks: true, default), static _ => true));
+            }
+
             _lasting?.LeavesSession(isRolledBack: false);
             CloseSession();
             _isReopened = true; // if it cannot join, the next Open still has the settings
@@ -121,11 +135,12 @@ internal partial class JoiningConnection
         }
     }
 
-    [MemberNotNull(nameof(_alone), nameof(_session))]
+    [MemberNotNull(nameof(_alone), nameof(_session), nameof(_outside))]
     private void Attach(DbConnection alone)
     {
         _alone = alone;
         _lasting = !_isUnmanaged && _database.Engine.SessionSettings is { } sql ? new(_database, sql) : null;
+        _outside = new OutsideStatements(_database, alone);
         _session = new OwnSession(alone, keepsSettings: _lasting is not null);
         alone.StateChange += (_, _) => ReportState(alone.State == ConnectionState.Open);
     }

@@ -20,6 +20,12 @@ internal partial class JoiningConnection
     /// <summary>Is called with each of the driver's connections before it is used, perhaps repeatedly.</summary>
     public Action<DbConnection>? Initialize { get; set; }
 
+    /// <summary>A string for its database with another user, and who is told that a branch ignores it.</summary>
+    public (string ConnectionString, Action Joins)? OtherUser { get; set; }
+
+    /// <summary>The driver's connection that it uses outside a transaction.</summary>
+    public DbConnection DriverConnection => _alone;
+
     /// <param name="source">The database that UseCcr was given.</param>
     /// <param name="opensUnmanaged">Called before it is opened to a database that is not Ccr's.</param>
     /// <param name="isKeptOpen">True while the context has opened it, and has not closed it.</param>
@@ -43,6 +49,8 @@ internal partial class JoiningConnection
         return connection;
     }
 
+    private bool IsOtherUser(string? text) => OtherUser is { } other && other.ConnectionString == text;
+
     private void Retarget(string? connectionString)
     {
         if (_home is null)
@@ -50,7 +58,8 @@ internal partial class JoiningConnection
             throw XaConnection.FixedSettings(_database.Name, ConnectionString, connectionString);
         }
 
-        JoiningDataSource? found = _home.Find(connectionString);
+        JoiningDataSource? found =
+            _home.Find(connectionString) ?? (IsOtherUser(connectionString) ? _home : null);
         found = found?.IsOptedOutBy(connectionString) == true ? null : found;
         string? other = found?.Has(connectionString) == true ? null : connectionString ?? "";
         JoiningDataSource source = found ?? _home;

@@ -20,6 +20,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     private XaDatabase _database;
     private DbConnection _alone;
     private OwnSession _session;
+    private OutsideStatements _outside;
     private string? _shownString;
     private volatile JoinedBranch? _joined;
     private JoinedBranch? _lastJoined;
@@ -140,6 +141,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         }
 
         Leave();
+        await _outside.BeforeCloseAsync(blocks: false).ConfigureAwait(false);
         _session.Closes();
         await _alone.CloseAsync().ConfigureAwait(false);
     }
@@ -232,17 +234,28 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     }
 
     /// <inheritdoc/>
-    protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
-        _transaction = new JoiningTransaction(this, BranchForWork() is { } branch
-            ? XaTransaction.Begin(branch, this, isolationLevel)
-            : _alone.BeginTransaction(isolationLevel));
+    protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel)
+    {
+        if (BranchForWork() is { } branch)
+        {
+            return _transaction = new JoiningTransaction(this, XaTransaction.Begin(branch, this, isolationLevel));
+        }
+
+        Blocking.Run(_outside.BeforeTransactionAsync(blocks: true));
+        return _transaction = new JoiningTransaction(this, _alone.BeginTransaction(isolationLevel));
+    }
 
     /// <inheritdoc/>
     protected override async ValueTask<DbTransaction> BeginDbTransactionAsync(
-        IsolationLevel isolationLevel, CancellationToken cancellationToken) =>
-        _transaction = new JoiningTransaction(this, BranchForWork() is { } branch
+        IsolationLevel isolationLevel, CancellationToken cancellationToken)
+    {
+        XaConnection? branch = BranchForWork();
+        await (branch is null ? _outside.BeforeTransactionAsync(blocks: false) : Task.CompletedTask)
+            .ConfigureAwait(false);
+        return _transaction = new JoiningTransaction(this, branch is not null
             ? await XaTransaction.BeginAsync(branch, this, isolationLevel, cancellationToken).ConfigureAwait(false)
             : await _alone.BeginTransactionAsync(isolationLevel, cancellationToken).ConfigureAwait(false));
+    }
 
     /// <inheritdoc/>
     protected override DbCommand CreateDbCommand() => new XaCommand(this, XaConnection.CreateCommandOn(_alone));
@@ -330,6 +343,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         Interlocked.Exchange(ref _transaction, null)?.Dispose();
         Leave();
+        Blocking.Run(_outside.BeforeCloseAsync(blocks: true));
         _session.Closes();
         _alone.Close();
     }
@@ -374,10 +388,12 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
             branch.EnlistTransaction(scope); // throws if an entered action hides the scope
         }
 
+        (IsOtherUser(_otherString) ? OtherUser?.Joins : null)?.Invoke();
         Initialize?.Invoke(branch.Inner);
         _joined = _lastJoined = new JoinedBranch(branch, scope, _lastJoined);
         branch.Statements.Settings?.Open(_lastJoined.Settings);
         branch.Ending += OnBranchEnding;
+        branch.Releasing += ReadSettingsAsync;
         _lasting?.JoinsBranch();
         ReportState(isOpen: true);
     }
@@ -388,6 +404,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         {
             joined.Connection.Statements.Settings?.Close(joined.Settings);
             joined.Connection.Ending -= OnBranchEnding;
+            joined.Connection.Releasing -= ReadSettingsAsync;
             ReportState(isOpen: false);
         }
     }

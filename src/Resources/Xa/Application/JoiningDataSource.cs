@@ -46,6 +46,12 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
             .FirstOrDefault(one => one.Driver == Driver && one.Targets.Contains(target));
     }
 
+    /// <summary>True if a string names this database, but with another user.</summary>
+    public bool DiffersInUser(string? connectionString) =>
+        database.Local is null && Find(connectionString) is null && !IsOptedOutBy(connectionString)
+        && ConnectionTarget.Of(Driver, connectionString, withUser: false)
+        == ConnectionTarget.Of(Driver, FullString, withUser: false);
+
     /// <inheritdoc/>
     protected override DbConnection CreateDbConnection() => JoiningConnection.To(database, ConnectionString);
 

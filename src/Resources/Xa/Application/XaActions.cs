@@ -92,11 +92,19 @@ public static class XaActions
 
         async Task<IApplicationBranch> BeginAsync(CancellationToken stop)
         {
-            XaBranch begun = await XaBranch.BeginAsync(
-                database, XaBranch.NameOf(context, context.NewBranch()), options, stop, context: context)
-                .ConfigureAwait(false);
-            begun.Connection.Refuse = why => context.Refuse(why);
-            return begun;
+            try
+            {
+                XaBranch begun = await XaBranch.BeginAsync(
+                    database, XaBranch.NameOf(context, context.NewBranch()), options, stop, context: context)
+                    .ConfigureAwait(false);
+                begun.Connection.Refuse = why => context.Refuse(why);
+                return begun;
+            }
+            catch (Exception e)
+            {
+                context.NoteError(e);
+                throw;
+            }
         }
     }
 

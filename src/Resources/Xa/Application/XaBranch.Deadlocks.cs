@@ -30,6 +30,16 @@ public sealed partial class XaBranch
         string.Create(CultureInfo.InvariantCulture, $"x{(uint)_note.Xid}"),
     ];
 
+    /// <summary>The <see cref="LockOwners"/> of its transaction's branches in another database.</summary>
+    internal string[] LockOwnersIn(XaDatabase database)
+    {
+        lock (OpenTransaction.Lock)
+        {
+            return [.. Ticket.Transaction.Tickets.Where(one => one.Branch?.Where == database)
+                .SelectMany(one => one.Branch!.LockOwners)];
+        }
+    }
+
     /// <summary>Acts on the backend from another connection. No other transaction gets the session meanwhile.</summary>
     internal async Task InterruptAsync(Func<int, Task> interrupt)
     {

@@ -49,7 +49,7 @@ public sealed partial class XaBranch : IRegisteredBranch
             return new AloneEnd(false, Of(AfterRefusal(result))) { IsDeclined = true };
         }
 
-        await ReleaseAsync().ConfigureAwait(false);
+        await ReleaseAsync(isClean: result.Outcome != OnePhaseOutcome.Unknown).ConfigureAwait(false);
         switch (result.Outcome)
         {
             case OnePhaseOutcome.Committed:

@@ -18,7 +18,7 @@ public sealed partial class XaBranch : IObservableBranch
     {
         _note = result.Note;
         _database.SawLossOf(result.Exception);
-        await ReleaseAsync().ConfigureAwait(false);
+        await ReleaseAsync(isClean: result.Outcome != OnePhaseOutcome.Unknown).ConfigureAwait(false);
         return result.Outcome switch
         {
             OnePhaseOutcome.Committed => AloneEnd.Done,

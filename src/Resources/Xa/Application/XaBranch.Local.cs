@@ -66,24 +66,6 @@ public sealed partial class XaBranch
     /// <summary>Errors while rows are read do not pass through Ccr.</summary>
     internal void OpenedReader() => _mayHaveEnded = true;
 
-    /// <summary>The decision of a one-phase database would then be stored without the work, or after it.</summary>
-    internal void ThrowIfItEnds(object? statement)
-    {
-        if (_database.IsOnePhase && Engine.EndsTransaction(TextOf(statement)))
-        {
-            _localState = LocalState.RolledBack;
-        }
-
-        if (_localState != LocalState.Active)
-        {
-            Refusal why = Of(new Refusal(RefusalCode.WrongState,
-                "The application's COMMIT or ROLLBACK was not executed, and the transaction can only be rolled back. "
-                + "Let Ccr commit and roll back."));
-            Connection.Refuse?.Invoke(why);
-            throw new XaSessionEndedException(why.Text, new CcrRefusedException(why));
-        }
-    }
-
     private static string TextOf(object? statement) => statement is DbBatch batch
         ? string.Join(';', batch.BatchCommands.Select(one => one.CommandText))
         : (statement as DbCommand)?.CommandText ?? "";
@@ -148,7 +130,7 @@ public sealed partial class XaBranch
             (isCommitted, why) = (Local!.IsRefusal(e) ? false : null, Translate(e));
         }
 
-        await ReleaseAsync().ConfigureAwait(false);
+        await ReleaseAsync(isClean: isCommitted is not null).ConfigureAwait(false);
         if (isCommitted is null && action is { } asked)
         {
             isCommitted = await AskAsync(asked).ConfigureAwait(false);
@@ -186,11 +168,12 @@ public sealed partial class XaBranch
             await CheckLocalAsync(isInDoubt: true, blocks: false).ConfigureAwait(false);
         }
 
-        await ReleaseAsync().ConfigureAwait(false);
+        await ReleaseAsync(isClean: _localState != LocalState.Unknown).ConfigureAwait(false);
         return _localState == LocalState.Unknown ? DoneEnd.Hazard(WhyEnded.Text) : DoneEnd.RolledBack;
     }
 
-    private async Task EndLocalAsync()
+    /// <summary>False if the session may still have a transaction.</summary>
+    private async Task<bool> EndLocalAsync()
     {
         try
         {
@@ -200,10 +183,11 @@ public sealed partial class XaBranch
             }
 
             await Local!.EndAsync().ConfigureAwait(false);
+            return true;
         }
         catch (Exception)
         {
-            // Closing the connection ends its transaction too.
+            return false;
         }
     }
 }

@@ -16,8 +16,10 @@ public sealed partial class XaBranch
 
     internal TransactionWatch? Watch => Action?.State.Watch;
 
+    internal LineLog? Lines => Ticket.Transaction.Lines;
+
     /// <inheritdoc/>
-    public ValueTask AbandonAsync() => ReleaseAsync();
+    public ValueTask AbandonAsync() => ReleaseAsync(isClean: false);
 
     /// <summary>
     /// The database was told to end the branch's connection, so that what was done in it is undone. A statement of the
@@ -35,7 +37,8 @@ public sealed partial class XaBranch
 
         Watch?.Note(Database, error);
         Action?.HadConflict |= TransientErrors.IsConflict(error);
-        Context?.HadConflict |= TransientErrors.IsConflict(error);
+        NoteError(error);
+        Context?.NoteError(error);
         if (NeedsSerializationAdvice)
         {
             SerializationAdvice.AddTo(error);
@@ -149,33 +152,38 @@ public sealed partial class XaBranch
         return Connection.Statements.StopAsync(cancels);
     }
 
-    /// <summary>The connection goes back to its source; a broken one the driver closes.</summary>
-    private async ValueTask ReleaseAsync()
+    /// <inheritdoc cref="PoolTicket.ReturnAsync"/>
+    private async ValueTask ReleaseAsync(bool isClean)
     {
         if (_stage != Stage.Over)
         {
             _stage = Stage.Over;
-            await DisposeInnerAsync().ConfigureAwait(false);
+            await DisposeInnerAsync(isClean).ConfigureAwait(false);
         }
     }
 
     private async ValueTask<AloneEnd> LostAsync()
     {
-        await ReleaseAsync().ConfigureAwait(false);
+        await ReleaseAsync(isClean: false).ConfigureAwait(false);
         return new AloneEnd(false, Of(LostBefore));
     }
 
     private async Task ReleaseLaterAsync()
     {
         await Task.Delay(LastStatement, _database.Time, CancellationToken.None).ConfigureAwait(false);
-        await DisposeInnerAsync().ConfigureAwait(false);
+        await DisposeInnerAsync(isClean: false).ConfigureAwait(false);
     }
 
-    private async ValueTask DisposeInnerAsync()
+    private async ValueTask DisposeInnerAsync(bool isClean)
     {
         Connection.OnEnding();
         await EndInterruptionsAsync().ConfigureAwait(false);
-        await (Local is null ? Task.CompletedTask : EndLocalAsync()).ConfigureAwait(false);
-        await Ticket.ReturnAsync(_inner).ConfigureAwait(false);
+        if (isClean && !_database.Sessions.Pins) // a pooler has given the session away
+        {
+            await Connection.OnReleasingAsync().ConfigureAwait(false);
+        }
+
+        isClean &= Local is null || await EndLocalAsync().ConfigureAwait(false);
+        await Ticket.ReturnAsync(_inner, isClean).ConfigureAwait(false);
     }
 }

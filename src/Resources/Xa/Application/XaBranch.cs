@@ -80,8 +80,6 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
 
     internal bool IsActive => _stage == Stage.Active && !_isEnding;
 
-    internal char Quote => Engine.Quote;
-
     private ISessionDialect Engine => _database.Engine;
 
     private XaDialect Dialect => _database.Dialect;
@@ -140,9 +138,15 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
         catch (Exception e)
         {
             Refusal? copy = branch is null ? null : await branch.CopyShownByAsync(e).ConfigureAwait(false);
+            if ((inner.State != ConnectionState.Open || DriverTraits.IsFatal(e))
+                && DatabaseErrors.MayHaveEndedSession(e))
+            {
+                TransientErrors.Mark(e);
+            }
+
             XaSessionEndedException? ended = branch?.Explain(e);
             await (branch?.Local is null ? Task.CompletedTask : branch.EndLocalAsync()).ConfigureAwait(false);
-            await ticket.ReturnAsync(inner).ConfigureAwait(false);
+            await ticket.ReturnAsync(inner, isClean: branch is null).ConfigureAwait(false);
             if (copy is not null || ended is not null)
             {
                 throw copy is not null ? new CcrRefusedException(copy, e) : ended!;
@@ -195,11 +199,11 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
                 };
                 return ApplicationVote.Ready(_note.ToString());
             case BranchVote.NoChange:
-                await ReleaseAsync().ConfigureAwait(false);
+                await ReleaseAsync(isClean: true).ConfigureAwait(false);
                 return ApplicationVote.NoChange;
             case BranchVote.Refused:
                 Refusal why = await CopyShownByAsync(result.Exception).ConfigureAwait(false) ?? result.Refusal;
-                await ReleaseAsync().ConfigureAwait(false);
+                await ReleaseAsync(isClean: true).ConfigureAwait(false);
                 return ApplicationVote.Refused(Of(why));
             default:
                 _note = result.Note;
@@ -227,7 +231,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             },
         };
         _mayBePrepared = end.Outcome == DoneOutcome.HandedOver;
-        await ReleaseAsync().ConfigureAwait(false);
+        await ReleaseAsync(isClean: result.End == BranchEnd.Done).ConfigureAwait(false);
         return end;
     }
 
@@ -239,11 +243,12 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             return DoneEnd.RolledBack;
         }
 
+        DoneEnd? damage = MayHaveCommittedEarly ? DoneEnd.Hazard(OwnCommit) : null;
         if (_isConnectionEnded && _stage != Stage.Prepared)
         {
             _stage = Stage.Over;
             _ = ReleaseLaterAsync();
-            return DoneEnd.RolledBack;
+            return damage ?? DoneEnd.RolledBack;
         }
 
         NoteFailedSession();
@@ -267,8 +272,8 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
                 DoneOutcome.Committed, $"the prepared branch {_name} was committed by somebody else."),
             _ => DoneEnd.RolledBack with { WasGone = true },
         };
-        await ReleaseAsync().ConfigureAwait(false);
-        return end;
+        await ReleaseAsync(isClean: result.End == BranchEnd.Done).ConfigureAwait(false);
+        return end.Outcome == DoneOutcome.RolledBack ? damage ?? end : end;
     }
 
     /// <inheritdoc/>

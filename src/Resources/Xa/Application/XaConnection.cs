@@ -50,6 +50,9 @@ public class XaConnection : DbConnection, IStatementOwner
     /// <summary>The branch takes no more work: who shares its session has to let go of it. May come twice.</summary>
     internal event Action? Ending;
 
+    /// <summary>The transaction has ended cleanly, and the session can still be read.</summary>
+    internal event Func<SettingsSession, Task>? Releasing;
+
     /// <summary>
     /// The driver's own connection, for driver-specific features. Closing it, or beginning or ending a transaction on
     /// it, loses the branch.
@@ -102,7 +105,7 @@ public class XaConnection : DbConnection, IStatementOwner
 
     internal DbTransaction? LocalTransaction => _branch.Local?.Transaction;
 
-    internal char Quote => _branch.Quote;
+    internal ISessionDialect Engine => _branch.Where.Engine;
 
     /// <summary>The transaction of System.Transactions that the branch belongs to, if any.</summary>
     internal Transaction? Scope { get; set; }
@@ -183,7 +186,25 @@ public class XaConnection : DbConnection, IStatementOwner
             Inner, (c, cancel) => c.GetSchemaAsync(collectionName, restrictionValues, cancel), this, by: null,
             cancellationToken);
 
+    /// <inheritdoc cref="XaBranch.IsRolledBackBy"/>
+    internal bool IsRolledBackBy(Exception error) => _branch.IsRolledBackBy(error);
+
     internal void OnEnding() => Ending?.Invoke();
+
+    internal async Task OnReleasingAsync()
+    {
+        try
+        {
+            foreach (Func<SettingsSession, Task> read in Delegate.EnumerateInvocationList(Releasing))
+            {
+                await read(new SettingsSession(Inner, Blocks: false, CancellationToken.None)).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e))
+        {
+            // The outcome stands. A setting that was not read rejects its connection's next statement.
+        }
+    }
 
     /// <summary>The connection of another database of a <see cref="SharedSession"/>.</summary>
     internal XaConnection ForDatabase(string name) => new(this, name);

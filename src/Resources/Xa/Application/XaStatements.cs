@@ -286,7 +286,12 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             return await branch.BeforeStatementAsync(statement, owner, blocks, cancellation).ConfigureAwait(false);
         }
 
-        branch?.ThrowIfItEnds(statement);
+        branch?.CheckForEnd(statement);
+        if (branch is null && owner is not null && statement is IDriverStatement outside)
+        {
+            await owner.BeforeOutsideAsync(outside, effects, blocks).ConfigureAwait(false);
+        }
+
         if (owner?.Lasting is { HasLost: true } lasting)
         {
             await lasting.ThrowIfLostAsync(statement, effects, Settings?.SessionOf(blocks, cancellation))

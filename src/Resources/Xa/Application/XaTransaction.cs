@@ -194,42 +194,61 @@ internal sealed class XaTransaction : DbTransaction
     private string Quoted(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        string quote = _connection.Quote.ToString();
+        string quote = _connection.Engine.Quote.ToString();
         return name.All(static c => char.IsAsciiLetterOrDigit(c) || c == '_') && !char.IsAsciiDigit(name[0])
             ? name
             : quote + name.Replace(quote, quote + quote, StringComparison.Ordinal) + quote;
     }
 
-    private void Undo(Func<string?> text)
+    private void Undo(Func<string?> text) => Blocking.Run(UndoAsync(text, blocks: true));
+
+    /// <summary>Rolling back what the server has rolled back already must not hide the error that caused it.</summary>
+    private async Task UndoAsync(Func<string?> text, bool blocks = false)
     {
         try
         {
-            Say(text);
+            await SayAsync(text, blocks).ConfigureAwait(false);
         }
-        catch (InvalidOperationException e)
+        catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
-            ForbidCommit(e);
-            throw;
+            if (!_connection.IsRolledBackBy(e) && !await IsTransactionGoneAsync(e, blocks).ConfigureAwait(false))
+            {
+                ForbidCommit(e as InvalidOperationException);
+                throw;
+            }
         }
     }
 
-    private async Task UndoAsync(Func<string?> text)
+    private async Task<bool> IsTransactionGoneAsync(Exception error, bool blocks)
     {
         try
         {
-            await SayAsync(text, CancellationToken.None).ConfigureAwait(false);
+            await (_connection.Engine.TransactionProbeAfter(error) is { } probe
+                ? SayAsync(() => probe, blocks)
+                : Task.CompletedTask).ConfigureAwait(false);
+            return false;
         }
-        catch (InvalidOperationException e)
+        catch (DbException)
         {
-            ForbidCommit(e);
-            throw;
+            return true;
         }
+    }
+
+    private Task SayAsync(Func<string?> text, bool blocks)
+    {
+        if (!blocks)
+        {
+            return SayAsync(text, CancellationToken.None);
+        }
+
+        Say(text);
+        return Task.CompletedTask;
     }
 
     /// <summary>A rollback was not executed, so the work that it should have undone must not be committed.</summary>
-    private void ForbidCommit(InvalidOperationException why)
+    private void ForbidCommit(InvalidOperationException? why)
     {
-        if (_connection.State == ConnectionState.Open)
+        if (why is not null && _connection.State == ConnectionState.Open)
         {
             _connection.Refuse?.Invoke(new Refusal(RefusalCode.Asked, why.Message));
         }

@@ -25,6 +25,7 @@ internal sealed class DeadlockDetector
     private Dictionary<XaBranch, Session> _sessions = [];
     private XaDatabase[] _related = [];
     private WriteLockWait[] _writeLocks = [];
+    private ReadLockWait[] _readLocks = [];
     private WaitGraph _previous = new();
     private long _alertUntilMs;
 
@@ -84,15 +85,35 @@ internal sealed class DeadlockDetector
                 if (confirmed.CycleWithVictim(owner.Transaction) is { } cycle
                     && session.Transaction.TryMakeVictim(Describe(cycle)))
                 {
-                    _victims[session.Transaction] = Environment.TickCount64;
-                    requests.Add(_observers[session.Database].RunAsync(
-                        views => session.Branch.InterruptAsync(views.CancelAsync)));
-                    session.Transaction.Log(session.Transaction.Deadlock!.Text);
+                    requests.Add(CancelVictimAsync(session));
                 }
             }
         }
 
+        await EndReadLockWaitsAsync(open, readings, requests).ConfigureAwait(false);
         await RepliesAsync([.. requests, .. TerminateLateVictims(open)]);
+    }
+
+    private async Task EndReadLockWaitsAsync(
+        ILookup<OpenTransaction, Session> open, Dictionary<XaDatabase, LockReading> readings, List<Task> requests)
+    {
+        foreach (ReadLockWait wait in _readLocks.Where(one => one.Reader.Deadlock is null))
+        {
+            Session? slow = open[wait.Reader].FirstOrDefault(one => one.IsStillRunning
+                && Environment.TickCount64 - one.SinceMs >= SlowMs && readings.ContainsKey(one.Database));
+            if (slow is not null
+                && await wait.TryEndAsync(slow.Branch, readings[slow.Database].Waits).ConfigureAwait(false))
+            {
+                requests.Add(CancelVictimAsync(slow));
+            }
+        }
+    }
+
+    private Task CancelVictimAsync(Session waiting)
+    {
+        _victims[waiting.Transaction] = Environment.TickCount64;
+        waiting.Transaction.Log(waiting.Transaction.Deadlock!.Text);
+        return _observers[waiting.Database].RunAsync(views => waiting.Branch.InterruptAsync(views.CancelAsync));
     }
 
     private ILookup<OpenTransaction, Session> TakeSnapshot()
@@ -102,6 +123,7 @@ internal sealed class DeadlockDetector
         {
             tickets = [.. OpenTransaction.All.SelectMany(one => one.Tickets).Where(one => one.Branch is not null)];
             _writeLocks = WriteLockWait.All();
+            _readLocks = [.. tickets.Select(ReadLockWait.Of).OfType<ReadLockWait>()];
         }
 
         _sessions = tickets
@@ -118,7 +140,8 @@ internal sealed class DeadlockDetector
         Session[] suspects =
         [
             .. open.Where(sessions => sessions.Key.Deadlock is not null
-                    || ((sessions.Count() > 1 || _writeLocks.Any(wait => wait.Holder.Transaction == sessions.Key))
+                    || ((sessions.Count() > 1 || _writeLocks.Any(wait => wait.Holder.Transaction == sessions.Key)
+                    || _readLocks.Any(wait => wait.Reader == sessions.Key))
                         && sessions.Any(one => one.Statement != 0 && one.SinceMs <= slowSince)))
                 .SelectMany(sessions => sessions),
         ];

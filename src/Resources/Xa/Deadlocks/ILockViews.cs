@@ -2,7 +2,25 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>One session waits for a lock that another one holds, or has requested earlier.</summary>
 /// <remarks>A session is "BACKEND:TRANSACTION", so that a reused connection counts as another session.</remarks>
-internal readonly record struct LockWait(string Waiter, string Holder);
+internal readonly record struct LockWait(string Waiter, string Holder)
+{
+    /// <summary>These backends, followed by all that they wait for, directly or not.</summary>
+    public static List<string> Reach(List<LockWait> waits, IEnumerable<string> backends)
+    {
+        ILookup<string, string> blockers =
+            waits.ToLookup(wait => wait.Waiter.Split(':')[0], wait => wait.Holder.Split(':')[0]);
+        List<string> reached = [.. backends];
+        for (int i = 0; i < reached.Count; i++)
+        {
+            reached.AddRange([.. blockers[reached[i]].Except(reached)]);
+        }
+
+        return reached;
+    }
+
+    /// <summary>True for a prepared transaction without a backend: "xNUMBER" in PostgreSQL, and 0 in MySQL.</summary>
+    public static bool IsPrepared(string backend) => backend is ['x', ..] or "0";
+}
 
 /// <summary>What the deadlock detector needs from one database, over a connection of its own.</summary>
 internal interface ILockViews : IAsyncDisposable

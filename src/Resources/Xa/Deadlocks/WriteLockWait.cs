@@ -18,8 +18,6 @@ internal sealed record WriteLockWait(PoolTicket Waiter, PoolTicket Holder)
     /// <summary>Makes the waiter a victim if the holder waits for it in this database. Returns true if so.</summary>
     public bool TryEnd(XaDatabase database, List<LockWait> waits)
     {
-        ILookup<string, string> blockers =
-            waits.ToLookup(wait => wait.Waiter.Split(':')[0], wait => wait.Holder.Split(':')[0]);
         List<string> reached;
         string[] own;
         lock (OpenTransaction.Lock)
@@ -32,10 +30,7 @@ internal sealed record WriteLockWait(PoolTicket Waiter, PoolTicket Holder)
             (reached, own) = ([.. SessionsOf(Holder)], [.. SessionsOf(Waiter)]);
         }
 
-        for (int i = 0; i < reached.Count; i++)
-        {
-            reached.AddRange([.. blockers[reached[i]].Except(reached)]);
-        }
+        reached = LockWait.Reach(waits, reached);
 
         (OpenTransaction victim, string other, string locked) =
             (Waiter.Transaction, Holder.Transaction.Name, Waiter.Pool.Driver.Database);

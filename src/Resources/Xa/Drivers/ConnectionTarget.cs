@@ -17,11 +17,12 @@ internal static class ConnectionTarget
 
     /// <summary>Equal for two strings that name one server, database, user and search path.</summary>
     /// <exception cref="ArgumentException">The driver cannot parse it.</exception>
-    public static string Of(DbProviderFactory driver, string? connectionString)
+    public static string Of(DbProviderFactory driver, string? connectionString, bool withUser = true)
     {
         DbConnectionStringBuilder settings = driver.CreateConnectionStringBuilder()!;
         settings.ConnectionString = connectionString;
-        return string.Join('\n', Keys.Select(key =>
+        return string.Join('\n', Keys.Where(key => withUser || !key.StartsWith("User", StringComparison.Ordinal))
+            .Select(key =>
             (key, settings.TryGetValue(key, out object? value) ? $"{value}" : "") switch
             {
                 ("Host" or "Server", "127.0.0.1") => "LOCALHOST",

@@ -71,6 +71,10 @@ internal static class DriverTraits
     internal static bool IsServersOwn(Exception exception) =>
         Routines.GetOrAdd(exception.GetType(), FindRoutine)?.GetValue(exception) is string { Length: > 0 };
 
+    /// <summary>True for a fatal error of SQL Server. SqlClient may close the connection only a moment later.</summary>
+    internal static bool IsFatal(Exception exception) =>
+        exception is DbException && Property(exception, "Class") is byte and >= 20;
+
     /// <summary>The data source that has made a connection; null if it has none, or does not keep it.</summary>
     internal static DbDataSource? SourceOf(DbConnection connection) =>
         Sources.GetOrAdd(connection.GetType(), FindSource)?.GetValue(connection) as DbDataSource;

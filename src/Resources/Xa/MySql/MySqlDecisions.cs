@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using System.Text;
 using Ccr.Protocol.Messages;
@@ -102,14 +103,13 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
         }
         catch (Exception e)
         {
-            if (XaDialect.IsAnswer(e, connection))
-            {
-                await dialect.RollbackAsync(connection, branch, CancellationToken.None).ConfigureAwait(false);
-            }
+            bool isEnded = XaDialect.IsAnswer(e, connection)
+                && (await dialect.RollbackAsync(connection, branch, CancellationToken.None).ConfigureAwait(false)).End
+                == BranchEnd.Done;
 
             // These come before the COMMIT. After any other error only the table can tell.
             int number = DriverTraits.NumberOf(e);
-            bool isRefused = number is KeyIsTaken or NoSavepoint or WrongState;
+            bool isRefused = isEnded && number is KeyIsTaken or NoSavepoint or WrongState;
             return new OnePhaseResult(
                 isRefused ? OnePhaseOutcome.RolledBack : OnePhaseOutcome.Unknown, note,
                 number == KeyIsTaken ? DecisionTable.Fenced : dialect.Translate(e), e)
@@ -189,9 +189,11 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
             await Sql.CommitAsync(connection, $"{end}; {AsBefore}", cancel).ConfigureAwait(false);
             return rows;
         }
-        catch (DbException e) when (XaDialect.IsAnswer(e, connection))
+        catch (Exception) when (connection.State == ConnectionState.Open)
         {
-            await Sql.ExecuteAsync(connection, $"{MySqlDialect.Rollback}; {AsBefore}", cancel).ConfigureAwait(false);
+            // Also after a timeout or a cancellation, because the connection may return to a pool.
+            await Sql.ExecuteAsync(connection, $"{MySqlDialect.Rollback}; {AsBefore}", CancellationToken.None)
+                .ConfigureAwait(false);
             throw;
         }
     }

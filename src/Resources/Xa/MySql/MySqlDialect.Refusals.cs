@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -18,7 +19,11 @@ public sealed partial class MySqlDialect
             (_, 1205) => new(
                 RefusalCode.Deadlock,
                 $"The branch waited too long for a lock ({e.Message}). Retry as a new transaction."),
-            (_, 1053 or 1927) => new(RefusalCode.AssociationLost, $"The server ended the session: {e.Message}"),
+            _ when TransientErrors.IsConflict(e) => new(
+                RefusalCode.Deadlock,
+                $"The server could not serialize the branch with others ({e.Message}). Retry as a new transaction."),
+            _ when TransientErrors.IsUnavailable(e) => new(
+                RefusalCode.AssociationLost, $"The server ended the session: {e.Message}"),
             ("XA106", _) => new(RefusalCode.Timeout, $"The branch timed out at the server ({e.Message})."),
             (UnknownXid, _) or (_, 1397) => new(
                 RefusalCode.UnknownAction,

@@ -8,6 +8,11 @@ public sealed partial class MySqlDialect
 {
     SettingsSql ISessionDialect.SessionSettings => MySqlSettings.Instance;
 
+    string ISessionDialect.EndOwnSession => "KILL CONNECTION CONNECTION_ID()";
+
+    ReadOnlySql ISessionDialect.ReadOnly =>
+        new("SET SESSION TRANSACTION READ ONLY", "SET SESSION TRANSACTION READ WRITE", InTransaction: null);
+
     string ISessionDialect.ApplicationTableQuery => """
         SELECT 1 FROM information_schema.tables
         WHERE table_schema = DATABASE() AND table_type <> 'VIEW'
@@ -25,8 +30,12 @@ public sealed partial class MySqlDialect
         """;
 
     private const string NoLimit = "18446744073709551615";
-    private const int ReplicaLooks = 40;
+    private const int ReplicaLooks = 40, NoSavepoint = 1305;
     private static readonly TimeSpan ReplicaPause = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>InnoDB drops all savepoints when it rolls a transaction back, as after a deadlock.</summary>
+    string? ISessionDialect.TransactionProbeAfter(Exception error) =>
+        DriverTraits.NumberOf(error) == NoSavepoint ? "SAVEPOINT ccr;RELEASE SAVEPOINT ccr" : null;
 
     internal override Task SetUpOwnSessionAsync(DbConnection connection, CancellationToken cancel) => Sql.ExecuteAsync(
         connection,

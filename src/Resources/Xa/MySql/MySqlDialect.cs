@@ -111,12 +111,17 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
     /// <inheritdoc/>
     public override Task<EndResult> CommitPreparedAsync(
         DbConnection connection, string branch, CancellationToken cancel = default) =>
-        EndAsync(() => Sql.CommitAsync(connection, Unlimited(connection, $"XA COMMIT {branch}"), cancel));
+        EndDetachedAsync(connection, branch, commits: true, cancel);
 
     /// <inheritdoc/>
     public override Task<EndResult> RollbackPreparedAsync(
         DbConnection connection, string branch, CancellationToken cancel = default) =>
-        EndAsync(() => Sql.CommitAsync(connection, $"XA ROLLBACK {branch}", cancel));
+        EndDetachedAsync(connection, branch, commits: false, cancel);
+
+    internal override Task<EndResult> EndPreparedAsync(
+        DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel) =>
+        EndAsync(() => Sql.CommitAsync(
+            connection, commits ? Unlimited(connection, $"XA COMMIT {branch}") : $"XA ROLLBACK {branch}", cancel));
 
     /// <inheritdoc/>
     public override async Task<OnePhaseResult> CommitOnePhaseAsync(
@@ -164,7 +169,7 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
             return EndResult.Unknown(Translate(e), e);
         }
 
-        EndResult end = await RollbackPreparedAsync(connection, branch, cancel).ConfigureAwait(false);
+        EndResult end = await EndPreparedAsync(connection, branch, false, default, cancel).ConfigureAwait(false);
         bool isPlain = end.End == BranchEnd.Absent || end.Exception is DbException { SqlState: WorkOutside }
             || end.Exception?.Message.Contains("NON-EXISTING", StringComparison.Ordinal) == true; // MySQL's XA state
         return isPlain
@@ -199,6 +204,29 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
 
     private static string Preparing(DbConnection connection, string branch) =>
         $"XA END {branch};{Unlimited(connection, $"XA PREPARE {branch}")}";
+
+    /// <summary>Ends a branch that another session may have prepared. See <see cref="InnoDbHandover"/>.</summary>
+    private async Task<EndResult> EndDetachedAsync(
+        DbConnection connection, string branch, bool commits, CancellationToken cancel)
+    {
+        try
+        {
+            if (!await InnoDbHandover.IsCompleteAsync(connection, cancel).ConfigureAwait(false))
+            {
+                ExplainedException attached = new(
+                    RefusalCode.UnknownAction,
+                    "This session cannot finish a branch of this name. It is finished, or the connection that prepared "
+                    + "it is still open: close that one first.");
+                return EndResult.Absent(attached.Refusal, attached);
+            }
+        }
+        catch (Exception e) when (IsOfDriver(e) || e is OperationCanceledException)
+        {
+            return EndResult.Unknown(Translate(e), e);
+        }
+
+        return await EndPreparedAsync(connection, branch, commits, default, cancel).ConfigureAwait(false);
+    }
 
     private async Task<EndResult> EndAsync(Func<Task> end)
     {

@@ -69,6 +69,12 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
     public virtual ValueTask BeforeStatementAsync(
         object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancel) => default;
 
+    /// <summary>True if the engine shows that the transaction has its only write lock. Any thread may ask.</summary>
+    public virtual bool HoldsWriteLock() => false;
+
+    /// <summary>True if another commit waits for this transaction's read lock. Any thread may ask.</summary>
+    public virtual Task<bool> BlocksCommitAsync(DriverPool pool) => Task.FromResult(false);
+
     /// <summary>Stops the running statement, if the driver's Cancel does not. Any thread may call it.</summary>
     public virtual void Interrupt()
     {

@@ -22,7 +22,7 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
 
     public DecisionDialect Dialect => dialect;
 
-    /// <summary>The branch of this process that has the write lock, if the engine has only one.</summary>
+    /// <summary>The branch of this process that took the only write lock last. It may have lost that lock.</summary>
     public XaBranch? Writer { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     private OnePhaseSql Statements { get; } = new(dialect);
@@ -66,7 +66,8 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
     {
         // Branches are prepared while their decider has the lock. So another holder proves that it has ended, and a
         // fence would wait for that holder, which may in turn wait for the prepared branch.
-        bool hasEnded = Writer is { } writer && DecisionTable.KeyOf(writer.Name) != action;
+        bool hasEnded = Writer is { } writer && DecisionTable.KeyOf(writer.Name) != action
+            && await Task.Run(writer.Local!.HoldsWriteLock, cancel).WaitAsync(UseTimeout, cancel).ConfigureAwait(false);
         (bool isDecider, bool? commits) = await UseAsync(BranchMode.ReadOnly, ReadAsync, cancel).ConfigureAwait(false);
         return !isDecider ? null
             : commits is not null || hasEnded ? commits == true
@@ -152,16 +153,22 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         {
             using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             late.CancelAfter(UseTimeout);
-            (DbConnection connection, PoolTicket? ticket) = dialect.HasOneWriter && mode == BranchMode.ReadWrite
+
+            // A branch that has lost the write lock keeps its place in the queue, and may be waiting for recovery.
+            (DbConnection connection, PoolTicket? ticket) =
+                dialect.HasOneWriter && mode == BranchMode.ReadWrite && Writer?.Local!.HoldsWriteLock() != false
                 ? await database.Pool.OpenAsync(new object(), late.Token).ConfigureAwait(false)
                 : (await database.Pool.Driver.OpenUnpooledAsync(late.Token).ConfigureAwait(false), null!);
+            bool isClean = false;
             try
             {
-                return await use(connection, late.Token).ConfigureAwait(false);
+                T result = await use(connection, late.Token).ConfigureAwait(false);
+                isClean = true;
+                return result;
             }
             finally
             {
-                await (ticket?.ReturnAsync(connection).AsTask() ?? connection.DisposeAsync().AsTask())
+                await (ticket?.ReturnAsync(connection, isClean).AsTask() ?? connection.DisposeAsync().AsTask())
                     .ConfigureAwait(false);
             }
         }

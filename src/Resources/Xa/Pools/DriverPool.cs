@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
@@ -17,6 +18,8 @@ internal sealed class DriverPool
     /// <summary>MySqlConnector's code for a full pool.</summary>
     private const int UnableToConnect = 1042;
     private const int ClearIntervalMs = 10_000, BackendExitMs = 200;
+
+    private static readonly TimeSpan EndSessionTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
     private readonly XaDatabase _database;
@@ -38,6 +41,7 @@ internal sealed class DriverPool
         TimeoutSeconds = settings.Number(isWriteLock ? "Default Timeout" : "Timeout")
             ?? settings.Number("Connection Timeout") ?? 0;
         Server = $"{settings.ValueOf("Host")}:{settings.ValueOf("Port")}";
+        Catalog = $"{settings.ValueOf("Database")}";
         CreateUnpooled = UnpooledNpgsql.FactoryFor(database.Source);
     }
 
@@ -45,6 +49,9 @@ internal sealed class DriverPool
 
     /// <summary>Equal for pools that share a server's connections, if their connection strings agree.</summary>
     public string Server { get; }
+
+    /// <summary>The server's name for the database.</summary>
+    public string Catalog { get; }
 
     public int Size { get; }
 
@@ -130,20 +137,26 @@ internal sealed class DriverPool
     public bool IsServerFull(DbException error) => _database.Engine.IsTooManyConnections(error);
 
     /// <summary>Closes the idle connections now, and the others when they are returned.</summary>
-    public void Clear()
+    public void Clear() => Clear(_database.Source);
+
+    /// <summary>
+    /// Makes sure that the session ends when the connection is disposed of. A pool would reset it for its next user,
+    /// and after that reset MariaDB cannot commit the session's prepared branch.
+    /// </summary>
+    public async Task EvictAsync(DbConnection connection)
     {
-        DbDataSource source = _database.Source;
-        if (source.GetType().GetMethod("Clear", Members, Type.EmptyTypes) is { } clear)
+        if ((connection.State & ConnectionState.Open) == 0)
         {
-            clear.Invoke(source, null); // Npgsql
+            return; // the driver knows that it is broken
         }
-        else if (source.GetType().GetProperty("Pool", Members)?.GetValue(source) is { } pool
-            && pool.GetType().GetMethod("ClearAsync", Members) is { } clearAsync
-            && clearAsync.GetParameters() is [{ ParameterType: { IsEnum: true } behavior }, _]
-            && Enum.TryParse(behavior, "Asynchronous", out object? asynchronous))
+
+        ClearPoolOf(connection);
+
+        // MySql.Data cannot close a connection in an XA transaction, and other drivers may have no way to clear.
+        if (_database.Engine.EndOwnSession is { } sql)
         {
-            // MySqlConnector's public ClearPool does not find the pool of a data source.
-            clearAsync.Invoke(pool, [asynchronous, CancellationToken.None]);
+            using CancellationTokenSource late = new(EndSessionTimeout, _database.Time);
+            await Sql.CommitAsync(connection, sql, late.Token).ConfigureAwait(false);
         }
     }
 
@@ -167,6 +180,37 @@ internal sealed class DriverPool
             : driver.GetType("Npgsql.NpgsqlException")
                 ?.GetConstructor([typeof(string), typeof(Exception)])?.Invoke([cause.Message, cause]);
         return own as Exception ?? new XaSessionEndedException(cause.Message, cause) { MayRetry = true };
+    }
+
+    /// <summary>ADO.NET has no way to close one pooled connection, but drivers can clear their pools.</summary>
+    private static void ClearPoolOf(DbConnection connection)
+    {
+        if (DriverTraits.SourceOf(connection) is { } source)
+        {
+            Clear(source);
+        }
+        else
+        {
+            connection.GetType()
+                .GetMethod("ClearPool", BindingFlags.Public | BindingFlags.Static, [connection.GetType()])
+                ?.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [connection], null);
+        }
+    }
+
+    private static void Clear(DbDataSource source)
+    {
+        if (source.GetType().GetMethod("Clear", Members, Type.EmptyTypes) is { } clear)
+        {
+            clear.Invoke(source, BindingFlags.DoNotWrapExceptions, null, null, null); // Npgsql
+        }
+        else if (source.GetType().GetProperty("Pool", Members)?.GetValue(source) is { } pool
+            && pool.GetType().GetMethod("ClearAsync", Members) is { } clearAsync
+            && clearAsync.GetParameters() is [{ ParameterType: { IsEnum: true } behavior }, _]
+            && Enum.TryParse(behavior, "Asynchronous", out object? asynchronous))
+        {
+            // MySqlConnector's public ClearPool does not find the pool of a data source.
+            clearAsync.Invoke(pool, [asynchronous, CancellationToken.None]);
+        }
     }
 
     /// <summary>CloneWith keeps the password, which a data source does not show.</summary>

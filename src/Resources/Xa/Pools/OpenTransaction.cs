@@ -1,3 +1,5 @@
+using System.Data.Common;
+using System.Runtime.CompilerServices;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 
@@ -9,6 +11,7 @@ internal sealed class OpenTransaction(object owner)
 {
     private static readonly Dictionary<object, OpenTransaction> ByOwner = new(ReferenceEqualityComparer.Instance);
 
+    private static readonly ConditionalWeakTable<CcrServerOptions, LineLog> ServerLines = [];
     private volatile Refusal? _deadlock;
 
     /// <summary>Guards all open transactions, pool queues and tickets. A wait can involve any of them.</summary>
@@ -56,6 +59,17 @@ internal sealed class OpenTransaction(object owner)
         }
     }
 
+    /// <summary>True for the driver's connection of a branch, and for its lent copies.</summary>
+    public static bool HasSession(DbConnection connection)
+    {
+        int backend = DriverTraits.BackendOf(connection);
+        lock (Lock)
+        {
+            return All.SelectMany(one => one.Tickets).Any(ticket => ticket.Branch?.Connection.Inner is { } inner
+                && (inner == connection || (backend != 0 && DriverTraits.BackendOf(inner) == backend)));
+        }
+    }
+
     public static OpenTransaction Of(object owner)
     {
         WaitMonitor.Start();
@@ -86,10 +100,13 @@ internal sealed class OpenTransaction(object owner)
         return _deadlock is not null;
     }
 
-    public void Log(string line) => (owner switch
+    public LineLog? Lines => owner switch
     {
         AtomicAction action => action.Client.Lines,
-        BranchContext { ServerOptions: var server } => new LineLog(server.Log, server.LoggerFactory, "Ccr.Server"),
+        BranchContext { ServerOptions: var server } => ServerLines.GetValue(
+            server, static options => new LineLog(options.Log, options.LoggerFactory, "Ccr.Server")),
         _ => null,
-    })?.Warn(line);
+    };
+
+    public void Log(string line) => Lines?.Warn(line);
 }

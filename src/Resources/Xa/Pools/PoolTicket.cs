@@ -59,15 +59,20 @@ internal sealed class PoolTicket
         Outer.Length > 0 || Transaction.Tickets.Exists(other => other != this && other.State != TicketState.Queued);
 
     /// <summary>Gives the connection back to the driver, and its place to the next ticket.</summary>
-    public async ValueTask ReturnAsync(DbConnection connection)
+    /// <param name="connection">The connection.</param>
+    /// <param name="isClean">True if the server has confirmed the transaction's end. If not, it is closed.</param>
+    public async ValueTask ReturnAsync(DbConnection connection, bool isClean)
     {
         try
         {
-            await connection.DisposeAsync().ConfigureAwait(false);
+            await using (connection.ConfigureAwait(false))
+            {
+                await (isClean ? Task.CompletedTask : Pool.Driver.EvictAsync(connection)).ConfigureAwait(false);
+            }
         }
-        catch (Exception e) when (XaDialect.IsOfDriver(e))
+        catch (Exception e) when (XaDialect.IsOfDriver(e) || !isClean)
         {
-            // It was already broken.
+            // It is broken, or has just ended its own session. Drivers report that in many ways.
         }
         finally
         {

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -71,6 +72,8 @@ public sealed partial class PostgreSqlDialect
                 RefusalCode.WrongState,
                 $"The connection is inside a transaction ({e.Message}). A prepared transaction is finished on a "
                 + "connection that has none."),
+            _ when TransientErrors.IsUnavailable(e) => new(
+                RefusalCode.AssociationLost, $"The connection to PostgreSQL was lost: {e.Message}"),
             _ => new(RefusalCode.Resource, $"PostgreSQL refused: {e.Message}"),
         }
         : exception is ExplainedException explained

@@ -8,6 +8,9 @@ public sealed partial class PostgreSqlDialect
 {
     SettingsSql ISessionDialect.SessionSettings => PostgreSqlSettings.Instance;
 
+    /// <summary>A setting of the session would reach other clients of a pooler.</summary>
+    ReadOnlySql ISessionDialect.ReadOnly => new("BEGIN READ ONLY", "COMMIT", "SET TRANSACTION READ ONLY");
+
     string ISessionDialect.ApplicationTableQuery => """
         SELECT 1 FROM pg_catalog.pg_class c
         WHERE relkind IN ('r', 'p', 'v', 'm', 'f')

@@ -180,7 +180,7 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
     /// What has ended the transaction before its COMMIT; null: it stands. The database says nothing of one that is
     /// over.
     /// </summary>
-    private static Refusal? EndBefore(DbTransaction transaction)
+    internal static Refusal? EndBefore(DbTransaction transaction)
     {
         try
         {
@@ -198,7 +198,7 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
         }
     }
 
-    private static Refusal OverBefore => new(RefusalCode.WrongState,
+    internal static Refusal OverBefore => new(RefusalCode.WrongState,
         "The branch's transaction ended before it was prepared or committed: the application executed COMMIT or "
         + "ROLLBACK. Such a commit cannot be undone, so check the data before you retry. Let Ccr commit and roll "
         + "back.");

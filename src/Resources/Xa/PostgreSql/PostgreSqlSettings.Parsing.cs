@@ -78,6 +78,7 @@ internal sealed partial class PostgreSqlSettings
 
         if (isCall ? arguments[^1]?.ToUpperInvariant() is "TRUE" or "T" or "ON" : match.Groups["local"].Success)
         {
+            effects.Locals.Add(name ?? SettingEffects.Computed);
             return;
         }
 

@@ -99,6 +99,16 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
     }
 
     /// <inheritdoc/>
+    public override async Task WriteLastingAsync(SettingsSession session, Dictionary<string, object?> wanted)
+    {
+        foreach (string name in wanted.Keys.Where(name => wanted[name] is not null)
+            .OrderBy(name => name == Role).ThenBy(name => name != User))
+        {
+            await session.QueryAsync(Repeat, name, wanted[name]).ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc/>
     protected override async Task<SettingsCatalog> ReadCatalogAsync(SettingsSession session)
     {
         ILookup<string, (string Name, string Code)> rows = (await session.QueryAsync(Catalog).ConfigureAwait(false))

@@ -5,7 +5,8 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// The settings that an open connection has made for its whole session. It gets another session when a transaction
-/// begins or ends. The changes are then repeated. If one cannot be, statements are rejected until it is made again.
+/// begins or ends. The changes are then repeated. The values of a change that cannot be repeated are read from the
+/// old session. If that is not possible either, statements are rejected until the change is made again.
 /// </summary>
 internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
 {
@@ -13,26 +14,57 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     private Entry[] _beforeBranch = [];
     private bool _isRepeating;
 
+    /// <summary>What <see cref="ReadAsync"/> has found for each entry. Another thread may set it.</summary>
+    private volatile Dictionary<Entry, Entry?>? _read;
+
     public SettingsSql Sql => sql;
 
     public bool IsEmpty => _entries.Count == 0;
+
+    /// <summary>True if <see cref="ReadAsync"/> has something to do.</summary>
+    public bool NeedsReading => _entries.Exists(static entry => entry is { IsUnrepeatable: true, IsLost: false });
 
     public bool HasLost => !_isRepeating && _entries.Exists(static entry => entry.IsLost);
 
     public void Forget()
     {
         _entries.Clear();
-        _beforeBranch = [];
+        (_beforeBranch, _read) = ([], null);
     }
 
     public void JoinsBranch() => _beforeBranch = [.. _entries];
 
     /// <summary>The connection is about to get another session.</summary>
-    public void LeavesSession(bool isRolledBack) => _entries =
-    [
-        .. (isRolledBack && sql.IsTransactional ? _beforeBranch : [.. _entries])
-            .Select(entry => entry with { IsLost = entry.Change.Sql is null }),
-    ];
+    public void LeavesSession(bool isRolledBack)
+    {
+        Dictionary<Entry, Entry?>? read = Interlocked.Exchange(ref _read, null);
+        _entries =
+        [
+            .. (isRolledBack && sql.IsTransactional ? _beforeBranch : [.. _entries])
+                .Select(entry => read is null ? entry : read.GetValueOrDefault(entry, entry)).OfType<Entry>()
+                .Select(entry => entry with { IsLost = entry.IsUnrepeatable }),
+        ];
+    }
+
+    /// <summary>Reads the values that cannot be repeated, from a session that has no transaction any more.</summary>
+    /// <param name="session">The session that the connection is about to leave.</param>
+    /// <param name="isOwn">False for a setting that may have another connection's value there.</param>
+    public async Task ReadAsync(SettingsSession session, Func<string, bool> isOwn)
+    {
+        Dictionary<Entry, Entry?> read = new(ReferenceEqualityComparer.Instance);
+        foreach (Entry entry in _entries.FindAll(static one => one is { IsUnrepeatable: true, IsLost: false }))
+        {
+            SettingsCatalog catalog = await sql.CatalogAsync(database, session).ConfigureAwait(false);
+            Entry? named = read[entry] = Classified(entry with { IsLost = true }, catalog);
+            if (named?.Change.Names is { } names && names.All(name => name != SettingEffects.Computed && isOwn(name)))
+            {
+                object?[] values = await sql.ReadAsync(session, names).ConfigureAwait(false);
+                read[entry] = new Entry(named.Change) { Values = names.Zip(values).ToDictionary() };
+            }
+        }
+
+        _read = read;
+    }
 
     /// <summary>Executes the changes through the connection, in its new session.</summary>
     public async Task RepeatAsync(SettingsSession session)
@@ -40,9 +72,11 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
         _isRepeating = true;
         try
         {
-            foreach (LastingChange change in _entries.Select(entry => entry.Change).Where(one => one.Sql is not null))
+            foreach (Entry entry in _entries.Where(one => !one.IsUnrepeatable))
             {
-                await session.QueryAsync(change.Sql!, change.Parameters).ConfigureAwait(false);
+                await (entry.Values is { } values
+                    ? sql.WriteLastingAsync(session, values)
+                    : session.QueryAsync(entry.Change.Sql!, entry.Change.Parameters)).ConfigureAwait(false);
             }
         }
         finally
@@ -133,6 +167,11 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     /// <summary>A change, or the call of a routine that may have made changes.</summary>
     private sealed record Entry(LastingChange Change, string? Routine = null)
     {
+        /// <summary>The values that it has left in an earlier session, if they were read.</summary>
+        public Dictionary<string, object?>? Values { get; init; }
+
+        public bool IsUnrepeatable => Change.Sql is null && Values is null;
+
         /// <summary>It was made in an earlier session, and cannot be repeated.</summary>
         public bool IsLost { get; init; }
 

@@ -11,6 +11,9 @@ internal sealed class SettingEffects
     /// <summary>The settings that may change. A name too many costs only time.</summary>
     public HashSet<string> Names { get; } = [];
 
+    /// <summary>Those that are set for the transaction only, or <see cref="Computed"/>.</summary>
+    public HashSet<string> Locals => field ??= [];
+
     /// <summary>The custom settings that are read.</summary>
     public HashSet<string> Reads { get; } = [];
 
@@ -23,6 +26,7 @@ internal sealed class SettingEffects
     public void Add(SettingEffects later)
     {
         Names.UnionWith(later.Names);
+        Locals.UnionWith(later.Locals);
         foreach ((string routine, HashSet<string> words) in later.Calls)
         {
             AddCall(routine, words);

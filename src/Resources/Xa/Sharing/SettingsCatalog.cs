@@ -20,6 +20,7 @@ internal sealed record SettingsCatalog(string[] Names, HashSet<string> Known, IL
                 foreach (SettingEffects routine in Routines[name])
                 {
                     all.Names.UnionWith(routine.Names);
+                    all.Locals.UnionWith(routine.Locals);
                     all.Lasting.AddRange(routine.Lasting);
                     words.UnionWith(routine.Calls.Values.SelectMany(own => own));
                     routine.Calls.Keys.Where(seen.Add).ToList().ForEach(waiting.Enqueue);

@@ -81,6 +81,10 @@ internal abstract partial class SettingsSql
     /// <summary>Gives the named settings the values that they have in <paramref name="wanted"/>.</summary>
     public abstract Task WriteAsync(SettingsSession session, string[] names, Dictionary<string, object?> wanted);
 
+    /// <summary>The same for the rest of the session, and not only for the transaction.</summary>
+    public virtual Task WriteLastingAsync(SettingsSession session, Dictionary<string, object?> wanted) =>
+        WriteAsync(session, [.. wanted.Keys], wanted);
+
     /// <param name="sql">A command's text, or a routine's body.</param>
     /// <param name="parameters">Null for a routine's body.</param>
     /// <param name="effects">Made when the first effect is found.</param>

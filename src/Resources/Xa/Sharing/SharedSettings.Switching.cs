@@ -17,11 +17,11 @@ internal sealed partial class SharedSettings
     {
         SettingsCatalog catalog = await sql.CatalogAsync(branch.Where, session).ConfigureAwait(false);
         SettingEffects? called = catalog.Follow(_byLast?.Calls ?? []);
-        SettingEffects? calling = HasOwnDefaults ? catalog.Follow(effects?.Calls ?? []) : null;
+        SettingEffects? setters = catalog.Follow(effects?.Calls ?? []), calling = HasOwnDefaults ? setters : null;
         if (!isCertain && calling is null && (called is null || next == _last))
         {
             _byLast = next == _last ? _byLast : null;
-            Executes(next, effects);
+            Executes(next, effects, callsSetter: setters is not null);
             return false;
         }
 
@@ -33,17 +33,23 @@ internal sealed partial class SharedSettings
             .. Initial.Keys.Union(catalog.Names).Union(changed).Union(byNextCalls)
                 .Union(effects?.Names ?? []).Union(effects?.Reads ?? []),
         ];
-        Values actual = await RecordAsync(names, changed, session).ConfigureAwait(false);
+        Values actual = await RecordAsync(names, changed, IsLocal, session).ConfigureAwait(false);
         if (!isComplete && _last?.Session is not null && !actual.Any(IsCustomValue))
         {
             _withUnknown = _current;
         }
 
         (_last, _byLast, _applied) = (null, null, actual); // after a failure, the values are nobody's
-        await RestoreAsync(next, actual, session).ConfigureAwait(false);
+        await RestoreAsync(next, actual, IsMadeNext, session).ConfigureAwait(false);
         _current = next.Session ?? _current;
-        Executes(next, effects);
+        Executes(next, effects, callsSetter: setters is not null);
         return true;
+
+        bool IsLocal(string name) => _byLast?.Locals.Contains(name) == true || called?.Locals.Contains(name) == true
+            || (called?.Names.Contains(name) == false && byCalls.Contains(name)
+                && called.Locals.Concat(_byLast!.Locals).Contains(SettingEffects.Computed));
+
+        bool IsMadeNext(string name) => effects?.Names.Contains(name) == true || setters?.Names.Contains(name) == true;
 
         // The name may also be one that the schema reads.
         bool IsCustomValue(KeyValuePair<string, object?> one) => one.Value is not (null or "")
@@ -61,7 +67,8 @@ internal sealed partial class SharedSettings
         return ([.. named, .. computed ?? []], computed is not null);
     }
 
-    private async Task RestoreAsync(ConnectionSettings next, Values actual, SettingsSession session)
+    private async Task RestoreAsync(
+        ConnectionSettings next, Values actual, Func<string, bool> isMadeNext, SettingsSession session)
     {
         if (next.Session is not null && _withUnknown is not null && next.Session != _withUnknown)
         {
@@ -80,6 +87,7 @@ internal sealed partial class SharedSettings
             || values.TryGetValue(name, out value)
                 ? value
                 : Initial[name]);
+        _inherited?.Apply(next, wanted, name => !next.Own.ContainsKey(name) && !isMadeNext(name), HasProgramsDefault);
         if (Array.FindAll(names, name => !Equals(wanted[name], actual[name])) is [_, ..] different)
         {
             if (lent is null)
@@ -97,11 +105,16 @@ internal sealed partial class SharedSettings
         }
     }
 
+    private bool HasProgramsDefault(string name) => _managed.Own.ContainsKey(name)
+        || (ConnectionTarget.HasInitializer(branch.Where.Source)
+            && Initial[name] is not (null or "" or "none" or "\"$user\", public"));
+
     private async Task<Values> ReadAsync(SettingsSession session, string[] names) =>
         names is [] ? [] : names.Zip(await sql.ReadAsync(session, names).ConfigureAwait(false)).ToDictionary();
 
     /// <summary>Reads the session, and stores each value with the connection that has set it.</summary>
-    private async Task<Values> RecordAsync(string[] names, string[] changed, SettingsSession session)
+    private async Task<Values> RecordAsync(
+        string[] names, string[] changed, Func<string, bool> isLocal, SettingsSession session)
     {
         LentSettings? lent = _lent is { MayHaveChanged: true } ? _lent : null;
         lent?.MayHaveChanged = lent.IsInUse;
@@ -118,6 +131,7 @@ internal sealed partial class SharedSettings
             {
                 Initial.TryAdd(name, null);
                 lent.Settings.Own[name] = value;
+                (_inherited ??= new(branch)).Add(lent.Settings, name, value, isLocal: false);
             }
             else
             {
@@ -125,7 +139,7 @@ internal sealed partial class SharedSettings
                 bool isNamed = _last == _managed && _applied?.ContainsKey(name) == true
                     ? _byLast?.Names.Contains(name) == true
                     : changed.Contains(name);
-                Record(name, value, differs || isNamed);
+                Record(name, value, differs || isNamed, isLocal);
             }
         }
 
@@ -133,7 +147,7 @@ internal sealed partial class SharedSettings
         return actual;
     }
 
-    private void Record(string name, object? value, bool isChanged)
+    private void Record(string name, object? value, bool isChanged, Func<string, bool> isLocal)
     {
         bool isNew = Initial.TryAdd(name, HasOtherDefaults && !isChanged ? value : null);
         if (_last is null)
@@ -147,6 +161,7 @@ internal sealed partial class SharedSettings
             if (_last.Session is not null)
             {
                 _setByConnections.Add(name);
+                (_inherited ??= new(branch)).Add(_last, name, value, isLocal(name));
             }
         }
 
@@ -154,13 +169,14 @@ internal sealed partial class SharedSettings
         {
             Initial[name] = value;
             _setByConnections.Remove(name);
+            _inherited?.Remove(name);
             _lent?.Inherited.Remove(name);
             lock (_idle)
             {
                 _sessions.ForEach(other => other.Remove(name));
             }
         }
-        else if (_last.Session is not null || isNew)
+        else if ((_last.Session is not null || isNew) && (isChanged || _inherited?.Has(name) != true))
         {
             _current?[name] = value;
         }

@@ -18,6 +18,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     /// <summary>The settings that a connection has changed for itself alone.</summary>
     private readonly HashSet<string> _setByConnections = [];
 
+    private InheritedSettings? _inherited;
     private LentSettings? _lent;
     private Values? _current;
     private Values? _applied;
@@ -52,6 +53,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
                 }
             }
 
+            connection.IsOpen = true;
             _lent?.Opens(connection.Session!);
         }
     }
@@ -60,6 +62,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     {
         lock (_idle)
         {
+            connection.IsOpen = false;
             _idle.Add(connection.Session!);
         }
     }
@@ -119,6 +122,11 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
             ? SwitchAsync(_lent.Settings, null, _byLast.Names.Count > 0, SessionOf(blocks, cancel))
             : default;
 
+    /// <summary>False if the session may have another connection's value of this setting after the commit.</summary>
+    public bool KeepsValueOf(ConnectionSettings connection, string name) =>
+        (_last == connection || (sql.IsTransactional && _byLast is null)) && _lent is null
+        && !_managed.Own.ContainsKey(name) && _inherited?.IsMadeByOther(connection, name) != true;
+
     public SettingsSession SessionOf(bool blocks, CancellationToken cancel) =>
         new(branch.Connection.Inner, blocks, cancel);
 
@@ -126,8 +134,13 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
         && text.TrimStart().StartsWith("ROLLBACK", StringComparison.OrdinalIgnoreCase)
         && !text.TrimEnd().TrimEnd(';').Contains(';', StringComparison.Ordinal);
 
-    private void Executes(ConnectionSettings connection, SettingEffects? effects)
+    private void Executes(ConnectionSettings connection, SettingEffects? effects, bool callsSetter = false)
     {
+        if (connection == _last || _last is null)
+        {
+            _inherited?.Executes(effects, callsSetter || effects is { Names.Count: > 0 });
+        }
+
         _last = connection;
         _isUsedDirectly |= connection == _managed;
         if (effects is not null && effects.Names.Count + effects.Calls.Count > 0)

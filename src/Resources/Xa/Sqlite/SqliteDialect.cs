@@ -37,13 +37,29 @@ internal sealed class SqliteDialect : DecisionDialect, ISessionDialect
     public override async ValueTask<DbTransaction> BeginAsync(
         DbConnection connection, IsolationLevel isolation, BranchMode mode, CancellationToken cancellation)
     {
-        if (mode == BranchMode.ReadWrite)
+        SqliteDriver driver = SqliteDriver.Of(connection);
+        if (mode == BranchMode.ReadOnly)
         {
-            // EXTRA equals FULL in WAL mode. With a rollback journal, FULL does not flush the journal's deletion.
-            await Sql.ExecuteAsync(connection, "PRAGMA synchronous = EXTRA", cancellation).ConfigureAwait(false);
+            return driver.Begin(connection);
         }
 
-        return SqliteDriver.Of(connection).Begin(connection, isDeferred: mode == BranchMode.ReadOnly);
+        // EXTRA equals FULL in WAL mode. With a rollback journal, FULL does not flush the journal's deletion.
+        await driver.ExecuteAsync(connection, "PRAGMA synchronous = EXTRA", cancellation).ConfigureAwait(false);
+
+        // The driver's transaction object is made first, and then stands for the one that has the lock.
+        DbTransaction transaction = driver.Begin(connection);
+        driver.TryExecute(connection, "COMMIT");
+        try
+        {
+            await driver.ExecuteAsync(connection, "BEGIN IMMEDIATE", cancellation).ConfigureAwait(false);
+            return transaction;
+        }
+        catch
+        {
+            driver.TryExecute(connection, "BEGIN");
+            await transaction.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
     }
 
     internal override LocalSession CreateSession(DbConnection connection, DbTransaction transaction, BranchMode mode) =>

@@ -11,13 +11,15 @@ internal sealed class SqliteSession(
     DecisionDialect dialect, DbConnection connection, DbTransaction transaction, bool isReadOnly)
     : LocalSession(dialect, connection, transaction)
 {
+    private const string TakeReadLock = "PRAGMA schema_version";
     private readonly SqliteDriver _driver = SqliteDriver.Of(connection);
-    private volatile bool _mayCommit, _isInterrupted;
+    private readonly object? _handle = SqliteDriver.Of(connection).HandleOf(connection);
+    private volatile bool _mayCommit, _isInterrupted, _isEnding, _hasRead;
 
     public override LocalState Ended => LocalState.RolledBack;
 
     private bool IsOpen => Connection.State == ConnectionState.Open && Transaction.Connection is not null
-        && _driver.IsInTransaction(Connection);
+        && _driver.IsInTransaction(_handle) && SqliteDriver.WasRolledBack(Transaction) != true;
 
     public override async ValueTask StartAsync(CancellationToken cancel)
     {
@@ -33,6 +35,45 @@ internal sealed class SqliteSession(
     public override ValueTask<LocalState> CheckAsync(bool isInDoubt, bool blocks, CancellationToken cancel) =>
         new(IsOpen ? LocalState.Active : Ended);
 
+    /// <summary>A reader's first statement would wait for its lock in the driver, which ignores the token.</summary>
+    public override async ValueTask BeforeStatementAsync(
+        object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancel)
+    {
+        if (isReadOnly && !_hasRead)
+        {
+            await _driver.ExecuteAsync(Connection, TakeReadLock, cancel).ConfigureAwait(false);
+            _hasRead = true;
+        }
+    }
+
+    /// <summary>
+    /// BEGIN IMMEDIATE took the lock, and SQLite keeps it until a commit or a rollback. It reports a rollback only
+    /// after it has released the lock, so a statement that is running on another thread must leave SQLite first.
+    /// </summary>
+    public override bool HoldsWriteLock()
+    {
+        try
+        {
+            _driver.WaitForOtherThreads(_handle);
+            return _driver.IsInTransaction(_handle) && SqliteDriver.WasRolledBack(Transaction) == false
+                && Transaction.Connection is not null && !isReadOnly && !_mayCommit && !_isEnding;
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>With a rollback journal, a commit that waits for readers admits no new ones.</summary>
+    public override async Task<bool> BlocksCommitAsync(DriverPool pool)
+    {
+        DbConnection other = await pool.OpenUnpooledAsync(CancellationToken.None).ConfigureAwait(false);
+        await using (other.ConfigureAwait(false))
+        {
+            return _hasRead && !_driver.TryExecute(other, TakeReadLock) && !_isEnding;
+        }
+    }
+
     /// <summary>Unlike sqlite3_interrupt, the flag also stops a statement that is only about to start.</summary>
     public override void Interrupt() => _isInterrupted = true;
 
@@ -47,6 +88,7 @@ internal sealed class SqliteSession(
 
     public override async ValueTask EndAsync()
     {
+        _isEnding = true;
         try
         {
             await base.EndAsync().ConfigureAwait(false);
@@ -56,7 +98,7 @@ internal sealed class SqliteSession(
             if (Connection.State == ConnectionState.Open)
             {
                 // The driver does not know of a transaction that the application has begun by SQL.
-                string reset = (_driver.IsInTransaction(Connection) ? "ROLLBACK;" : "")
+                string reset = (_driver.IsInTransaction(_handle) ? "ROLLBACK;" : "")
                     + (isReadOnly ? "PRAGMA query_only = 0" : "");
                 _driver.SetHooks(Connection, null, null);
                 await (reset.Length == 0 ? Task.CompletedTask : Sql.ExecuteAsync(Connection, reset, default))

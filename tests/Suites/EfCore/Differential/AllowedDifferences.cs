@@ -84,21 +84,6 @@ internal static class AllowedDifferences
         await Shop.CommitAsync(() => context.SellAsync());
     }
 
-    [Scenario("orders(sales=1,2)")]
-    [Differs("DbUpdateException orders(sales=1)", "TENANTS.md", "until you make the setting again")]
-    public static async Task A_functions_setting_from_before_the_scope(Shop shop)
-    {
-        await shop.StartAsync();
-        await shop.RunAsync("CREATE FUNCTION public.enter() RETURNS void LANGUAGE sql AS 'SET app.tenant = north'");
-        foreach ((int id, string sql) in new[] { (1, "SELECT 2"), (2, "SELECT enter()") })
-        {
-            OrdersContext context = shop.Orders();
-            await context.Database.OpenConnectionAsync();
-            await context.RunAsync(sql);
-            await Shop.CommitAsync(() => context.SellAsync(id));
-        }
-    }
-
     [Scenario("0 1 orders(sales=)")]
     [Differs("1 " + Rejected, "CONNECTIONS.md", "share one database session")]
     public static async Task Uncommitted_rows_of_another_context_and_a_read_under_Suppress(Shop shop)

@@ -98,18 +98,19 @@ internal static class SessionChanges
     }
 
     [Scenario("north north north orders(sales=)")]
-    [Differs("north rejected north orders(sales=)", "TENANTS.md", "until you make the setting again")]
     public static Task A_functions_setting_after_its_scope(Shop shop) => SetAgainAsync(shop, "SELECT enter(false)");
 
     [Scenario("north north north orders(sales=)")]
-    [Differs("north rejected north orders(sales=)", "TENANTS.md", "until you make the setting again")]
     public static Task A_computed_value_after_its_scope(Shop shop) =>
         SetAgainAsync(shop, "SELECT set_config('app.tenant', lower('NORTH'), false)");
 
     [Scenario("north north north orders(sales=)")]
-    [Differs("north rejected north orders(sales=)", "TENANTS.md", "until you make the setting again")]
     public static Task A_blocks_setting_after_its_scope(Shop shop) =>
         SetAgainAsync(shop, "DO $$ BEGIN SET app.tenant = north; END $$");
+
+    [Scenario("north   orders(sales=)")]
+    public static Task A_functions_setting_that_an_argument_makes_local(Shop shop) =>
+        SetAgainAsync(shop, "SELECT enter(true)");
 
     [Scenario("orders(sales=1,2)")]
     public static async Task A_function_that_leaves_no_setting(Shop shop)
@@ -132,6 +133,25 @@ internal static class SessionChanges
         });
         await context.SellAsync(2);
     }
+
+    [Scenario("orders(sales=1,2)")]
+    public static async Task A_functions_setting_from_before_the_scope(Shop shop)
+    {
+        await shop.StartAsync();
+        await shop.RunAsync("CREATE FUNCTION public.enter() RETURNS void LANGUAGE sql AS 'SET app.tenant = north'");
+        foreach ((int id, string sql) in new[] { (1, "SELECT 2"), (2, "SELECT enter()") })
+        {
+            OrdersContext context = shop.Orders();
+            await context.Database.OpenConnectionAsync();
+            await context.RunAsync(sql);
+            await Shop.CommitAsync(() => context.SellAsync(id));
+        }
+    }
+
+    [Scenario("north north north orders(sales=)")]
+    [Differs("north rejected north orders(sales=)", "TENANTS.md", "until you make the setting again")]
+    public static Task A_computed_name_after_its_scope(Shop shop) =>
+        SetAgainAsync(shop, "SELECT set_config('app.' || 'tenant', 'north', false)");
 
     private static async Task<OrdersContext> StartAsync(Shop shop)
     {

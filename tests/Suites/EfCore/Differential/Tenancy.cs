@@ -109,6 +109,8 @@ internal static class Tenancy
             ["role"] = "none",
             ["search_path"] = "\"$user\", public",
         };
+        Array.ForEach(contexts, context => context.Database.ExecuteSqlRaw(
+            "RESET app.a; RESET app.b; RESET role; RESET search_path")); // or it would get another one's SET LOCAL
         Dictionary<(OrdersContext, string), string> expected = [];
         Random random = TestSeed.Random(1);
         for (int step = 0; step < 300; step++)

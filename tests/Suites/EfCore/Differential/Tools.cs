@@ -23,6 +23,7 @@ internal static class Tools
     public static async Task Respawn_on_the_contexts_connection_string(Shop shop)
     {
         shop.Names = ["orders", "stock"];
+        shop.ConfigureSource = source => source.ConnectionStringBuilder.PersistSecurityInfo = true;
         await shop.StartAsync();
         await using NpgsqlConnection connection = new(shop.Orders().Database.GetConnectionString());
         await connection.OpenAsync();

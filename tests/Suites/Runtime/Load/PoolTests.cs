@@ -45,6 +45,23 @@ public sealed class PoolTests(LoadServers servers) : LoadTest(servers)
         await AssertTotalsAsync(8 * size);
     }
 
+    [Fact]
+    public async Task Assisted_scopes_with_larger_pools_than_Ccrs_do_not_queue()
+    {
+        await StartAsync(more: "Maximum Pool Size=2;Timeout=5");
+        Func<Task> allRun = Barrier(12);
+
+        await AllAsync(12, n => ScopeAsync(async () =>
+        {
+            await Ccr.AssistAsync(["orders", "stock"]);
+            await AddOnOwnConnectionAsync(Banks[0] with { More = "" }, n);
+            await allRun();
+            await AddOnOwnConnectionAsync(Banks[1] with { More = "" }, n);
+        }));
+
+        await AssertTotalsAsync(12);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -24,6 +24,8 @@ public abstract class HostingTest(Servers servers, ITestOutputHelper output) : I
 
     protected string NodeFolder => Path.Combine(Folder, "tokyo");
 
+    protected PostgreSqlCluster PostgreSql => servers.PostgreSql;
+
     protected MariaDbInstance MariaDb => servers.MariaDb;
 
     protected Observer Seen { get; } = new();

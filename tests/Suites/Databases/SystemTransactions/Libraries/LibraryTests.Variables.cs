@@ -33,10 +33,10 @@ public sealed partial class LibraryTests
     }
 
     [Theory]
-    [InlineData("SET @tenant = @value, time_zone = '+02:00'", true)]
-    [InlineData("SET @tenant = CONCAT(@value)", false)]
-    [InlineData("CALL enter_outer(@value)", false)]
-    public async Task A_variable_from_before_the_scope_is_restored_or_its_use_is_rejected(string enter, bool isRestored)
+    [InlineData("SET @tenant = @value, time_zone = '+02:00'")]
+    [InlineData("SET @tenant = CONCAT(@value)")]
+    [InlineData("CALL enter_outer(@value)")]
+    public async Task A_variable_from_before_the_scope_is_restored(string enter)
     {
         await using MySqlDataSource source = await WithProceduresAsync();
         await using DbConnection connection = On(source).CreateConnection();
@@ -46,11 +46,6 @@ public sealed partial class LibraryTests
         connection.EnlistTransaction(Transaction.Current);
 
         await connection.ExecuteAsync(InsertFirst);
-        if (!isRestored)
-        {
-            Assert.Contains("Set it again", await RejectedAsync(() => connection.ExecuteAsync("SELECT @tenant")));
-            await connection.ExecuteAsync(enter, new { value = "north" });
-        }
 
         Assert.Equal("north", await connection.ExecuteScalarAsync<string>("SELECT @tenant"));
     }

@@ -1,0 +1,138 @@
+using System.Transactions;
+
+namespace Ccr.Client;
+
+/// <summary>
+/// Keeps the tasks of an attempt of RunAsync from writing once its transaction is gone. Such a write would commit on
+/// its own, and the retry would repeat it. Only an attempt that commits releases its tasks at once.
+/// </summary>
+/// <param name="transaction">The attempt's transaction.</param>
+/// <param name="status">Its status, which can be read after its disposal.</param>
+/// <param name="time">The clock.</param>
+/// <param name="log">Gets the warnings.</param>
+internal sealed class AttemptFence(
+    Transaction transaction, TransactionInformation status, TimeProvider time, LineLog log)
+{
+    /// <summary>The attempt may have started a background loop by accident, which must not fail for good.</summary>
+    private static readonly TimeSpan Duration = TimeSpan.FromMinutes(10);
+
+    /// <summary>The commit may be waiting for the task itself.</summary>
+    private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _lock = new();
+    private object? _scope;
+    private HashSet<object>? _innerScopes;
+    private TaskCompletionSource? _outcome;
+    private volatile Stage _stage;
+    private long _failedAt;
+    private bool _hasFailedScope, _hasWarned;
+
+    private enum Stage
+    {
+        Working,
+        Committing,
+        Committed,
+        Failed,
+    }
+
+    public bool HasCommitted => _stage == Stage.Committed;
+
+    /// <summary>Called in the scope of the work.</summary>
+    public void BeginWork() => _scope = CurrentScope.Key;
+
+    /// <summary>Called in the scope of an inner RunAsync. False if that has joined another transaction.</summary>
+    public bool TryJoin(Transaction joined)
+    {
+        lock (_lock)
+        {
+            return joined.Equals(transaction) && CurrentScope.Key is { } key && (_innerScopes ??= []).Add(key);
+        }
+    }
+
+    /// <summary>Called before the scope of the work ends.</summary>
+    public void EndWork()
+    {
+        lock (_lock)
+        {
+            _hasFailedScope = IsAborted();
+            _stage = _stage == Stage.Working ? Stage.Committing : _stage;
+        }
+    }
+
+    /// <summary>An unknown outcome counts as a failure.</summary>
+    public void End(bool hasCommitted)
+    {
+        lock (_lock)
+        {
+            _failedAt = time.GetTimestamp();
+            _stage = hasCommitted ? Stage.Committed : Stage.Failed;
+            _outcome?.TrySetResult();
+        }
+    }
+
+    /// <summary>For a task outside every scope. It waits for a commit that is in progress.</summary>
+    /// <param name="target">The database or service that it may write to.</param>
+    public async ValueTask<bool> ForbidsWriteAsync(string target)
+    {
+        // An inner scope that has ended may have been one with Suppress. It was not, if it has aborted the transaction.
+        object? key = CurrentScope.Key;
+        bool isOfWork;
+        Task commit = Task.CompletedTask;
+        lock (_lock)
+        {
+            bool isAborted = _stage == Stage.Working ? IsAborted() : _hasFailedScope;
+            if (_stage == Stage.Working && !isAborted)
+            {
+                return false;
+            }
+
+            isOfWork = CurrentScope.IsKnown
+                && (key is null || key == _scope || _innerScopes?.Contains(key) == true || isAborted);
+            if (isOfWork && _stage == Stage.Committing)
+            {
+                commit = (_outcome ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+        }
+
+        await commit.WaitAsync(CommitTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!isOfWork && _stage == Stage.Failed)
+        {
+            log.WarnOnce(
+                $"A task writes to {target} on its own, although its attempt of RunAsync did not commit. It was "
+                + "started in an inner TransactionScope that has ended. A retry repeats such a write. Await the task, "
+                + "or start it in AfterCommit. This is logged once.");
+        }
+
+        return isOfWork && !HasCommitted && !HasExpired(target);
+    }
+
+    private bool HasExpired(string target)
+    {
+        if (_stage != Stage.Failed || time.GetElapsedTime(_failedAt) < Duration)
+        {
+            return false;
+        }
+
+        if (!Interlocked.Exchange(ref _hasWarned, true))
+        {
+            log.Warn(
+                $"A task that was started in an attempt of RunAsync still runs, and now writes to {target} on its own. "
+                + "That attempt did not commit, so its writes were rejected for ten minutes. Start background work "
+                + "outside RunAsync, or in AfterCommit.");
+        }
+
+        return true;
+    }
+
+    private bool IsAborted()
+    {
+        try
+        {
+            return status.Status == TransactionStatus.Aborted;
+        }
+        catch (TransactionException)
+        {
+            return false; // another thread is enlisting, which only an active transaction allows
+        }
+    }
+}

@@ -1,0 +1,66 @@
+using System.Transactions;
+
+namespace Ccr.Client;
+
+/// <summary>
+/// Finds writes that commit on their own, although their code seems to be in a transaction. Those of a failed attempt
+/// of RunAsync are rejected. Those beside a transaction that is not ambient get a warning, because they may be meant.
+/// </summary>
+internal static class EscapedWrites
+{
+    private static readonly AsyncLocal<Begun?> Latest = new();
+
+    /// <summary>True if writes of the running code must be checked. Ask only outside a transaction.</summary>
+    public static bool AreWatched => (RunAttempt.Fence is { HasCommitted: false } || Latest.Value?.Open is not null)
+        && !CcrAmbient.IsEntered && CurrentScope.Find().Scope is null && Transaction.Current is null;
+
+    /// <summary>
+    /// Notes a transaction that the program is beginning. The caller must not be an async method, because its own
+    /// caller would not see the note.
+    /// </summary>
+    public static ValueTask<AtomicAction> Watch(ValueTask<AtomicAction> beginning)
+    {
+        Begun begun = Latest.Value = new Begun(Latest.Value?.Open);
+        return NoteAsync();
+
+        async ValueTask<AtomicAction> NoteAsync() => begun.Action = await beginning.ConfigureAwait(false);
+    }
+
+    /// <summary>True if the running code may only read. Ask only if <see cref="AreWatched"/>.</summary>
+    /// <param name="target">The database or service.</param>
+    public static ValueTask<bool> AreForbiddenAsync(string target) =>
+        RunAttempt.Fence?.ForbidsWriteAsync(target) ?? default;
+
+    /// <summary>Call it before a write that is about to commit on its own.</summary>
+    /// <param name="target">The database or service.</param>
+    /// <exception cref="TransactionAbortedException">The running code may only read.</exception>
+    public static async ValueTask CheckAsync(string target)
+    {
+        if (!AreWatched)
+        {
+            return;
+        }
+
+        Warn(target);
+        if (await AreForbiddenAsync(target).ConfigureAwait(false))
+        {
+            throw new TransactionAbortedException(
+                "This task was started in an attempt of RunAsync that did not commit, so nothing was written to "
+                + $"{target}. Await all tasks inside the work, for example with Task.WhenAll. For a write that must "
+                + "commit on its own, and that a retry may repeat, use TransactionScopeOption.Suppress.");
+        }
+    }
+
+    /// <summary>Warns if the program has an open transaction that is not ambient.</summary>
+    public static void Warn(string target) => Latest.Value?.Open?.Action?.Client.Lines.WarnOnce(
+        $"A write to {target} commits on its own, although a transaction from BeginAsync is open. That transaction is "
+        + "not ambient. To make the write part of it, call CcrAmbient.Enter(action), or use RunAsync. If the write is "
+        + "meant to commit on its own, use CcrAmbient.EnterNothing(). This is logged once.");
+
+    private sealed class Begun(Begun? outer)
+    {
+        public AtomicAction? Action { get; set; }
+
+        public Begun? Open => Action?.State.IsOpen == true ? this : outer?.Open;
+    }
+}

@@ -1,0 +1,108 @@
+using System.Data;
+using System.Data.Common;
+using System.Text.RegularExpressions;
+using Ccr.Client;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>How an engine makes a session read-only.</summary>
+/// <param name="Begin">Executed outside a transaction.</param>
+/// <param name="End">Undoes it.</param>
+/// <param name="InTransaction">For an open transaction. Null if Begin must precede that.</param>
+internal sealed record ReadOnlySql(string Begin, string End, string? InTransaction);
+
+/// <summary>
+/// Applies <see cref="EscapedWrites"/> to the statements of one connection outside any branch. If the text does not
+/// show whether a statement writes, the database decides: the statement runs in a read-only session.
+/// </summary>
+internal sealed partial class OutsideStatements(XaDatabase database, DbConnection session)
+{
+    private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture;
+    private const string Start = @"(^|;)[\s(]*";
+    private const string Verbs = "(INSERT|UPDATE|DELETE|MERGE|REPLACE|TRUNCATE|CREATE|ALTER|DROP|GRANT|REVOKE)";
+
+    private bool _isReadOnly;
+
+    private ReadOnlySql? ReadOnly => database.Engine.ReadOnly;
+
+    /// <summary>Called in the statement's turn.</summary>
+    public async ValueTask BeforeStatementAsync(
+        IDriverStatement statement, bool callsRoutine, DbTransaction? transaction, bool blocks)
+    {
+        string? text = EscapedWrites.AreWatched ? Quoted().Replace(statement.Text, " ") : null;
+        await (transaction is null ? EndReadOnlyAsync(blocks) : Task.CompletedTask).ConfigureAwait(false);
+        if (text is null)
+        {
+            return;
+        }
+
+        bool mayWrite = statement is DbCommand { CommandType: CommandType.StoredProcedure }
+            || WritingWord().IsMatch(text) || OtherThanQuery().IsMatch(text);
+        if (WritingStatement().IsMatch(text) || (mayWrite && ReadOnly is null))
+        {
+            await EscapedWrites.CheckAsync(database.Name).ConfigureAwait(false);
+            return;
+        }
+
+        if (mayWrite)
+        {
+            EscapedWrites.Warn(database.Name);
+        }
+
+        if ((mayWrite || callsRoutine) && ReadOnly is { } sql
+            && await EscapedWrites.AreForbiddenAsync(database.Name).ConfigureAwait(false))
+        {
+            await ExecuteAsync(transaction is null ? sql.Begin : sql.InTransaction, blocks).ConfigureAwait(false);
+            _isReadOnly |= transaction is null;
+        }
+    }
+
+    /// <summary>Called before the application begins a transaction on the connection.</summary>
+    public async Task BeforeTransactionAsync(bool blocks)
+    {
+        bool isWatched = EscapedWrites.AreWatched;
+        await EndReadOnlyAsync(blocks).ConfigureAwait(false);
+        if (isWatched && ReadOnly is { InTransaction: null } sql
+            && await EscapedWrites.AreForbiddenAsync(database.Name).ConfigureAwait(false))
+        {
+            await ExecuteAsync(sql.Begin, blocks).ConfigureAwait(false);
+            _isReadOnly = true;
+        }
+    }
+
+    /// <summary>Called before the connection is closed.</summary>
+    public async Task BeforeCloseAsync(bool blocks)
+    {
+        try
+        {
+            await EndReadOnlyAsync(blocks).ConfigureAwait(false);
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e))
+        {
+            // It is broken, or has an open reader. The driver resets it.
+        }
+    }
+
+    /// <summary>Comments, literals and quoted names.</summary>
+    [GeneratedRegex("""--[^\n]*|/\*(?!!).*?\*/|'[^']*'|"[^"]*"|`[^`]*`|\[\w+\]""", Options | RegexOptions.Singleline)]
+    private static partial Regex Quoted();
+
+    [GeneratedRegex($@"{Start}{Verbs}\b", Options)]
+    private static partial Regex WritingStatement();
+
+    /// <summary>Not in a name, a function's call or a locking clause.</summary>
+    [GeneratedRegex($@"(?<![.@:]|\b(FOR|KEY|SHOW)\s+)\b({Verbs}\b(?!\s*\()|(INTO|EXEC|EXECUTE)\b)", Options)]
+    private static partial Regex WritingWord();
+
+    [GeneratedRegex(
+        $@"{Start}(?!(SELECT|WITH|VALUES|TABLE|SHOW|DESCRIBE|EXPLAIN|PRAGMA|SET|RESET|USE|DECLARE|FETCH|CLOSE|LISTEN"
+        + @"|BEGIN|START|SAVEPOINT|RELEASE|COMMIT|ROLLBACK)\b)\w",
+        Options)]
+    private static partial Regex OtherThanQuery();
+
+    private Task EndReadOnlyAsync(bool blocks) =>
+        Interlocked.Exchange(ref _isReadOnly, false) ? ExecuteAsync(ReadOnly!.End, blocks) : Task.CompletedTask;
+
+    private Task ExecuteAsync(string? sql, bool blocks) =>
+        sql is null ? Task.CompletedTask : Sql.ExecuteAsync(session, sql, CancellationToken.None, blocks);
+}
