@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using Ccr.Protocol.Messages;
@@ -18,6 +19,7 @@ namespace Ccr.CcrManager;
 /// The process ends as by <c>kill -9</c>: nothing is flushed, closed or said. With <c>CCR_FAILPOINT_STOPS=1</c> it
 /// stands still there until SIGCONT instead (Linux), so that a test can kill something else at that step.
 /// </summary>
+[SuppressMessage("ApiDesign", "RS0030", Justification = "A failpoint stops the real thread.")]
 internal sealed class Failpoints
 {
     /// <summary>The name of the environment variable.</summary>

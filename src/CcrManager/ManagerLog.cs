@@ -152,4 +152,7 @@ internal static partial class ManagerLog
 
     [LoggerMessage(45, LogLevel.Warning, "{Line}")]
     public static partial void PartnerBranchEmpty(ILogger logger, string line);
+
+    [LoggerMessage(46, LogLevel.Warning, "A background job has failed, and is repeated: {Job}. {Reason}")]
+    public static partial void JobFailed(ILogger logger, string job, string reason);
 }

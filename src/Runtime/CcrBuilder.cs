@@ -43,6 +43,10 @@ public sealed partial class CcrBuilder
 
     internal CcrTransactionsOptions Scopes { get; private set; } = new();
 
+    /// <summary>Not the container's clock: a program's tests stop that one, which would stop the heartbeat.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "This is the one clock.")]
+    internal TimeProvider Time { get; set; } = TimeProvider.System;
+
     /// <summary>Adds a PostgreSQL database. Its server needs max_prepared_transactions above 0.</summary>
     /// <param name="name">Its name in your code. Keep it: recovery finds the database by it.</param>
     /// <param name="connectionString">Null: the one of this name in the configuration's ConnectionStrings.</param>

@@ -10,7 +10,7 @@ namespace Ccr.CcrManager.Replicas;
 /// A manager's links in a cluster (ADR 0027). The store has the addresses, so nodes pass on no announcements, and link
 /// only to those with which they have had a transaction.
 /// </summary>
-internal sealed class ClusterLinks(IMembership slot, LaneSet lanes)
+internal sealed class ClusterLinks(IMembership slot, LaneSet lanes, TimeProvider time)
 {
     /// <summary>Well below the timeout of a connection attempt, which then uses the last known address.</summary>
     private static readonly TimeSpan FindTimeout = TimeSpan.FromSeconds(1);
@@ -21,7 +21,8 @@ internal sealed class ClusterLinks(IMembership slot, LaneSet lanes)
     /// <summary>Where the node's manager runs now, or null.</summary>
     public async Task<string?> AddressOfAsync(NodeName node, CancellationToken cancel)
     {
-        await FindAsync(node).WaitAsync(FindTimeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await FindAsync(node).WaitAsync(FindTimeout, time, cancel)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return _found.GetValueOrDefault(node)?.Address is [_, ..] address ? address : null;
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Ccr.CcrManager.Links;
 using Ccr.CcrManager.Sessions;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -19,7 +20,7 @@ internal sealed class OwnRoster(
     private long _readAtMs;
     private int _isSyncing;
 
-    public SlotAddresses Addresses { get; } = new(store);
+    public SlotAddresses Addresses { get; } = new(store, network.Time);
 
     /// <summary>As it is now.</summary>
     public Roster Current => new([.. Services], [.. Addresses.Owned]);
@@ -60,7 +61,7 @@ internal sealed class OwnRoster(
     private bool IsWriteDue => store.IsSupervised && _published != Address;
 
     private bool IsReadDue =>
-        Environment.TickCount64 - Volatile.Read(ref _readAtMs) >= ReadEveryMs && Addresses.Unknown.Any();
+        network.Time.NowMs() - Volatile.Read(ref _readAtMs) >= ReadEveryMs && Addresses.Unknown.Any();
 
     private void Exchange()
     {
@@ -75,7 +76,7 @@ internal sealed class OwnRoster(
             foreach (NodeName node in IsReadDue ? Addresses.Unknown.ToArray() : [])
             {
                 Addresses.Read(node);
-                Volatile.Write(ref _readAtMs, Environment.TickCount64);
+                Volatile.Write(ref _readAtMs, network.Time.NowMs());
             }
         }
         catch (IOException)

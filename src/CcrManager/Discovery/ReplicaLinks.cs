@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Links;
 using Ccr.CcrManager.Sessions;
+using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -33,18 +34,20 @@ internal sealed class ReplicaLinks : IDisposable
     private readonly HashSet<string> _followed = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _lock = new();
-    private readonly long _startedMs = Environment.TickCount64;
+    private readonly TimeProvider _time;
+    private readonly long _startedMs;
     private Dictionary<NodeName, (Announcement Slot, ManagerIdentity Teller)> _slots = [];
     private Roster? _told;
     private long _wantedAtMs;
 
     public ReplicaLinks(
         LinkTable links, LinkDialer dialer, LocationHandler location, ServerRegistry registry,
-        CcrManagerOptions options, ILogHome store)
+        CcrManagerOptions options, ILogHome store, TimeProvider time)
     {
+        (_time, _startedMs) = (time, time.NowMs());
         (_links, _dialer, _location, _options, _store) = (links, dialer, location, options, store);
         ReplicaNetwork? network = options.Network;
-        Cluster = store.Membership is { } member ? new ClusterLinks(member, location.Lanes!) : null;
+        Cluster = store.Membership is { } member ? new ClusterLinks(member, location.Lanes!, time) : null;
         Own = network is null ? null : new OwnRoster(network, store, options.IsAdopted, links, registry);
         _discoveries = (network?.Services ?? []).ToDictionary(
             service => service, service => new ServiceDiscovery(service, network!, dialer, Update, _stopping.Token),
@@ -222,11 +225,11 @@ internal sealed class ReplicaLinks : IDisposable
     }
 
     private bool MayDiscover(string service) => _options.Peers.Count == 0 || !HasLocationServer
-        || Environment.TickCount64 - _present.GetValueOrDefault(service, (0, _startedMs)).LastMs >= PeersFirstMs;
+        || _time.NowMs() - _present.GetValueOrDefault(service, (0, _startedMs)).LastMs >= PeersFirstMs;
 
     private void NotePresent(string service)
     {
-        long now = Environment.TickCount64;
+        long now = _time.NowMs();
         _present.AddOrUpdate(service, (now, now), (_, before) => (before.FirstMs, now));
     }
 
@@ -267,12 +270,12 @@ internal sealed class ReplicaLinks : IDisposable
 
     private void AskForOwners(NodeName[] wanted)
     {
-        if (wanted.Length == 0 || Environment.TickCount64 - _wantedAtMs < WantedEveryMs)
+        if (wanted.Length == 0 || _time.NowMs() - _wantedAtMs < WantedEveryMs)
         {
             return;
         }
 
-        _wantedAtMs = Environment.TickCount64;
+        _wantedAtMs = _time.NowMs();
         foreach (Link link in _links.All.Where(link => link is { Phase: LinkPhase.Up, OpenedHere: true }))
         {
             foreach (NodeName node in wanted.Where(node => SlotNames.AreOfOneApplication(node, link.Peer!.Node)))

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
@@ -13,7 +12,7 @@ namespace Ccr.CcrManager.Replicas;
 /// How a process reaches other applications and is reached (ADR 0022). All its managers share it: its own, the next one
 /// after a fence, and those of adopted slots.
 /// </summary>
-internal sealed class ReplicaNetwork : IServiceNetwork
+internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
 {
     private static readonly TimeSpan IntroductionWait = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan IntroductionPause = TimeSpan.FromMilliseconds(10);
@@ -25,6 +24,8 @@ internal sealed class ReplicaNetwork : IServiceNetwork
 
     /// <inheritdoc/>
     public ApplicationCertificate? Certificate { get; init; }
+
+    public TimeProvider Time => time;
 
     /// <summary>The services whose addresses the program knows.</summary>
     public IReadOnlyCollection<string> Services { get; init; } = [];
@@ -97,7 +98,7 @@ internal sealed class ReplicaNetwork : IServiceNetwork
         await (Host?.PrepareAsync(isUrgent, cancellation).AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
 
         // A request can arrive a moment before the store has this replica's addresses.
-        for (long since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < IntroductionWait;)
+        for (long since = time.GetTimestamp(); time.GetElapsedTime(since) < IntroductionWait;)
         {
             if (IsUnavailable() || IsDrained || Own is not { } own)
             {
@@ -109,7 +110,7 @@ internal sealed class ReplicaNetwork : IServiceNetwork
                 return text;
             }
 
-            await Task.Delay(IntroductionPause, cancellation).ConfigureAwait(false);
+            await Task.Delay(IntroductionPause, time, cancellation).ConfigureAwait(false);
         }
 
         return null;

@@ -1,4 +1,5 @@
 using Ccr.CcrManager.Links;
+using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -49,7 +50,7 @@ internal sealed class ServiceDiscovery(
         {
             lock (_lock)
             {
-                return _isRunning || (_failure is null && Environment.TickCount64 - _endedAtMs < RosterMs);
+                return _isRunning || (_failure is null && network.Time.NowMs() - _endedAtMs < RosterMs);
             }
         }
     }
@@ -61,7 +62,7 @@ internal sealed class ServiceDiscovery(
         lock (_lock)
         {
             _isAskedAgain |= isUrgent && _isRunning;
-            if (!_isRunning && (isUrgent || Environment.TickCount64 - _endedAtMs >= _pauseMs))
+            if (!_isRunning && (isUrgent || network.Time.NowMs() - _endedAtMs >= _pauseMs))
             {
                 // Without the caller's context: the request must not carry its transaction.
                 _isRunning = true;
@@ -85,7 +86,7 @@ internal sealed class ServiceDiscovery(
                 isOver = failure is null || !_isAskedAgain;
                 (_failure, _isAskedAgain, _isRunning) = (failure, false, !isOver);
                 _pauseMs = failure is null ? RosterMs : Math.Clamp(_pauseMs * 2, PauseMsMin, PauseMsMax);
-                _endedAtMs = Environment.TickCount64;
+                _endedAtMs = network.Time.NowMs();
             }
         }
     }
@@ -95,8 +96,7 @@ internal sealed class ServiceDiscovery(
         string text;
         try
         {
-            using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            late.CancelAfter(RequestMs);
+            using Deadline late = new(TimeSpan.FromMilliseconds(RequestMs), network.Time, stopping);
             late.Token.ThrowIfCancellationRequested();
             text = await network.Discover(service, isUrgent, late.Token).ConfigureAwait(false);
         }

@@ -33,7 +33,7 @@ internal sealed record SlotAddress(string Log, uint Epoch, string Link, string F
 
 /// <summary>The addresses of other slots. Each is read from the store once for each owner.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle has nothing to release.")]
-internal sealed class SlotAddresses(ILogHome store)
+internal sealed class SlotAddresses(ILogHome store, TimeProvider time)
 {
     /// <summary>Anybody can send a request that names an unknown node, and the log shares the connection.</summary>
     private static readonly TimeSpan PauseAfterMiss = TimeSpan.FromMilliseconds(50);
@@ -98,7 +98,7 @@ internal sealed class SlotAddresses(ILogHome store)
                 await Task.Run(() => Read(node), CancellationToken.None).ConfigureAwait(false);
             }
 
-            await Task.Delay(Find() is null ? PauseAfterMiss : TimeSpan.Zero, CancellationToken.None)
+            await Task.Delay(Find() is null ? PauseAfterMiss : TimeSpan.Zero, time, CancellationToken.None)
                 .ConfigureAwait(false);
             return Find();
         }

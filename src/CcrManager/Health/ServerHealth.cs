@@ -36,7 +36,7 @@ internal sealed class ServerHealth(ServerRegistry servers, NodeLayout layout) : 
         {
             if (server.Health is null)
             {
-                AddLost(findings, server, Environment.TickCount64 - server.LostAtMs);
+                AddLost(findings, server, server.LostForMs);
             }
             else if (await server.Health.AskAsync(cancellation).ConfigureAwait(false) is { } report)
             {
@@ -68,5 +68,5 @@ internal sealed class ServerHealth(ServerRegistry servers, NodeLayout layout) : 
     }
 }
 
-/// <summary>A Server that can be asked, or else the tick count at which it was lost.</summary>
-internal sealed record WatchedServer(string Name, string Kind, SessionHealth? Health, long LostAtMs);
+/// <summary>A Server that can be asked, or else how long ago it was lost.</summary>
+internal sealed record WatchedServer(string Name, string Kind, SessionHealth? Health, long LostForMs);

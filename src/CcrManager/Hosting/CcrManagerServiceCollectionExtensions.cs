@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Ccr.Client.Settings;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -9,6 +10,7 @@ using Microsoft.Extensions.Options;
 namespace Ccr.CcrManager;
 
 /// <summary>Puts a CCR Manager into a host.</summary>
+[SuppressMessage("ApiDesign", "RS0030", Justification = "It registers the default clock.")]
 public static class CcrManagerServiceCollectionExtensions
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Ccr.AtomicActionLog;
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Lanes;
@@ -26,6 +27,7 @@ internal sealed record ManagerParts(
     /// <summary>The place of the node's log and its small values.</summary>
     public ILogHome StateOf(NodeLayout layout) => Home ?? new DirectoryState(layout.Root);
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "A real log takes its first epoch from the real date.")]
     private static FasterAtomicActionLog OpenRealLog(CcrManagerOptions options, NodeLayout layout, ILogger logger)
     {
         ClusterMark.RequireNone(layout);

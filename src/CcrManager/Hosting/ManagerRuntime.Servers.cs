@@ -1,5 +1,6 @@
 using Ccr.AtomicActions;
 using Ccr.CcrManager.Operator;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager;
@@ -20,7 +21,7 @@ internal sealed partial class ManagerRuntime
         while ((await LaneQuery.AskAsync(_lanes, (lane, _) => lane.Forced < lanes[lane.Index].Appended)
             .WaitAsync(cancel).ConfigureAwait(false)).Contains(true))
         {
-            await Task.Delay(FlushPollMs, cancel).ConfigureAwait(false);
+            await _time.DelayAsync(FlushPollMs, cancel).ConfigureAwait(false);
         }
 
         ActionStatus[] actions = [.. lanes.SelectMany(lane => lane.Actions)];

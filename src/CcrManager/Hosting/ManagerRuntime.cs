@@ -80,7 +80,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             options.Trace ? _layout.TraceDirectory : null, Self.Node, options.TraceLimitBytes, logger);
         SessionTable sessions = new(time);
         _drain = new Drain(sessions, UpdateAdmission, time, logger);
-        ServerRegistry registry = new();
+        ServerRegistry registry = new(time);
         LocationHandler location = new(Self.Node, registry, options, time);
         LaneRouterProxy world = new();
         LaneContext around = new(_logSlot, world, _trace, time, failpoints, _failure);
@@ -105,7 +105,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             IsOfSharedStore = _home.IsSupervised,
         };
         location.NeverReached = NeverReached;
-        _replicas = new ReplicaLinks(_links, _dialer, location, registry, options, _home);
+        _replicas = new ReplicaLinks(_links, _dialer, location, registry, options, _home, time);
         (location.Replicas, _links.Replicas, _links.ReplacedLogs) = (_replicas, _replicas, new(_links, _lanes));
         _traces = new TraceHandler(Self.Node, _trace, _dialer.Send, options.TraceTimeoutMs, time);
         LinkHandshake greeting = new(_links, own, _first, _dialer.IsAlive, lanes, time, logger);

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -139,6 +140,7 @@ internal static class ManagerGauges
 
     private static KeyValuePair<string, object?> Node(string name) => new(ManagerMeter.NodeTag, name);
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "The metrics belong to the process.")]
     private static NodeHealth[] Reports()
     {
         lock (s_collecting)

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 
@@ -7,6 +8,7 @@ namespace Ccr.CcrManager;
 internal sealed record ApplicationMetrics(Func<NodeHealth> Recent, Func<string> Node, Func<TransactionJournal> Journal);
 
 /// <summary>The managers and applications of this process that <see cref="ManagerGauges"/> reports.</summary>
+[SuppressMessage("ApiDesign", "RS0030", Justification = "The metrics belong to the process, not to one application.")]
 internal static class MetricSources
 {
     /// <summary>Creating the instruments takes milliseconds, which an application's start must not pay.</summary>

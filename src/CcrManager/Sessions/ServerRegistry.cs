@@ -1,10 +1,11 @@
 using Ccr.CcrManager.Health;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Sessions;
 
 /// <summary>The Servers of this node: name, incarnation, and the session that speaks for each.</summary>
-internal sealed class ServerRegistry
+internal sealed class ServerRegistry(TimeProvider time)
 {
     /// <summary>The last kind of a Server that is not to be listed or counted after its session.</summary>
     public const string ForgottenKind = "forgotten";
@@ -19,7 +20,7 @@ internal sealed class ServerRegistry
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Entry> _servers = new(StringComparer.Ordinal);
-    private readonly long _startedAtMs = Environment.TickCount64;
+    private readonly long _startedAtMs = time.NowMs();
 
     /// <summary>Takes a registration, or says why not (SEM-7: of two claims the higher incarnation wins).</summary>
     /// <param name="session">Who registers.</param>
@@ -104,8 +105,8 @@ internal sealed class ServerRegistry
                 _servers[server] = entry with
                 {
                     Session = null,
-                    EndedAtMs = Environment.TickCount64,
-                    LostAtMs = session.Health is { IsLeaving: false } ? Environment.TickCount64 : null,
+                    EndedAtMs = time.NowMs(),
+                    LostAtMs = session.Health is { IsLeaving: false } ? time.NowMs() : null,
                 };
             }
         }
@@ -119,7 +120,7 @@ internal sealed class ServerRegistry
             Entry[] known = [.. _servers.Values.Where(one => one.Kind == kind)];
             return known.Any(one => one.Session is not null || one.LostAtMs is not null)
                 ? null
-                : Environment.TickCount64 - known.Select(one => one.EndedAtMs).Append(_startedAtMs).Max();
+                : time.NowMs() - known.Select(one => one.EndedAtMs).Append(_startedAtMs).Max();
         }
     }
 
@@ -133,7 +134,7 @@ internal sealed class ServerRegistry
             {
                 if (entry.Session?.Health is not null || entry.LostAtMs is not null)
                 {
-                    all.Add(new WatchedServer(name, entry.Kind, entry.Session?.Health, entry.LostAtMs ?? 0));
+                    all.Add(new(name, entry.Kind, entry.Session?.Health, (time.NowMs() - entry.LostAtMs) ?? 0));
                 }
             }
         }

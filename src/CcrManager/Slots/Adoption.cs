@@ -34,7 +34,17 @@ internal sealed class Adoption(
         .Where(one => one.Value.Count > 1 && slots.Abandoned.Contains(one.Key))
         .Select(one => (one.Key, one.Value.Reason));
 
-    public void Start() => _running = Task.Run(RunAsync);
+    public void Start()
+    {
+        PeriodicJob job = new("the search for abandoned logs", NextPause(), time, logger);
+        _running = job.RunAsync(
+            _ =>
+            {
+                job.Interval = NextPause();
+                return LookAsync();
+            },
+            _stopping.Token);
+    }
 
     /// <summary>Looks no more, and gives up what was adopted: cleanly, but unsettled where something is live.</summary>
     public async Task StopAsync(CancellationToken hurry)
@@ -75,22 +85,8 @@ internal sealed class Adoption(
         }
     }
 
-    private async Task RunAsync()
-    {
-        try
-        {
-            while (true)
-            {
-                double waitMs = options.LookIntervalMs * (0.5 + Random.Shared.NextDouble());
-                await Task.Delay(TimeSpan.FromMilliseconds(waitMs), time, _stopping.Token).ConfigureAwait(false);
-                await LookAsync().ConfigureAwait(false);
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // Stopping.
-        }
-    }
+    private TimeSpan NextPause() =>
+        TimeSpan.FromMilliseconds(options.LookIntervalMs * (0.5 + Random.Shared.NextDouble()));
 
     private async Task TryAdoptAsync(string node)
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
 
 namespace Ccr.CcrManager;
@@ -67,6 +68,7 @@ internal sealed class SocketDirectory : IDisposable
         new(layout.TemporaryMark, mode, FileAccess.Write, FileShare.None, bufferSize: 0);
 
     /// <summary>Only by name: anybody can create a directory here.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "It compares with the time of a file.")]
     private static void DeleteIfStale(DirectoryInfo found)
     {
         NodeLayout layout = new(found.FullName);

@@ -1,3 +1,5 @@
+using Ccr.Client;
+
 namespace Ccr.CcrManager;
 
 /// <summary>What the heartbeats have shown of a store.</summary>
@@ -105,14 +107,14 @@ internal abstract class StoreHeartbeat(TimeProvider time, TimeSpan interval, Tim
             TaskCompletionSource? asked;
             lock (_signal)
             {
-                _ = _asked is not null || Monitor.Wait(_signal, (int)Math.Max(0, dueMs - Environment.TickCount64));
+                _ = _asked is not null || Monitor.Wait(_signal, (int)Math.Max(0, dueMs - time.NowMs()));
                 (asked, _asked) = (_asked, null);
             }
 
-            if (!IsStopping && (Environment.TickCount64 >= dueMs || (asked is not null && !TryConfirm())))
+            if (!IsStopping && (time.NowMs() >= dueMs || (asked is not null && !TryConfirm())))
             {
                 Beat();
-                dueMs = Environment.TickCount64 + (long)(Failure is null ? interval : retryPause).TotalMilliseconds;
+                dueMs = time.NowMs() + (long)(Failure is null ? interval : retryPause).TotalMilliseconds;
             }
 
             asked?.SetResult();

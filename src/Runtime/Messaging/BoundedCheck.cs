@@ -8,7 +8,8 @@ internal delegate string? WhyUnfinished(OutboxAction action);
 
 /// <summary>Runs one check at a time. One that hangs must not delay the messages that do not need it.</summary>
 /// <param name="whyLate">The reason while it has no result.</param>
-internal sealed class BoundedCheck(string whyLate)
+/// <param name="time">The clock.</param>
+internal sealed class BoundedCheck(string whyLate, TimeProvider time)
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
@@ -27,7 +28,7 @@ internal sealed class BoundedCheck(string whyLate)
         _last = check();
         try
         {
-            return await _last.WaitAsync(timeout, stop).ConfigureAwait(false);
+            return await _last.WaitAsync(timeout, time, stop).ConfigureAwait(false);
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {

@@ -1,11 +1,11 @@
-using System.Diagnostics;
 using System.Net.Sockets;
+using Ccr.Client;
 using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
 /// <summary>Calls the program's sender, and tells a rejected message from a broker that is down.</summary>
-internal sealed class Delivery(Func<IMessageSender> createSender)
+internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider time)
 {
     /// <summary>So many single messages in a row have to fail before the broker counts as down.</summary>
     private const int FailuresOfOutage = 3;
@@ -22,13 +22,13 @@ internal sealed class Delivery(Func<IMessageSender> createSender)
     public async Task<Delivered> SendAsync(List<OutboxRow> rows, CancellationToken stop)
     {
         Delivered result = new();
-        long start = Stopwatch.GetTimestamp();
+        long start = time.GetTimestamp();
         try
         {
             foreach (List<OutboxRow> batch in BatchesOf(rows))
             {
                 await SendBatchAsync(batch, result, stop).ConfigureAwait(false);
-                if (result.Rejected.Count > 0 || Stopwatch.GetElapsedTime(start) > PageTime)
+                if (result.Rejected.Count > 0 || time.GetElapsedTime(start) > PageTime)
                 {
                     break; // the next page knows which keys are blocked now
                 }
@@ -80,8 +80,8 @@ internal sealed class Delivery(Func<IMessageSender> createSender)
     private async Task SendSinglyAsync(OutboxRow[] batch, Delivered result, CancellationToken stop)
     {
         List<Rejection> failed = [];
-        long start = Stopwatch.GetTimestamp();
-        foreach (OutboxRow row in batch.TakeWhile(_ => Stopwatch.GetElapsedTime(start) < CallTimeout / 3))
+        long start = time.GetTimestamp();
+        foreach (OutboxRow row in batch.TakeWhile(_ => time.GetElapsedTime(start) < CallTimeout / 3))
         {
             try
             {
@@ -90,7 +90,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender)
                 failed.Clear();
             }
             catch (Exception e) when (MayBeOfMessage(e, stop) && failed.Count + 1 < FailuresOfOutage
-                && failed.Count + 1 < batch.Length && Stopwatch.GetElapsedTime(start) < CallTimeout / 6)
+                && failed.Count + 1 < batch.Length && time.GetElapsedTime(start) < CallTimeout / 6)
             {
                 failed.Add(new Rejection(row, e.Message, e));
             }
@@ -132,8 +132,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender)
         OutboxMessage?[] decoded = [.. rows.Select(MessageOf)];
         List<OutboxMessage> messages = [.. decoded.OfType<OutboxMessage>()];
         IReadOnlyList<RejectedMessage> rejected = [];
-        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        late.CancelAfter(CallTimeout);
+        using Deadline late = new(CallTimeout, time, stop);
         try
         {
             if (messages.Count > 0)

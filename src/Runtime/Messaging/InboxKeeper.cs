@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.CcrManager;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
 
@@ -11,7 +12,9 @@ internal sealed class InboxKeeper(MessageDatabase database, TimeSpan retention, 
 
     private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1), Longest = TimeSpan.FromMinutes(1);
 
+    private readonly PeriodicJob _job = new("the cleanup of the inbox", TimeSpan.Zero, database.Time, logger);
     private volatile bool _isReady;
+    private int _failures;
 
     public MessageDatabase Database => database;
 
@@ -29,29 +32,25 @@ internal sealed class InboxKeeper(MessageDatabase database, TimeSpan retention, 
         _isReady || (_isReady =
             await database.Statements.InboxTables.ProvideAsync(connection, isNeeded, cancel).ConfigureAwait(false));
 
-    public async Task RunAsync(CancellationToken stop)
-    {
-        for (int failures = 0; !stop.IsCancellationRequested;)
-        {
-            try
-            {
-                await database.UseAsync(connection => DeleteExpiredAsync(connection, stop), stop).ConfigureAwait(false);
-                failures = 0;
-            }
-            catch (Exception e)
-            {
-                Forget();
-                if (++failures == 2 && !stop.IsCancellationRequested && !database.Kind.Store!.IsMissing(e))
-                {
-                    MessagingLog.TablesFailing(logger, "inbox", database.Name, e.Message);
-                }
-            }
+    public Task RunAsync(CancellationToken stop) => _job.RunAsync(CleanUpAsync, stop);
 
-            TimeSpan pause = !_isReady ? Shortest * Math.Min(2 + failures, 30)
-                : retention < Longest ? retention
-                : Longest;
-            await Task.Delay(pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task CleanUpAsync(CancellationToken stop)
+    {
+        try
+        {
+            await database.UseAsync(connection => DeleteExpiredAsync(connection, stop), stop).ConfigureAwait(false);
+            _failures = 0;
         }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            Forget();
+            if (++_failures == 2 && !database.Kind.Store!.IsMissing(e))
+            {
+                MessagingLog.TablesFailing(logger, "inbox", database.Name, e.Message);
+            }
+        }
+
+        _job.Interval = !_isReady ? Shortest * Math.Min(2 + _failures, 30) : retention < Longest ? retention : Longest;
     }
 
     private async Task<bool> DeleteExpiredAsync(DbConnection connection, CancellationToken stop)

@@ -21,14 +21,13 @@ internal sealed class MessageDatabase : IAsyncDisposable
 
     public MessageDatabase(CcrSetup setup, string name)
     {
-        Application = setup.Databases[name];
+        (Application, Time) = (setup.Databases[name], setup.Time);
         DatabaseOptions options = setup.Recovery.Databases[Name];
         Kind = setup.Recovery.Kinds.Find(options.Kind)!;
         DatabaseDefinition definition = new(Name, Kind.Name, options.Connection, "", "");
         Address = ProgramDatabases.AddressOf(definition, setup.Recovery.Drivers[Kind.Name]);
-        (_drivers, _tag) = (new DatabaseDrivers(setup.Recovery, TimeProvider.System), setup.Recovery.SessionTag);
-        _pool = new ConnectionPool(
-            () => _drivers.Connector(definition, SessionName, null)(), AdmitAsync, TimeProvider.System);
+        (_drivers, _tag) = (new DatabaseDrivers(setup.Recovery, Time), setup.Recovery.SessionTag);
+        _pool = new ConnectionPool(() => _drivers.Connector(definition, SessionName, null)(), AdmitAsync, Time);
     }
 
     /// <summary>The database as the application's transactions use it.</summary>
@@ -38,6 +37,8 @@ internal sealed class MessageDatabase : IAsyncDisposable
 
     /// <summary>Its name on the server, once a connection was opened.</summary>
     public string NameOnServer { get; private set; } = "";
+
+    public TimeProvider Time { get; }
 
     public DatabaseKind Kind { get; }
 

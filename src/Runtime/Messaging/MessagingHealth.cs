@@ -9,7 +9,8 @@ using Ccr.Resources.Xa;
 namespace Ccr.Messaging;
 
 /// <summary>Reports the outbox's backlog, dead letters and held messages. They are the same in all replicas.</summary>
-internal sealed class MessagingHealth(OutboxRelay? outbox, OtherOutbox[] others, InboxKeeper? inbox) : IHealthSource
+internal sealed class MessagingHealth(OutboxRelay? outbox, OtherOutbox[] others, InboxKeeper? inbox, TimeProvider time)
+    : IHealthSource
 {
     private const int ResultLastsMs = 200, ResultLastsMsMax = 10_000;
 
@@ -31,14 +32,14 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, OtherOutbox[] others,
         Task<NodeHealth> check;
         lock (_lock)
         {
-            check = _check = _check is null || (_check.IsCompleted && Environment.TickCount64 >= _expiresMs)
+            check = _check = _check is null || (_check.IsCompleted && time.NowMs() >= _expiresMs)
                 ? Task.Run(CheckAllAsync, CancellationToken.None)
                 : _check;
         }
 
         try
         {
-            findings.Include(await check.WaitAsync(Patience, cancellation).ConfigureAwait(false));
+            findings.Include(await check.WaitAsync(Patience, time, cancellation).ConfigureAwait(false));
         }
         catch (TimeoutException)
         {
@@ -69,10 +70,10 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, OtherOutbox[] others,
 
     private async Task<NodeHealth> CheckAllAsync()
     {
-        (HealthFindings findings, long startMs) = (new("", null), Environment.TickCount64);
+        (HealthFindings findings, long startMs) = (new("", null), time.NowMs());
         bool isCounted = outbox is not null && await CheckAsync(
             findings, "outbox", outbox.Database, () => ReportAsync(findings, outbox.Database)).ConfigureAwait(false);
-        long tookMs = isCounted ? Environment.TickCount64 - startMs : 0;
+        long tookMs = isCounted ? time.NowMs() - startMs : 0;
         if (inbox is not null)
         {
             await CheckAsync(findings, "inbox", inbox.Database, () => inbox.Database.UseApartAsync(
@@ -80,7 +81,7 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, OtherOutbox[] others,
                 .ConfigureAwait(false);
         }
 
-        _expiresMs = Environment.TickCount64 + Math.Clamp(10 * tookMs, ResultLastsMs, ResultLastsMsMax);
+        _expiresMs = time.NowMs() + Math.Clamp(10 * tookMs, ResultLastsMs, ResultLastsMsMax);
         return findings.ToReport();
     }
 

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Protocol;
 
 namespace Ccr.Messaging;
@@ -11,20 +12,24 @@ internal sealed class MessagingParts : IAsyncDisposable
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<string, MessageDatabase> _databases = [];
-    private readonly CancellationTokenSource _closing = new(), _stopping = new();
+    private readonly CancellationTokenSource _closing = new();
+    private readonly Deadline _stopping;
+    private readonly TimeProvider _time;
     private readonly Task _running;
 
     /// <summary>Starts them. The caller has no ambient transaction.</summary>
     public MessagingParts(CcrSetup setup, RunningParts parts)
     {
+        (_time, _stopping) = (setup.Time, new Deadline(Timeout.InfiniteTimeSpan, setup.Time));
         OtherOutbox[] otherOutboxes = [];
         if (setup.Code.Outbox is { } outbox)
         {
             MessageDatabase own = DatabaseOf(outbox.Database);
             MessageDatabase[] others = [.. setup.Recovery.Databases.Keys.Select(DatabaseOf).Where(one => one != own)];
             Outbox = new OutboxRelay(
-                own, LogPlace.NameOf(LogPlace.ApplicationOf(setup)), new Delivery(() => outbox.Sender(setup.Container)),
-                new OutboxActions(setup, others), new UnfinishedTransactions(others, parts), setup.Logger);
+                own, LogPlace.NameOf(LogPlace.ApplicationOf(setup)),
+                new Delivery(() => outbox.Sender(setup.Container), _time), new OutboxActions(setup, others),
+                new UnfinishedTransactions(others, parts), setup.Logger);
             otherOutboxes = [.. others.Where(one => one.Kind.Messages is not null)
                 .Select(one => new OtherOutbox(one, Outbox.Table.Application))];
         }
@@ -34,7 +39,7 @@ internal sealed class MessagingParts : IAsyncDisposable
             Inbox = new InboxKeeper(DatabaseOf(inbox.Database), inbox.Retention, setup.Logger);
         }
 
-        parts.Health.Messages = Health = new MessagingHealth(Outbox, otherOutboxes, Inbox);
+        parts.Health.Messages = Health = new MessagingHealth(Outbox, otherOutboxes, Inbox, _time);
         _running = Task.WhenAll(
             Task.Run(() => Outbox?.RunAsync(_closing.Token, _stopping.Token) ?? Task.CompletedTask),
             Task.Run(() => Inbox?.RunAsync(_closing.Token) ?? Task.CompletedTask));
@@ -72,13 +77,13 @@ internal sealed class MessagingParts : IAsyncDisposable
 
     /// <summary>Until then a message needs a second connection, and a burst of transactions may leave none.</summary>
     public async Task WaitForOutboxAsync(CancellationToken cancel) => await (Outbox?.Started ?? Task.CompletedTask)
-        .WaitAsync(StartTimeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        .WaitAsync(StartTimeout, _time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     public async ValueTask DisposeAsync()
     {
-        _stopping.CancelAfter(StopTimeout);
+        _stopping.Restart(StopTimeout);
         await _closing.CancelAsync().ConfigureAwait(false);
-        await _running.WaitAsync(2 * StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _running.WaitAsync(2 * StopTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _stopping.CancelAsync().ConfigureAwait(false);
         foreach (MessageDatabase database in _databases.Values)
         {

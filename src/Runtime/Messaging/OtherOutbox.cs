@@ -15,14 +15,14 @@ internal sealed class OtherOutbox(MessageDatabase database, string application)
     private const int AbsentLastsMs = 60_000;
 
     private readonly OutboxTable _table = new(database.Statements, application);
-    private readonly Probe<List<OutboxGroup>> _probe = new(DatabaseLimits.Patience, TimeProvider.System);
+    private readonly Probe<List<OutboxGroup>> _probe = new(DatabaseLimits.Patience, database.Time);
     private long _absentUntilMs;
 
     public MessageDatabase Database => database;
 
     public async Task CheckAsync(HealthFindings findings, CancellationToken cancel)
     {
-        if (Environment.TickCount64 >= Volatile.Read(ref _absentUntilMs)
+        if (database.Time.NowMs() >= Volatile.Read(ref _absentUntilMs)
             && await _probe.AskAsync(ReadAsync, cancel).ConfigureAwait(false) is [_, ..] groups)
         {
             OutboxHealth.Report(
@@ -52,7 +52,7 @@ internal sealed class OtherOutbox(MessageDatabase database, string application)
 
     private List<OutboxGroup> Absent()
     {
-        Volatile.Write(ref _absentUntilMs, Environment.TickCount64 + AbsentLastsMs);
+        Volatile.Write(ref _absentUntilMs, database.Time.NowMs() + AbsentLastsMs);
         return [];
     }
 }

@@ -55,7 +55,7 @@ public sealed class Outbox
         WrittenMessages written = _transactions.GetOrAdd(
             connection,
             _ => new WrittenMessages(
-                $"{(root is null ? OutboxActions.Of(CcrAmbient.Branch!) : relay.Actions.Of(root))}"));
+                $"{(root is null ? OutboxActions.Of(CcrAmbient.Branch!) : relay.Actions.Of(root))}", database.Time));
         await written.OneAtATime.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
@@ -28,7 +27,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
     private long _readAt, _beatAt;
     private int _opened;
 
-    public bool IsBeatDue => _current is not null && Stopwatch.GetElapsedTime(_beatAt) >= BeatInterval;
+    public bool IsBeatDue => _current is not null && database.Time.GetElapsedTime(_beatAt) >= BeatInterval;
 
     /// <summary>The origin for a new message. The first call may create the tables.</summary>
     public async ValueTask<string> ProvideAsync(CancellationToken cancel) => _current
@@ -45,7 +44,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
 
     /// <summary>Reads the origin again if that was long ago. The connection has no transaction.</summary>
     public Task RenewAsync(DbConnection connection, CancellationToken cancel) =>
-        _opened == database.Opened && Stopwatch.GetElapsedTime(_readAt) < Lasts
+        _opened == database.Opened && database.Time.GetElapsedTime(_readAt) < Lasts
             ? Task.CompletedTask
             : ReadAsync(connection, isNeeded: false, cancel);
 
@@ -55,7 +54,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
         await _oneAtATime.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
-            _beatAt = Stopwatch.GetTimestamp();
+            _beatAt = database.Time.GetTimestamp();
             if (_beat is (string origin, long last) && Math.Max(nowMs, last + 1) is var next
                 && await _servers.TryBeatAsync(connection, origin, last, next, cancel).ConfigureAwait(false))
             {
@@ -122,7 +121,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
                 await MoveAsync(connection, origin, cancel).ConfigureAwait(false);
             }
 
-            (_opened, _readAt) = (opened, Stopwatch.GetTimestamp());
+            (_opened, _readAt) = (opened, database.Time.GetTimestamp());
             return _current = _last = origin;
         }
         catch (InvalidOperationException)
@@ -156,6 +155,6 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
         await _servers.AddAsync(connection, origin, cancel).ConfigureAwait(false);
         long nowMs = (await table.PollAsync(connection, cancel).ConfigureAwait(false)).NowMs;
         await _servers.TryBeatAsync(connection, origin, 0, nowMs, cancel).ConfigureAwait(false);
-        (_beat, _beatAt) = ((origin, nowMs), Stopwatch.GetTimestamp());
+        (_beat, _beatAt) = ((origin, nowMs), database.Time.GetTimestamp());
     }
 }

@@ -1,6 +1,6 @@
 using System.Data.Common;
-using System.Diagnostics;
 using System.Threading.Channels;
+using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
@@ -56,7 +56,7 @@ internal sealed class OutboxRelay
 
     private string? SenderFailure { get; set; }
 
-    private static long NowMs => Environment.TickCount64;
+    private long NowMs => Database.Time.NowMs();
 
     /// <summary>A transaction has committed in all databases. If too many wait, a sweep finds it.</summary>
     public void Committed(WrittenMessages messages) => _committed.Writer.TryWrite(messages);
@@ -79,7 +79,7 @@ internal sealed class OutboxRelay
             else
             {
                 (_own, _sweep, _sweepDueMs, _sweepEarliestMs) = (null, null, 0, 0);
-                await Task.Delay(Math.Min(PauseMsMin << Math.Min(_failures++, 5), PauseMsMax), closing)
+                await Database.Time.DelayAsync(Math.Min(PauseMsMin << Math.Min(_failures++, 5), PauseMsMax), closing)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -89,8 +89,7 @@ internal sealed class OutboxRelay
     {
         if (_own is null && _sweep is null && _committed.Reader.Count == 0 && _sweepDueMs - NowMs is > 0 and var left)
         {
-            using CancellationTokenSource due = CancellationTokenSource.CreateLinkedTokenSource(closing);
-            due.CancelAfter((int)left);
+            using Deadline due = new(TimeSpan.FromMilliseconds(left), Database.Time, closing);
             await ((Task)_committed.Reader.WaitToReadAsync(due.Token).AsTask())
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -213,11 +212,11 @@ internal sealed class OutboxRelay
             return true;
         }
 
-        long start = Stopwatch.GetTimestamp();
+        long start = Database.Time.GetTimestamp();
         Delivered? result = await SendPageAsync(connection, pass, stop).ConfigureAwait(false);
         if (result is { Confirmed.Count: 0 } && !pass.IsOver)
         {
-            _wastedMs += (long)Stopwatch.GetElapsedTime(start).TotalMilliseconds;
+            _wastedMs += (long)Database.Time.GetElapsedTime(start).TotalMilliseconds;
         }
 
         _whyUnproven = pass.WhyUnproven ?? (pass.IsOver ? null : _whyUnproven);

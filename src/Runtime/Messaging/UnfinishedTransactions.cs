@@ -22,7 +22,8 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         "If that is permanent, run 'ccrctl messages resend --unconfirmed --store CONNECTION-STRING'";
 
     private readonly HashSet<string> _scanned = [.. others.Select(one => one.AddressHash)];
-    private readonly BoundedCheck _scan = new("A database does not answer"), _logs = new("A manager does not answer");
+    private readonly BoundedCheck _scan = new("A database does not answer", parts.Time);
+    private readonly BoundedCheck _logs = new("A manager does not answer", parts.Time);
 
     /// <summary>Returns a reason for each <see cref="OutboxRow.Action"/> that is not proven to be finished.</summary>
     public async Task<Dictionary<string, string>> FindAsync(List<OutboxRow> rows, CancellationToken stop)
@@ -93,8 +94,7 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         IEnumerable<OutboxAction> actions, CancellationToken stop)
     {
         AtomicActionId[] joined = [.. actions.Where(one => one.IsJoined).Select(one => one.Id).Distinct()];
-        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        late.CancelAfter(BoundedCheck.Timeout);
+        using Deadline late = new(BoundedCheck.Timeout, parts.Time, stop);
         IReadOnlyList<Completion> ended = joined.Length == 0 ? []
             : await CompletionQuery.AskAsync(parts.Client, joined, CallerWaitMs, late.Token).ConfigureAwait(false);
         return ended.ToLookup(one => one.Action, one => one.Kind);

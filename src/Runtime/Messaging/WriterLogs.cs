@@ -72,7 +72,7 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
             return Unknown;
         }
 
-        ManagerQueries questions = new(manager.Slot.Layout.ManagerSocket, TimeProvider.System);
+        ManagerQueries questions = new(manager.Slot.Layout.ManagerSocket, parts.Time);
         await using (questions.ConfigureAwait(false))
         {
             return await AskAsync(questions, actions, stop).ConfigureAwait(false);

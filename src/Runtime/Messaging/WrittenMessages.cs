@@ -1,15 +1,14 @@
-using System.Diagnostics;
 using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
 /// <summary>The numbers that one transaction's messages have. A savepoint may have undone some.</summary>
-internal sealed class WrittenMessages(string action)
+internal sealed class WrittenMessages(string action, TimeProvider time)
 {
     private const int ReservedMs = OutboxTable.ReservedSeconds * 1_000;
     private const int KeptBytesMax = 16 * 1024, BytesOfRow = 512;
 
-    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly long _began = time.GetTimestamp();
     private List<OutboxRow>? _kept = [];
     private long _bytes;
     private int _statements;
@@ -25,7 +24,7 @@ internal sealed class WrittenMessages(string action)
     public long Last => Numbers[^1];
 
     /// <summary>All its messages, if they may now be sent without a read and without the sender's lock.</summary>
-    public List<OutboxRow>? Kept => Stopwatch.GetElapsedTime(_began).TotalMilliseconds < ReservedMs / 2 ? _kept : null;
+    public List<OutboxRow>? Kept => time.GetElapsedTime(_began).TotalMilliseconds < ReservedMs / 2 ? _kept : null;
 
     /// <summary>A message with a key is reserved by its time of retry instead.</summary>
     public static bool IsReserved(OutboxRow row) => row is { KeyHash: null, AgeMs: >= 0 and < ReservedMs };

@@ -27,7 +27,7 @@ internal sealed class ApplicationConsole(CcrRuntime runtime) : IConsoleSource
 
     public static IConsoleSite Create(IServiceProvider services) => new ConsoleSite(
         new ApplicationConsole(services.GetRequiredService<CcrRuntime>()), SectionsOf(services),
-        TimeProvider.System);
+        services.GetRequiredService<CcrRuntime>().Setup.Time);
 
     public async Task<NodeHealth> HealthAsync(CancellationToken cancellation) =>
         runtime.NamedAfterManager(await runtime.Health.GetAsync(cancellation).ConfigureAwait(false));

@@ -22,7 +22,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 
     public static HealthMonitor MonitorOf(CcrRuntime runtime)
     {
-        HealthMonitor monitor = new(() => new HealthFindings(runtime.Setup.Program, null), TimeProvider.System)
+        HealthMonitor monitor = new(() => new HealthFindings(runtime.Setup.Program, null), runtime.Setup.Time)
         {
             Timeout = NodeTimeout + TimeSpan.FromSeconds(2),
         };
@@ -112,8 +112,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
     private async Task<NodeHealth?> OfManagerAsync(
         RunningParts parts, HealthFindings findings, CancellationToken cancellation)
     {
-        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        enough.CancelAfter(NodeTimeout);
+        using Deadline enough = new(NodeTimeout, runtime.Setup.Time, cancellation);
         string why;
         try
         {

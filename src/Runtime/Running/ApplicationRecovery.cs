@@ -91,11 +91,10 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
         }
     }
 
-    private static async Task<string> FinishAsync(
+    private async Task<string> FinishAsync(
         IEnumerable<SlotManager?> managers, bool isLast, int timeoutMs, CancellationToken cancellation)
     {
-        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        enough.CancelAfter(timeoutMs);
+        using Deadline enough = new(TimeSpan.FromMilliseconds(timeoutMs), setup.Time, cancellation);
         IReadOnlyList<string>[] left = await Task.WhenAll(
             managers.SelectMany(one => one?.Companions ?? []).OfType<NodeDatabases>().Where(one => one.IsRunning)
                 .Select(one => one.FinishAsync(isLast, enough.Token))).ConfigureAwait(false);

@@ -34,7 +34,8 @@ internal sealed class CcrReadinessCheck(CcrRuntime runtime) : IHealthCheck
     {
         try
         {
-            return await client.IsDrainedAsync(cancellation).WaitAsync(NodeTimeout, cancellation).ConfigureAwait(false)
+            return await client.IsDrainedAsync(cancellation).WaitAsync(NodeTimeout, client.Time, cancellation)
+                .ConfigureAwait(false)
                 ? "The node is drained."
                 : null;
         }

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -14,12 +15,12 @@ internal static class ConnectionProbe
     /// <summary>Null when it can; otherwise the reason.</summary>
     public static async Task<string?> WhyNotAsync(XaDatabase database, CancellationToken cancellation)
     {
-        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        enough.CancelAfter(DatabaseLimits.Patience);
+        using Deadline enough = new(DatabaseLimits.Patience, database.Time, cancellation);
         try
         {
             Task<string?> pooled = TryAsync(database, database.Pool.Driver.OpenAsync, enough.Token);
-            if (await Task.WhenAny(pooled, Task.Delay(PoolWait, enough.Token)).ConfigureAwait(false) != pooled)
+            Task slow = Task.Delay(PoolWait, database.Time, enough.Token);
+            if (await Task.WhenAny(pooled, slow).ConfigureAwait(false) != pooled)
             {
                 // The pool may only be slow to connect, so its attempt goes on.
                 Task<string?> unpooled = TryAsync(database, database.Pool.Driver.OpenUnpooledAsync, enough.Token);

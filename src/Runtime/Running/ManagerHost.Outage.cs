@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Resources.Databases;
 
@@ -20,7 +19,7 @@ internal sealed partial class ManagerHost
     {
         if (!_isOutageChecked || !HasOutage)
         {
-            long since = Stopwatch.GetTimestamp();
+            long since = _setup.Time.GetTimestamp();
             await PrepareAsync(isNeeded: true, cancellation).ConfigureAwait(false);
             if (!HasOutage)
             {
@@ -28,7 +27,7 @@ internal sealed partial class ManagerHost
                 return null;
             }
 
-            (_wasCheckSlow, _isOutageChecked) = (Stopwatch.GetElapsedTime(since) > SlowCheck, true);
+            (_wasCheckSlow, _isOutageChecked) = (_setup.Time.GetElapsedTime(since) > SlowCheck, true);
         }
 
         return WhyUnavailable;

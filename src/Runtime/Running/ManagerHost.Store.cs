@@ -61,9 +61,9 @@ internal sealed partial class ManagerHost
     /// </summary>
     private async Task<StoreChoice> ChooseAtStartAsync(CancellationToken cancel)
     {
-        long began = TimeProvider.System.GetTimestamp();
+        long began = _setup.Time.GetTimestamp();
         StoreChoice choice = await ChooseAsync(isNeeded: false, cancel).ConfigureAwait(false);
-        TimeSpan took = TimeProvider.System.GetElapsedTime(began), timeout = DatabaseLimits.ConnectTimeout;
+        TimeSpan took = _setup.Time.GetElapsedTime(began), timeout = DatabaseLimits.ConnectTimeout;
         int limitMs = _setup.Settings.RecoveryTimeoutMs;
         bool hasTime = limitMs == Timeout.Infinite || (took + timeout).TotalMilliseconds <= limitMs;
 
@@ -109,7 +109,7 @@ internal sealed partial class ManagerHost
         for (int attempts = 0; !IsChosen; attempts++)
         {
             bool isSlow = _choice.Rule == StoreRule.StartFailed || (attempts > QuickAttempts && _choice.IsPostponed);
-            await Task.Delay(isSlow ? SlowPauseMs : QuickPauseMs, _stopping.Token).ConfigureAwait(false);
+            await _setup.Time.DelayAsync(isSlow ? SlowPauseMs : QuickPauseMs, _stopping.Token).ConfigureAwait(false);
             await ChooseAgainAsync(isNeeded: false).ConfigureAwait(false);
         }
     }
@@ -177,7 +177,7 @@ internal sealed partial class ManagerHost
 
     private SqlSlotStore OpenDatabase(StoreChoice choice) => new SqlSlotStore(
         new StoreDatabases(_setup.Recovery, choice.Subject) { IsNamed = choice.Rule == StoreRule.Named },
-        SharedOptions.Application, _setup.Logger, TimeProvider.System)
+        SharedOptions.Application, _setup.Logger, _setup.Time)
     {
         DirectoryOf = isOwn => isOwn ? _sockets!.Borrow() : SocketDirectory.Create(),
         Heartbeat = { Failover = { LosesNothing = _setup.Settings.FailoversLoseNothing } },
@@ -227,7 +227,7 @@ internal sealed partial class ManagerHost
 
     private SlotPlan PlanOf(EmbeddedCcrManagerOptions options) => SlotPlan.Embedded(
         options, _setup.Configuration, _lifetime, [_recovery, new OwnLocationServer.Factory(_setup)],
-        TimeProvider.System, _setup.Loggers.CreateLogger<EmbeddedCcrManager>(), _setup.Network) with
+        _setup.Time, _setup.Loggers.CreateLogger<EmbeddedCcrManager>(), _setup.Network) with
     {
         Recover = async (own, cancel) =>
         {

@@ -21,8 +21,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     {
         (_setup, _lifetime, _choice) = (setup, lifetime, StoreChoice.Of(setup.Store));
 
-        // Not the container's clock: a program's tests stop that one.
-        Runner = new(TimeProvider.System) { OutageLimit = TimeSpan.FromMilliseconds(setup.Settings.RecoveryTimeoutMs) };
+        Runner = new(setup.Time) { OutageLimit = TimeSpan.FromMilliseconds(setup.Settings.RecoveryTimeoutMs) };
         _recovery = new ApplicationRecovery(setup, Runner);
     }
 

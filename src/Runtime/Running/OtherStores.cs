@@ -45,7 +45,7 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
     {
         while (true)
         {
-            await Task.Delay(PollMs, stop).ConfigureAwait(false);
+            await plan.Time.DelayAsync(PollMs, stop).ConfigureAwait(false);
             if ((isInUse || own.UnknownBranches.Count > 0) && own.Seen.Any())
             {
                 isInUse = await AskAsync(database, stop).ConfigureAwait(false) switch
@@ -54,7 +54,7 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
                     { Facts.Slots: not SlotUse.None } => !await TryFinishAsync(database, stop).ConfigureAwait(false),
                     _ => false,
                 };
-                await Task.Delay(RetryMs, stop).ConfigureAwait(false);
+                await plan.Time.DelayAsync(RetryMs, stop).ConfigureAwait(false);
             }
         }
     }
@@ -111,7 +111,7 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
                 return rows.Length > 0;
             }
 
-            await Task.Delay(PollMs, stop).ConfigureAwait(false);
+            await plan.Time.DelayAsync(PollMs, stop).ConfigureAwait(false);
         }
 
         return false;

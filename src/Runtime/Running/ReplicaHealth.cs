@@ -20,14 +20,14 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly Probe<Dictionary<string, ReplicaReport>> _probe =
-        new(DatabaseLimits.Patience, TimeProvider.System);
+        new(DatabaseLimits.Patience, setup.Time);
 
     private volatile Dictionary<string, ReplicaReport> _others = [];
     private long _writtenAtMs;
     private bool _isFailing, _isUnreachable;
 
     public TransactionJournal Journal { get; } = new(
-        TimeProvider.System, setup.Container is { } container ? OptionalHttp.Support?.RouteOf(container) : null);
+        setup.Time, setup.Container is { } container ? OptionalHttp.Support?.RouteOf(container) : null);
 
     /// <summary>The inbox and the outbox, or null. An embedded manager reports them too.</summary>
     public IHealthSource? Messages { get; set; }
@@ -39,7 +39,9 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
         ? ReplicaReport.Own(slot.Tag, [])
         : _others.Values.FirstOrDefault(one => one.Tag == slot.Tag);
 
-    public void Start(ProblemHistory history) => _ = WatchAsync(history, _stopping.Token);
+    public void Start(ProblemHistory history) =>
+        _ = new PeriodicJob("the replica's health report", Interval, setup.Time, setup.Logger)
+            .RunAsync(stop => WatchAsync(history, stop), _stopping.Token);
 
     public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
@@ -83,27 +85,23 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
 
     private async Task WatchAsync(ProblemHistory history, CancellationToken stop)
     {
-        while (!stop.IsCancellationRequested)
+        LogFailures();
+        LogUnreachable();
+        try
         {
-            try
+            SlotManager? own = runner?.Own;
+            HealthProblem[] problems = await OwnProblemsAsync(own, stop).ConfigureAwait(false);
+            history.Observe(
+                problems,
+                one => ProblemKinds.IsOfTransactions(one.Kind) && one.Node == (own?.Slot.Node ?? setup.Program));
+            if (own?.Slot is SharedSlot slot && runner!.Store!.Heartbeat?.Failure is null)
             {
-                await Task.Delay(Interval, stop).ConfigureAwait(false);
-                LogFailures();
-                LogUnreachable();
-                SlotManager? own = runner?.Own;
-                HealthProblem[] problems = await OwnProblemsAsync(own, stop).ConfigureAwait(false);
-                history.Observe(
-                    problems,
-                    one => ProblemKinds.IsOfTransactions(one.Kind) && one.Node == (own?.Slot.Node ?? setup.Program));
-                if (own?.Slot is SharedSlot slot && runner!.Store!.Heartbeat?.Failure is null)
-                {
-                    Publish(slot, [.. problems, .. (runner.Store as SqlSlotStore)?.SharedProblems ?? []]);
-                }
+                Publish(slot, [.. problems, .. (runner.Store as SqlSlotStore)?.SharedProblems ?? []]);
             }
-            catch (Exception)
-            {
-                // The manager has ended, or has lost its slot. The health report says that.
-            }
+        }
+        catch (Exception)
+        {
+            // The manager has ended, or has lost its slot. The health report says that.
         }
     }
 
@@ -156,11 +154,11 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner) : IHealt
         ReplicaReport report = ReplicaReport.Own(setup.Recovery.SessionTag, problems);
         IReadOnlyList<HealthProblem> written =
             ReplicaReport.Decode(slot.Read(ReplicaReport.StateName), report.Tag)?.Problems ?? [];
-        bool isDue = Environment.TickCount64 - _writtenAtMs >= RewriteMs;
+        bool isDue = setup.Time.NowMs() - _writtenAtMs >= RewriteMs;
         if (!written.Select(Key).SequenceEqual(problems.Select(Key)))
         {
             slot.Write(ReplicaReport.StateName, report.Encode());
-            _writtenAtMs = Environment.TickCount64;
+            _writtenAtMs = setup.Time.NowMs();
         }
 
         (string, HealthLevel, string) Key(HealthProblem one) => (one.Kind, one.Level, isDue ? one.Cause : one.Node);

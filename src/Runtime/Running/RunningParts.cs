@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Messaging;
@@ -30,6 +29,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     public bool IsEmbedded => setup.Settings.NodeFolder is null;
 
     public NodeLayout Layout { get => Manager?.Layout ?? field; private set; } = null!;
+
+    public TimeProvider Time => setup.Time;
 
     public CcrClient Client { get; private set; } = null!;
 
@@ -68,7 +69,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         }
 
         setup.Tenants?.Start(Manager);
-        CcrClientOptions options = new() { Program = setup.Program, LoggerFactory = setup.Loggers };
+        CcrClientOptions options = new() { Program = setup.Program, LoggerFactory = setup.Loggers, Time = Time };
         Client = Keep(Replica is not null
             ? CcrClient.Of(Replica, Layout.ManagerSocket, options)
             : await CcrClient.ConnectAsync(Layout.ManagerSocket, options, cancellation).ConfigureAwait(false));
@@ -78,9 +79,10 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         await Task.WhenAll(setup.Registered.Select(one => RegisterAsync(one, cancellation)))
             .ConfigureAwait(false);
         CcrTransactionsOptions scopes = setup.Code.Scopes;
+        scopes = scopes.Time == new CcrTransactionsOptions().Time ? scopes with { Time = Time } : scopes;
         Transactions = Keep(new CcrTransactions(
             Client, setup.Databases.Values, scopes with { LoggerFactory = scopes.LoggerFactory ?? setup.Loggers }));
-        Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, TimeProvider.System));
+        Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, Time));
         await Task.WhenAll(setup.Registered.Zip(reached, (one, app) => CheckRecoveryAsync(one.Name, app, cancellation)))
             .ConfigureAwait(false);
         await survey.DisposeAsync().ConfigureAwait(false);
@@ -162,8 +164,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     /// <returns>True when the application can reach the database.</returns>
     private async Task<bool> CheckAsync(StoreSurvey survey, XaDatabase database, CancellationToken cancellation)
     {
-        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        enough.CancelAfter(DatabaseLimits.Patience);
+        using Deadline enough = new(DatabaseLimits.Patience, Time, cancellation);
         try
         {
             DbConnection connection = await ConnectAsync(survey, database, enough.Token).ConfigureAwait(false);
@@ -255,8 +256,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             .ConfigureAwait(false);
         Service = Keep(service);
         // If the manager does not take it now, it says why and tries on.
-        await registered.WaitAsync(Replica?.WhyUnavailable is null ? DatabaseLimits.Patience : default, cancellation)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        TimeSpan timeout = Replica?.WhyUnavailable is null ? DatabaseLimits.Patience : default;
+        await registered.WaitAsync(timeout, Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>
@@ -265,7 +266,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     /// </summary>
     private async Task FindAsync(string service, CancellationToken cancellation)
     {
-        for (long since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < FindTimeout;)
+        for (long since = Time.GetTimestamp(); Time.GetElapsedTime(since) < FindTimeout;)
         {
             try
             {
@@ -280,7 +281,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
                     return;
                 }
 
-                await Task.Delay(FindPause, cancellation).ConfigureAwait(false);
+                await Task.Delay(FindPause, Time, cancellation).ConfigureAwait(false);
             }
             catch (CcrManagerLostException) when (Replica is not null)
             {

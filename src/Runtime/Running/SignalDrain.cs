@@ -53,9 +53,9 @@ internal sealed class SignalDrain : IAsyncDisposable
         await _client.WhenEndedAsync().ConfigureAwait(false);
     }
 
-    private static async Task ReopenAsync(Task returned)
+    private async Task ReopenAsync(Task returned)
     {
         await returned.ConfigureAwait(false);
-        await Task.Delay(ExitTime).ConfigureAwait(false);
+        await Task.Delay(ExitTime, _client.Time).ConfigureAwait(false);
     }
 }

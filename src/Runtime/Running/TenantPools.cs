@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Ccr.CcrManager;
+using Ccr.Client;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 
@@ -15,7 +17,7 @@ internal sealed class TenantPools : IAsyncDisposable
     private const int IdleMs = 1_000;
 
     private readonly ConcurrentDictionary<string, Entry> _all = new(StringComparer.Ordinal);
-    private readonly PeriodicTimer _timer = new(TimeSpan.FromMilliseconds(IdleMs / 2));
+    private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _lock = new();
     private readonly CcrSetup _setup;
     private readonly XaDatabase[] _configured;
@@ -25,7 +27,7 @@ internal sealed class TenantPools : IAsyncDisposable
     public TenantPools(CcrSetup setup)
     {
         (_setup, _configured) = (setup, [.. setup.Databases.Values]);
-        Directory = new TenantDirectory([.. setup.Code.Tenants.Select(one => one.Finder)], setup.Logger)
+        Directory = new TenantDirectory([.. setup.Code.Tenants.Select(one => one.Finder)], setup.Time, setup.Logger)
         {
             UsedAtMs = name => _all.GetValueOrDefault(name)?.Database.Pool.UsedAtMs ?? 0,
         };
@@ -42,7 +44,9 @@ internal sealed class TenantPools : IAsyncDisposable
             _all.Values.ToList().ForEach(one => Attach(one.Database));
         }
 
-        _closing = CloseUnusedAsync();
+        TimeSpan interval = TimeSpan.FromMilliseconds(IdleMs / 2);
+        _closing = new PeriodicJob("closing unused connections", interval, _setup.Time, _setup.Logger)
+            .RunAsync(CloseUnusedAsync, _stopping.Token);
     }
 
     /// <summary>Null when no callback knows the name. It completes at once after a recent answer.</summary>
@@ -57,13 +61,13 @@ internal sealed class TenantPools : IAsyncDisposable
         Entry entry = _all.GetValueOrDefault(name) is { } known && known.Definition == tenant.Definition
             ? known
             : Add(tenant);
-        Volatile.Write(ref entry.AskedAtMs, Environment.TickCount64);
+        Volatile.Write(ref entry.AskedAtMs, _setup.Time.NowMs());
         return entry.Database;
     }
 
     public async ValueTask DisposeAsync()
     {
-        _timer.Dispose();
+        await _stopping.CancelAsync().ConfigureAwait(false);
         await _closing.ConfigureAwait(false);
         foreach (Entry entry in _all.Values)
         {
@@ -86,7 +90,7 @@ internal sealed class TenantPools : IAsyncDisposable
 
             XaDatabase made = template.Driver.Make(
                 name, connection, databasesDecide: false,
-                DatabaseStore.Tagged(template.MakeSource, template.Driver, _setup.Recovery.SessionTag));
+                DatabaseStore.Tagged(template.MakeSource, template.Driver, _setup.Recovery.SessionTag), _setup.Time);
             (made.IsTenant, made.Related) = (true, _configured);
             Attach(made);
             before?.Database.Pool.Driver.Clear();
@@ -97,25 +101,24 @@ internal sealed class TenantPools : IAsyncDisposable
     private void Attach(XaDatabase database) => (database.Host, database.SessionTag) =
         (_manager, _manager is { MayBeAbsent: true } ? _setup.Recovery.SessionTag : null);
 
-    private async Task CloseUnusedAsync()
+    private Task CloseUnusedAsync(CancellationToken stop)
     {
-        while (await _timer.WaitForNextTickAsync().ConfigureAwait(false))
+        long now = _setup.Time.NowMs();
+        IEnumerable<Entry> open = _all.Select(one => one.Value).Where(one => one.UsedAtMs >= one.ClosedAtMs);
+        foreach (Entry unused in open.OrderByDescending(one => one.UsedAtMs)
+            .Where((one, rank) => now - one.UsedAtMs >= (rank < RecentMax ? Directory.KeptMs : IdleMs)))
         {
-            long now = Environment.TickCount64;
-            IEnumerable<Entry> open = _all.Select(one => one.Value).Where(one => one.UsedAtMs >= one.ClosedAtMs);
-            foreach (Entry unused in open.OrderByDescending(one => one.UsedAtMs)
-                .Where((one, rank) => now - one.UsedAtMs >= (rank < RecentMax ? Directory.KeptMs : IdleMs)))
-            {
-                unused.ClosedAtMs = now;
-                unused.Database.Pool.Driver.Clear();
-                unused.Database.Pool.Driver.CloseUnpooled();
-            }
+            unused.ClosedAtMs = now;
+            unused.Database.Pool.Driver.Clear();
+            unused.Database.Pool.Driver.CloseUnpooled();
         }
+
+        return Task.CompletedTask;
     }
 
     private sealed class Entry(DatabaseDefinition definition, XaDatabase database)
     {
-        public long AskedAtMs = Environment.TickCount64;
+        public long AskedAtMs = database.Time.NowMs();
 
         public DatabaseDefinition Definition => definition;
 

@@ -16,7 +16,7 @@ internal sealed class CcrSetup
     /// <exception cref="OptionsValidationException">Something is wrong; the message says what to do.</exception>
     public CcrSetup(CcrBuilder code, IConfiguration? configuration, ILoggerFactory? loggers, string? program)
     {
-        Code = code;
+        (Code, Recovery.Time) = (code, code.Time);
         Loggers = code.LoggerFactory ?? loggers ?? new StandardErrorLog();
         Logger = Loggers.CreateLogger("Ccr");
         Configuration = CcrSettings.Read(code, configuration, Logger);
@@ -56,6 +56,9 @@ internal sealed class CcrSetup
     }
 
     public CcrBuilder Code { get; }
+
+    /// <summary>The clock of all parts.</summary>
+    public TimeProvider Time => Code.Time;
 
     public IConfiguration Configuration { get; }
 
@@ -229,7 +232,7 @@ internal sealed class CcrSetup
         NamedDatabase? named = Code.Databases.Find(one => one.Name == name);
         XaDatabase made = driver.Make(
             name, database.Connection, Settings.DatabasesDecide ?? true,
-            DatabaseStore.Tagged(named?.MakeSource, driver, Recovery.SessionTag));
+            DatabaseStore.Tagged(named?.MakeSource, driver, Recovery.SessionTag), Time);
         (made.IsOnePhase, made.IsReadOnly) = (named is { IsOnePhase: true }, named is { IsReadOnly: true });
         return made;
     }

@@ -72,8 +72,8 @@ internal sealed partial class OnePhaseSetup
     {
         bool decides = _setup.Settings.DatabasesDecide ?? true;
         XaDatabase made = named.Source is { } source
-            ? new XaDatabase(named.Name, source, null, named.Driver.Local, null) { SharesDecisions = decides }
-            : named.Driver.Make(named.Name, named.Connection!, decides, named.MakeSource);
+            ? new XaDatabase(named.Name, source, null, named.Driver.Local, _setup.Time) { SharesDecisions = decides }
+            : named.Driver.Make(named.Name, named.Connection!, decides, named.MakeSource, _setup.Time);
         made.IsReadOnly = named.IsReadOnly;
         if (!made.IsReadOnly && made.Local!.ReadOnlySettingOf(made) is { } setting)
         {

@@ -35,7 +35,7 @@ internal static class ServiceNetwork
 
         try
         {
-            return new ReplicaNetwork
+            return new ReplicaNetwork(setup.Time)
             {
                 Certificate = settings.CertificateDirectory is { } path ? new ApplicationCertificate(path) : null,
                 Services = [.. settings.Services.Keys],

@@ -18,19 +18,21 @@ internal sealed class TransactionRun(
     private static readonly CcrRetryOptions Backoff = new() { RetriesMax = int.MaxValue };
     private static readonly TimeSpan VictimWait = TimeSpan.FromSeconds(10);
 
-    private readonly long _began = Backoff.Time.GetTimestamp();
+    private readonly long _began = owner.Options.Time.GetTimestamp();
     private RunAttempt? _attempt;
     private TransactionWatch? _watch;
     private ScopeAction? _committed;
     private bool _wasVictim;
 
     private bool HasTimeLeft => options.RetryTimeout == Timeout.InfiniteTimeSpan
-        || Backoff.Time.GetElapsedTime(_began) < options.RetryTimeout;
+        || owner.Options.Time.GetElapsedTime(_began) < options.RetryTimeout;
 
     public async Task RunAsync()
     {
         SavedContexts.Watch();
-        await RetryLoop.RunAsync(NextAsync, Backoff, cancellation).ConfigureAwait(false);
+        TimeProvider time = owner.Options.Time;
+        await RetryLoop.RunAsync(NextAsync, time == Backoff.Time ? Backoff : Backoff with { Time = time }, cancellation)
+            .ConfigureAwait(false);
         if (_attempt!.Failure is { } failure)
         {
             _watch?.GiveUp();
@@ -185,7 +187,7 @@ internal sealed class TransactionRun(
             && TransientErrors.CausesOf(error).Any(static cause =>
                 $"{DriverTraits.Property(cause, "StatusCode")}" is "InternalServerError" or "Unknown")) // HTTP, gRPC
         {
-            await Task.Delay(ClientLimits.AnswerPatience, action.State.Undone)
+            await Task.Delay(ClientLimits.AnswerPatience, action.Client.Time, action.State.Undone)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -116,8 +116,8 @@ internal sealed class ServerGuard(
     /// <summary>Returns only when it has found a copy, with the evidence.</summary>
     private async Task<string> FindCopyAsync(ILogLocks locks, TaskCompletionSource attempt, CancellationToken stop)
     {
-        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        late.CancelAfter(QueueMs + ListenMs + (int)DatabaseLimits.Patience.TotalMilliseconds);
+        using Deadline late =
+            new(TimeSpan.FromMilliseconds(QueueMs + ListenMs) + DatabaseLimits.Patience, parts.Time, stop);
         Role = await locks.OpenAsync(late.Token).ConfigureAwait(false);
         bool isNewLog = parts.Self.Epoch == 1 && parts.NowMs < PooledListenMs; // no earlier start can be alive
         if (await IsSupersededAsync(locks, late.Token).ConfigureAwait(false)
@@ -143,7 +143,7 @@ internal sealed class ServerGuard(
 
             _checked.TrySetResult();
             attempt.TrySetResult();
-            late.CancelAfter(Timeout.Infinite); // from here on the driver's command timeout applies
+            late.Restart(Timeout.InfiniteTimeSpan); // from here on the driver's command timeout applies
             await (held.Contains(Question)
                 ? locks.PulseAsync(Answer, stop)
                 : PauseAsync(locks.HasOwnSession ? PollMs : PooledPollMs, stop)).ConfigureAwait(false);

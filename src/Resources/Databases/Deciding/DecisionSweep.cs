@@ -1,3 +1,4 @@
+using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 
@@ -11,7 +12,9 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
 {
-    private readonly AsyncSignal _wake = new();
+    private readonly PeriodicJob _job = new(
+        "the deletion of old decisions", TimeSpan.FromMilliseconds(DatabaseLimits.SweepMs), parts.Time, parts.Logger);
+
     private readonly FailureLog _failures = new(why => DatabasesLog.DecisionsNotDeleted(parts.Logger, why));
     private volatile bool _hasOneLeft;
     private long _sweepAtMs = DatabaseLimits.SweepMs;
@@ -20,42 +23,11 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
     public void ClientLeft()
     {
         _hasOneLeft = true;
-        _wake.Set();
+        _job.Wake();
     }
 
     /// <summary>Works until told to stop.</summary>
-    public async Task RunAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            try
-            {
-                long waitMs = Math.Max(1, _sweepAtMs - parts.NowMs);
-                await _wake.WaitAsync(TimeSpan.FromMilliseconds(waitMs), parts.Time, stop).ConfigureAwait(false);
-                if (_hasOneLeft)
-                {
-                    _hasOneLeft = false;
-                    await LookAsync(stop).ConfigureAwait(false);
-                }
-
-                if (parts.NowMs >= _sweepAtMs)
-                {
-                    _sweepAtMs = parts.NowMs + DatabaseLimits.SweepMs;
-                    await databases.Dropped.ForgetAllAsync(stop).ConfigureAwait(false);
-                    await SweepAsync(stop).ConfigureAwait(false);
-                    _failures.IsWell();
-                }
-            }
-            catch (Exception) when (stop.IsCancellationRequested)
-            {
-                // Stopping: the next start sweeps.
-            }
-            catch (Exception e)
-            {
-                _failures.Say(e.Message);
-            }
-        }
-    }
+    public Task RunAsync(CancellationToken stop) => _job.RunAsync(RunOnceAsync, stop);
 
     /// <summary>Returns how many it deleted.</summary>
     public async Task<int> SweepAsync(CancellationToken stop)
@@ -106,6 +78,32 @@ internal sealed class DecisionSweep(DatabaseSet databases, WorkerParts parts)
         IReadOnlyList<PreparedBranch> shown = await database.ScanAsync(cancel).ConfigureAwait(false);
         await database.AwaitStandbysAsync(cancel).ConfigureAwait(false);
         return shown;
+    }
+
+    private async Task RunOnceAsync(CancellationToken stop)
+    {
+        try
+        {
+            if (_hasOneLeft)
+            {
+                _hasOneLeft = false;
+                await LookAsync(stop).ConfigureAwait(false);
+            }
+
+            if (parts.NowMs >= _sweepAtMs)
+            {
+                _sweepAtMs = parts.NowMs + DatabaseLimits.SweepMs;
+                await databases.Dropped.ForgetAllAsync(stop).ConfigureAwait(false);
+                await SweepAsync(stop).ConfigureAwait(false);
+                _failures.IsWell();
+            }
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            _failures.Say(e.Message);
+        }
+
+        _job.Interval = TimeSpan.FromMilliseconds(Math.Max(1, _sweepAtMs - parts.NowMs));
     }
 
     private async Task LookAsync(CancellationToken stop)

@@ -84,11 +84,10 @@ internal sealed class Dependents(DatabaseSet databases, WorkerParts parts)
     private async Task<(bool IsAnswered, T? Value)> TryAsync<T>(
         Func<CancellationToken, Task<T>> ask, CancellationToken cancel)
     {
-        using CancellationTokenSource late = new(DatabaseLimits.ConnectTimeout, parts.Time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using Deadline late = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
         try
         {
-            return (true, await ask(either.Token).ConfigureAwait(false));
+            return (true, await ask(late.Token).ConfigureAwait(false));
         }
         catch (Exception) when (!cancel.IsCancellationRequested)
         {

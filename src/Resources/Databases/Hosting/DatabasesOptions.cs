@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 
 namespace Ccr.Resources.Databases;
@@ -46,6 +47,10 @@ public sealed class DatabasesOptions
 
     /// <summary>The names of those that are served.</summary>
     internal HashSet<string> NeverPrepared { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The application's clock, for the parts that outlive a manager.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "The default, which AddCcr replaces.")]
+    internal TimeProvider Time = TimeProvider.System;
 
     /// <summary>The databases whose data source needs more than the connection string.</summary>
     internal Dictionary<string, SourceMaker> Sources { get; } = new(StringComparer.Ordinal);

@@ -23,8 +23,7 @@ internal sealed class DroppedDatabases(DatabaseSet databases, WorkerParts parts)
     public async Task<bool> TryForgetAsync(DatabaseServer server, CancellationToken cancel)
     {
         string name = server.Definition.Name;
-        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        enough.CancelAfter(DatabaseLimits.ConnectTimeout);
+        using Deadline enough = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
         try
         {
             if (!parts.Options.AreOfProgram || parts.Options.Databases.ContainsKey(name) || databases.IsOfOtherNode

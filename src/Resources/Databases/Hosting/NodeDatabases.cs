@@ -335,11 +335,10 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             return $"{name}: {NotScanned} {_databases.Find(name)?.Worker.Refused ?? DatabaseHealth.NotServed}";
         }
 
-        using CancellationTokenSource late = new(DatabaseLimits.Patience, _around!.Time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stop);
+        using Deadline late = new(DatabaseLimits.Patience, _around!.Time, stop);
         try
         {
-            await server.Database.ScanAsync(either.Token).ConfigureAwait(false);
+            await server.Database.ScanAsync(late.Token).ConfigureAwait(false);
             return $"{name}: can be scanned.";
         }
         catch (Exception e) when (!stop.IsCancellationRequested)

@@ -13,22 +13,23 @@ internal sealed class StoredOrderReader(ManagerSurroundings manager, DatabaseSet
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private StoredOrder? _answered;
+    private bool _wasWaiting;
 
-    public async Task RunAsync(CancellationToken stop)
+    public Task RunAsync(CancellationToken stop) =>
+        new PeriodicJob("reading the requests of ccrctl", Interval, manager.Time, manager.Logger)
+            .RunAsync(PollAsync, stop);
+
+    private async Task PollAsync(CancellationToken stop)
     {
-        for (bool wasWaiting = false; !stop.IsCancellationRequested;)
+        bool isWaiting = manager.Home.HasUnfinished || databases.All.Any(one => one.Worker.Ages.HasLasting);
+        (bool looks, _wasWaiting) = (_wasWaiting && isWaiting, isWaiting);
+        try
         {
-            try
-            {
-                await Task.Delay(Interval, manager.Time, stop).ConfigureAwait(false);
-                bool isWaiting = manager.Home.HasUnfinished || databases.All.Any(one => one.Worker.Ages.HasLasting);
-                (bool looks, wasWaiting) = (wasWaiting && isWaiting, isWaiting);
-                await (looks ? LookAsync(stop) : Task.CompletedTask).ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is IOException || stop.IsCancellationRequested)
-            {
-                // The health report has the store's failure, and ccrctl reports the missing response.
-            }
+            await (looks ? LookAsync(stop) : Task.CompletedTask).ConfigureAwait(false);
+        }
+        catch (IOException)
+        {
+            // The health report has the store's failure, and ccrctl reports the missing response.
         }
     }
 

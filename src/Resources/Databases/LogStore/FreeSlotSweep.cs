@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -18,7 +19,7 @@ internal sealed class FreeSlotSweep(SqlSlotStore store)
     {
         SlotRow[] rows = [.. store.Heartbeat.Seen.Rows.Where(row => row.IsUsable)];
         SlotRow[] free = [.. rows.Where(row => row is { Status: SlotRow.Free, Epoch: > 0 })];
-        long now = Environment.TickCount64;
+        long now = store.Time.NowMs();
         _freeSinceMs = free.DistinctBy(row => row.Mark)
             .ToDictionary(row => row.Mark, row => _freeSinceMs.GetValueOrDefault(row.Mark, now));
         _swept = [.. _swept.Where(_freeSinceMs.ContainsKey)];
@@ -30,8 +31,7 @@ internal sealed class FreeSlotSweep(SqlSlotStore store)
         }
 
         Dictionary<string, IDatabase> databases = [];
-        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        late.CancelAfter(DatabaseLimits.Patience);
+        using Deadline late = new(DatabaseLimits.Patience, store.Time, stop);
         try
         {
             foreach (SlotRow row in due.Where(_ => store.Databases.Tenants is not null))

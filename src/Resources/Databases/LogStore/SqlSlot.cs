@@ -16,7 +16,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     private readonly SocketDirectory _directory;
     private readonly ConcurrentDictionary<string, string> _state;
     private readonly BatchReservation _reservation;
-    private readonly CancellationTokenSource _closing = new();
+    private readonly Deadline _closing;
     private volatile string _resources = "";
     private volatile string? _otherOwner;
     private volatile IReadOnlyList<DatabaseDefinition>? _listed;
@@ -30,6 +30,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         (_store, _taken, _directory) = (store, taken, store.DirectoryOf(isOwn));
         (_position, _stored, _numbered, _beat) = (taken.Position, taken.Position, taken.Position, taken.Beat);
         _reservation = new BatchReservation(store.Table, store.Databases.StoreSql);
+        _closing = new Deadline(Timeout.InfiniteTimeSpan, store.Databases.Time);
         _state = new ConcurrentDictionary<string, string>(taken.State, StringComparer.Ordinal);
         _state[ReplicaReport.StateName] = Convert.ToBase64String(ReplicaReport.Own(store.Databases.Tag, []).Encode());
     }
@@ -210,7 +211,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         }
         else if (Interlocked.Exchange(ref _isClosing, 1) == 0)
         {
-            _closing.CancelAfter(CloseMs);
+            _closing.Restart(TimeSpan.FromMilliseconds(CloseMs));
         }
     }
 

@@ -18,7 +18,6 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(3);
 
     private readonly string _application;
-    private readonly TimeProvider _time;
     private readonly TakeoverWatch _watch;
     private readonly ConcurrentDictionary<string, Attempt> _tried = new(StringComparer.Ordinal);
 
@@ -36,14 +35,14 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         StoreDatabases databases, string application, ILogger logger, TimeProvider time,
         Func<bool, IStoreConnection>? connect = null)
     {
-        (Databases, _application, _time) = (databases, SlotNames.SharedNameOf(application), time);
+        (Databases, _application, Time) = (databases, SlotNames.SharedNameOf(application), time);
         Info = new StoreInfo(databases.StoreName, $"the database {databases.StoreName}")
         {
             DownAfter = SqlHeartbeat.DownAfter,
             MayBeDropped = true,
         };
         Table = new SlotTable(databases, _application, connect);
-        Reports = new StoreReports(Info.Name, databases.StoreSql.Slots, logger)
+        Reports = new StoreReports(Info.Name, databases.StoreSql.Slots, logger, time)
         {
             IsMySql = databases.StoreSql is MySqlStore,
         };
@@ -54,6 +53,8 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     }
 
     public StoreInfo Info { get; }
+
+    public TimeProvider Time { get; }
 
     public StoreDatabases Databases { get; }
 
@@ -142,7 +143,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         await Heartbeat.First.WaitAsync(cancel).ConfigureAwait(false);
         while (Heartbeat.Seen.IsUndecided && !_watch.HasClaimed && WaitsForLiveness)
         {
-            await Task.Delay(DatabaseLimits.OrdersGapMs, cancel).ConfigureAwait(false);
+            await Time.DelayAsync(DatabaseLimits.OrdersGapMs, cancel).ConfigureAwait(false);
         }
 
         if (Heartbeat.Status is { Failure: { } down } status)
@@ -161,7 +162,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     {
         if (Heartbeat.Seen.Rows.FirstOrDefault(one => one.Node == node) is { } seen)
         {
-            _tried[node] = new Attempt(seen.Version, _time.GetTimestamp(), Databases.CountOf(seen));
+            _tried[node] = new Attempt(seen.Version, Time.GetTimestamp(), Databases.CountOf(seen));
         }
 
         SlotRow? row = Table.Find(node, cancel);
@@ -204,21 +205,21 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
     /// <summary>This process has released a slot that it could not finish. Others get time to take it.</summary>
     public void HeldPartly(SlotRow row, int databases) =>
-        _heldPartly[row.Node] = new Attempt(row.Version, _time.GetTimestamp(), databases);
+        _heldPartly[row.Node] = new Attempt(row.Version, Time.GetTimestamp(), databases);
 
     /// <summary>False as soon as the program has registered more of the slot's databases.</summary>
     public bool WasHeldPartly(SlotRow row, int databases) => _heldPartly.GetValueOrDefault(row.Node) is { } last
-        && databases <= last.Databases && _time.GetElapsedTime(last.At) < RejectedRetry;
+        && databases <= last.Databases && Time.GetElapsedTime(last.At) < RejectedRetry;
 
     /// <summary>True at first: a replica that has all of the slot's databases must get it before this one.</summary>
     public bool GivesWay(SlotRow row)
     {
         if (_givesWay.GetValueOrDefault(row.Node) is not { } since || since.Version != row.Version)
         {
-            _givesWay[row.Node] = since = new Attempt(row.Version, _time.GetTimestamp());
+            _givesWay[row.Node] = since = new Attempt(row.Version, Time.GetTimestamp());
         }
 
-        return _time.GetElapsedTime(since.At) < HeadStart;
+        return Time.GetElapsedTime(since.At) < HeadStart;
     }
 
     /// <summary>All slots have to be released before.</summary>
@@ -240,11 +241,11 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     private bool IsDue(SlotRow row) => row.IsUsable && IsAbandoned(row) && !Retirement.IsWaiting(row)
         && (_tried.GetValueOrDefault(row.Node) is not { } last || last.Version != row.Version
             || last.Databases < Databases.CountOf(row)
-            || _time.GetElapsedTime(last.At)
+            || Time.GetElapsedTime(last.At)
                 >= (Reports.HasRejected(row) && !GaveWay(row, last) ? RejectedRetry : Retry));
 
     private bool GaveWay(SlotRow row, Attempt last) => _givesWay.GetValueOrDefault(row.Node) is { } since
-        && _time.GetElapsedTime(since.At, last.At) < HeadStart;
+        && Time.GetElapsedTime(since.At, last.At) < HeadStart;
 
     private sealed record Attempt(string Version, long At, int Databases = 0);
 }

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -35,7 +36,7 @@ internal sealed partial class StoreConnection
     /// <summary>Decides every few seconds whether the pool can spare a session. It throws nothing.</summary>
     private void LookAtPool(CancellationToken cancel)
     {
-        long now = Environment.TickCount64;
+        long now = databases.Time.NowMs();
         if (_session is not { IsDirect: false } || now < Volatile.Read(ref _lookAtMs))
         {
             return;
@@ -93,8 +94,7 @@ internal sealed partial class StoreConnection
                 connections.Add(await databases.ConnectToStoreAsync(cancel).ConfigureAwait(false));
             }
 
-            using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            late.CancelAfter(FillMs);
+            using Deadline late = new(TimeSpan.FromMilliseconds(FillMs), databases.Time, cancel);
             await Task.WhenAll(connections.Select(one => Sql.CommitAsync(one, $"BEGIN; {IdleLimit}", late.Token)))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.WhenAll(connections.Select(one => Sql.CommitAsync(one, "ROLLBACK", cancel)))

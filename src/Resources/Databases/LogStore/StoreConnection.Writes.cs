@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 
 namespace Ccr.Resources.Databases;
@@ -21,7 +20,7 @@ internal sealed partial class StoreConnection
     /// <inheritdoc cref="Run"/>
     public bool TryWrite(StoreSql sql, BatchWrite write, CancellationToken cancel)
     {
-        long began = Stopwatch.GetTimestamp();
+        long began = databases.Time.GetTimestamp();
         bool isWritten;
         try
         {
@@ -51,7 +50,7 @@ internal sealed partial class StoreConnection
     private void ThrowIfWritesFail()
     {
         if (_failing.Values.FirstOrDefault(one => !one.Closing.IsCancellationRequested
-            && Stopwatch.GetElapsedTime(one.Since) >= FailsAfter) is { } write)
+            && databases.Time.GetElapsedTime(one.Since) >= FailsAfter) is { } write)
         {
             throw new IOException($"A write to the log keeps failing. {write.Failure.Message}", write.Failure);
         }

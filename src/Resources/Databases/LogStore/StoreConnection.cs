@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Resources.Xa;
 
@@ -135,8 +136,7 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         DbConnection connection = await databases.ConnectToStoreAsync(cancel).ConfigureAwait(false);
         try
         {
-            using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            late.CancelAfter(DatabaseLimits.Patience);
+            using Deadline late = new(DatabaseLimits.Patience, databases.Time, cancel);
             await databases.StoreDialect.SetUpOwnSessionAsync(connection, late.Token).ConfigureAwait(false);
             await databases.StoreDialect.RequirePrimaryAsync(connection, late.Token).ConfigureAwait(false);
             await databases.RequireMayCreateAsync(connection, late.Token).ConfigureAwait(false);

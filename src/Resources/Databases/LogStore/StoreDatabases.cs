@@ -22,7 +22,7 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
     public StoreDatabases(DatabasesOptions options, string store)
     {
         _options = options;
-        _drivers = new DatabaseDrivers(options, TimeProvider.System);
+        _drivers = new DatabaseDrivers(options, options.Time);
         _configured = options.Definitions;
         _store = _configured.Single(one => one.Name == store);
         StoreAddress = AddressOf(_store);
@@ -30,6 +30,8 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
 
     /// <summary>Sixteen hexadecimal digits that mark all sessions of this process.</summary>
     public string Tag => _options.SessionTag!;
+
+    public TimeProvider Time => _options.Time;
 
     public string StoreName => _store.Name;
 

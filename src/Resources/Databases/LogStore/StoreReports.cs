@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Client;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Databases;
@@ -19,7 +20,7 @@ internal enum StoreProblemKind
 internal sealed record StoreProblem(StoreProblemKind Kind, string Subject, string Detail = "");
 
 /// <summary>What the store tells the operator, in the log and in the health check.</summary>
-internal sealed partial class StoreReports(string database, string table, ILogger logger)
+internal sealed partial class StoreReports(string database, string table, ILogger logger, TimeProvider time)
 {
     /// <summary>How long the health check reports a loss.</summary>
     private const long LossLastsMs = 3_600_000;
@@ -36,7 +37,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     /// <summary>A prepared branch whose log is not in the store, or null.</summary>
     public StoreProblem? Unknown { get; set => field = LogIfNew(field, value); }
 
-    private StoreProblem? Loss => _loss is var (problem, untilMs) && untilMs > Environment.TickCount64 ? problem : null;
+    private StoreProblem? Loss => _loss is var (problem, untilMs) && untilMs > time.NowMs() ? problem : null;
 
     /// <summary>What needs an operator now.</summary>
     /// <param name="abandoned">The rows that need an owner. Null while they are not known.</param>
@@ -62,7 +63,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     public void OldCopy(string evidence)
     {
         StoreProblem problem = new(StoreProblemKind.OldCopy, database, evidence);
-        _loss = new(problem, Environment.TickCount64 + LossLastsMs);
+        _loss = new(problem, time.NowMs() + LossLastsMs);
         LogIfNew(null, problem);
     }
 

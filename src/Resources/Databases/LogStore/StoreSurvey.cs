@@ -13,7 +13,7 @@ internal sealed class StoreSurvey(DatabasesOptions options, string application) 
 {
     private static readonly NodeName SessionName = NodeName.Parse(StoreSql.SessionName);
 
-    private readonly DatabaseDrivers _drivers = new(options, TimeProvider.System);
+    private readonly DatabaseDrivers _drivers = new(options, options.Time);
 
     /// <summary>A connection with recovery's settings. The caller disposes of it.</summary>
     public Task<DbConnection> ConnectAsync(string name, CancellationToken cancel) =>

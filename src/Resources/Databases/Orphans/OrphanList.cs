@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 
@@ -39,11 +40,10 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
             return new Part(null, [$"{name}: {refused}"]);
         }
 
-        using CancellationTokenSource late = new(DatabaseLimits.Patience, parts.Time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using Deadline late = new(DatabaseLimits.Patience, parts.Time, cancel);
         try
         {
-            return await LookAsync(server, nodes, either.Token).WaitAsync(either.Token).ConfigureAwait(false);
+            return await LookAsync(server, nodes, late.Token).WaitAsync(late.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -63,12 +63,11 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
         PreparedBranch[] here = [.. all.Where(one => one.IsHere)];
         Dictionary<string, OrphanDetails> costs = [];
         List<string> notes = [];
-        using CancellationTokenSource late = new(LocksTimeout, parts.Time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using Deadline late = new(LocksTimeout, parts.Time, cancel);
         try
         {
             foreach (OrphanDetails one in here.Length == 0
-                ? [] : await server.Database.OrphansAsync(either.Token).WaitAsync(either.Token).ConfigureAwait(false))
+                ? [] : await server.Database.OrphansAsync(late.Token).WaitAsync(late.Token).ConfigureAwait(false))
             {
                 costs[one.NativeName] = one;
             }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol;
@@ -15,17 +14,22 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, ILogger logger) : IAsyncDisposable
 {
-    private const int ScanMs = 20_000, FastScanMs = 2_000, FastForMs = 10_000, EndSessionsMs = 1_000;
+    private const int FastForMs = 10_000;
 
     /// <summary>Statements that were on their way can begin more transactions, so sessions are ended again.</summary>
     private const int Rounds = 3, AttemptsMax = 60;
+
+    private static readonly TimeSpan Slow = TimeSpan.FromSeconds(20), Fast = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan EndSessionsPause = TimeSpan.FromSeconds(1);
 
     /// <summary>A younger branch may be of a slot that the last heartbeat did not show yet.</summary>
     private static readonly TimeSpan UnknownAfter = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<string, (int Rounds, int Attempts)> _toEnd = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly AsyncSignal _end = new(), _scan = new(), _sweep = new();
+    private readonly PeriodicJob _end = new("ending the sessions of dead replicas", Slow, databases.Time, logger);
+    private readonly PeriodicJob _scan = new("the scan for branches without an owner", Slow, databases.Time, logger);
+    private readonly PeriodicJob _sweep = new("the deletion of old decisions", Slow, databases.Time, logger);
     private volatile HashSet<ManagerIdentity> _withBranches = [];
     private volatile PreparedBranch[] _unknown = [];
     private Dictionary<string, long> _unknownSince = [];
@@ -53,12 +57,12 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
     {
         databases.Tenants?.IsEndingSessions = () => !_toEnd.IsEmpty;
         _running = Task.WhenAll(
-            Task.Run(() => RepeatAsync(_end, EndSessionsAsync)), Task.Run(() => RepeatAsync(_scan, ScanAsync)),
-            Task.Run(() => RepeatAsync(_sweep, SweepAsync)));
+            _end.RunAsync(EndSessionsAsync, _stopping.Token), _scan.RunAsync(ScanAsync, _stopping.Token),
+            Sweep is null ? Task.CompletedTask : _sweep.RunAsync(Sweep, _stopping.Token));
     }
 
     /// <summary>For a store that is not the process's own. The watch of that one does the scans.</summary>
-    public void StartWithoutScans() => _running = Task.Run(() => RepeatAsync(_end, EndSessionsAsync));
+    public void StartWithoutScans() => _running = _end.RunAsync(EndSessionsAsync, _stopping.Token);
 
     /// <summary>True when the last scan showed a branch of this free slot.</summary>
     public bool HasBranches(ManagerIdentity slot) => _withBranches.Contains(slot);
@@ -66,12 +70,12 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
     /// <summary>Scans now. After a fence this process may have left branches, so it scans often for a while.</summary>
     public void Claimed()
     {
-        Volatile.Write(ref _fastUntilMs, HasClaimed ? Environment.TickCount64 + FastForMs : 0);
-        Volatile.Write(ref _claimedAtMs, Environment.TickCount64);
-        _scan.Set();
+        Volatile.Write(ref _fastUntilMs, HasClaimed ? databases.Time.NowMs() + FastForMs : 0);
+        Volatile.Write(ref _claimedAtMs, databases.Time.NowMs());
+        _scan.Wake();
     }
 
-    public void ScanNow() => _scan.Set();
+    public void ScanNow() => _scan.Wake();
 
     /// <summary>Ends the open transactions of these processes, unless they have a slot again.</summary>
     public void EndSessions(IEnumerable<string> tags)
@@ -81,7 +85,7 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
             _toEnd[tag] = (0, 0);
         }
 
-        _end.Set();
+        _end.Wake();
     }
 
     /// <summary>It also disposes of the databases.</summary>
@@ -92,18 +96,7 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
         await databases.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>The work returns the pause before its next turn.</summary>
-    private async Task RepeatAsync(AsyncSignal wake, Func<CancellationToken, Task<int>> work)
-    {
-        for (int pauseMs = ScanMs; !_stopping.IsCancellationRequested;)
-        {
-            await wake.WaitAsync(TimeSpan.FromMilliseconds(pauseMs), TimeProvider.System, _stopping.Token)
-                .ConfigureAwait(false);
-            pauseMs = await work(_stopping.Token).ConfigureAwait(false);
-        }
-    }
-
-    private async Task<int> EndSessionsAsync(CancellationToken stop)
+    private async Task EndSessionsAsync(CancellationToken stop)
     {
         string[] tags = [.. _toEnd.Keys];
         string[] gone = [.. tags.Where(tag => tag != databases.Tag && !IsAlive(tag))];
@@ -126,10 +119,10 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
             StoreReports.SessionsStay(logger, string.Join(' ', errors));
         }
 
-        return _toEnd.IsEmpty ? ScanMs : EndSessionsMs;
+        _end.Interval = _toEnd.IsEmpty ? Slow : EndSessionsPause;
     }
 
-    private async Task<int> ScanAsync(CancellationToken stop)
+    private async Task ScanAsync(CancellationToken stop)
     {
         // The rows are from before the scan: a branch of a slot that was free then is no owner's work.
         SlotEntry[] before = [.. store.Seen];
@@ -147,16 +140,10 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
             ReportUnknown([.. shown.Where(one => MayBeOurs(one.Branch) && !rows.Any(row => IsOf(one.Branch, row)))]);
         }
 
-        long now = Environment.TickCount64;
+        long now = databases.Time.NowMs();
         bool isFast = now < Volatile.Read(ref _fastUntilMs) || Reports?.Unknown is not null
             || (now < Volatile.Read(ref _claimedAtMs) + FastForMs && (rows.Length == 0 || _unknownSince.Count > 0));
-        return isFast ? FastScanMs : ScanMs;
-    }
-
-    private async Task<int> SweepAsync(CancellationToken stop)
-    {
-        await (Sweep?.Invoke(stop) ?? Task.CompletedTask).ConfigureAwait(false);
-        return ScanMs;
+        _scan.Interval = isFast ? Fast : Slow;
     }
 
     private bool IsAlive(string tag) => store.Seen.Any(one => one.Tag == tag && one.Status == SlotStatus.Taken);
@@ -170,12 +157,13 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
 
     private void ReportUnknown((string Database, PreparedBranch Branch)[] unknown)
     {
-        long now = Stopwatch.GetTimestamp();
+        long now = databases.Time.GetTimestamp();
         _unknownSince = unknown.Select(one => one.Branch.NativeName).Distinct()
             .ToDictionary(name => name, name => _unknownSince.GetValueOrDefault(name, now));
         (string Database, PreparedBranch Branch)[] old = Array.FindAll(
             unknown,
-            one => (one.Branch.Age ?? Stopwatch.GetElapsedTime(_unknownSince[one.Branch.NativeName])) >= UnknownAfter);
+            one => (one.Branch.Age ?? databases.Time.GetElapsedTime(_unknownSince[one.Branch.NativeName]))
+                >= UnknownAfter);
         _unknown = [.. old.Select(one => one.Branch)];
 
         // The databases answer in any order, and each other example would be logged again.

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -60,13 +61,12 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
     public async Task<DbConnection> ConnectAsync(
         DatabaseDefinition definition, NodeName node, string? database, CancellationToken cancel)
     {
-        using CancellationTokenSource late = new(DatabaseLimits.ConnectTimeout, time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using Deadline late = new(DatabaseLimits.ConnectTimeout, time, cancel);
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbConnection connection = Connector(definition, node, database)();
         try
         {
-            await connection.OpenAsync(either.Token).ConfigureAwait(false);
+            await connection.OpenAsync(late.Token).ConfigureAwait(false);
             return connection;
         }
         catch
@@ -83,12 +83,11 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
     {
         using IDisposable? entry =
             GateOf(definition) is { } gate ? await gate.EnterAsync(cancel).ConfigureAwait(false) : null;
-        using CancellationTokenSource late = new(DatabaseLimits.ConnectTimeout, time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        DbConnection connection = await ConnectAsync(definition, node, null, either.Token).ConfigureAwait(false);
+        using Deadline late = new(DatabaseLimits.ConnectTimeout, time, cancel);
+        DbConnection connection = await ConnectAsync(definition, node, null, late.Token).ConfigureAwait(false);
         await using (connection.ConfigureAwait(false))
         {
-            return await ask(KindOf(definition), connection, either.Token).ConfigureAwait(false);
+            return await ask(KindOf(definition), connection, late.Token).ConfigureAwait(false);
         }
     }
 

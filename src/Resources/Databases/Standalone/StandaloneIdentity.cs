@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Diagnostics;
 using System.Globalization;
 using Ccr.Client;
 using Ccr.Protocol.Names;
@@ -18,7 +17,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
 
     private readonly ConcurrentDictionary<string, Deciding> _deciders = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<StandaloneDatabase, bool> _ofOnePhase = [];
-    private readonly long _since = Stopwatch.GetTimestamp();
+    private readonly long _since = recovery.Time.GetTimestamp();
     private volatile bool _hasOldOrigin;
 
     public ManagerIdentity Identity { get; } = new(
@@ -28,10 +27,10 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
             (ulong)Random.Shared.NextInt64())),
         1);
 
-    public bool IsExpired => _hasOldOrigin || Stopwatch.GetElapsedTime(_since) > Lifetime;
+    public bool IsExpired => _hasOldOrigin || recovery.Time.GetElapsedTime(_since) > Lifetime;
 
     /// <summary>Its transactions have ended, and their decisions are old enough to be deleted.</summary>
-    public bool IsOver => Stopwatch.GetElapsedTime(_since) > 15 * Lifetime;
+    public bool IsOver => recovery.Time.GetElapsedTime(_since) > 15 * Lifetime;
 
     /// <summary>The tag of the process that has prepared a standalone branch.</summary>
     public static string TagOf(XaName name) => $"{(ulong)(name.Manager.Log.Value >> 64):x16}";
@@ -53,14 +52,15 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         }
 
         (StandaloneDatabase deciding, StandaloneDatabase listed) = (recovery.Add(decider), recovery.Add(database));
-        Deciding state = _deciders.GetOrAdd(decider.Name, static (_, one) => new Deciding(one), deciding);
+        Deciding state = _deciders.GetOrAdd(
+            decider.Name, static (_, one) => new(one.deciding, one.Time.GetTimestamp()), (deciding, recovery.Time));
         if (!state.Listed.ContainsKey(listed) || state.Number != number)
         {
             // The statements continue for the other callers when this one is cancelled.
             await AddAsync(state, number, listed).WaitAsync(cancellation).ConfigureAwait(false);
         }
-        else if (Volatile.Read(ref state.CheckedAt) is var at && Stopwatch.GetElapsedTime(at) > OriginLasts
-            && Interlocked.CompareExchange(ref state.CheckedAt, Stopwatch.GetTimestamp(), at) == at)
+        else if (Volatile.Read(ref state.CheckedAt) is var at && recovery.Time.GetElapsedTime(at) > OriginLasts
+            && Interlocked.CompareExchange(ref state.CheckedAt, recovery.Time.GetTimestamp(), at) == at)
         {
             _ = CheckOriginAsync(state);
         }
@@ -71,7 +71,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     public async Task<bool?> SettleAsync(string decider, Guid action)
     {
         Deciding state = _deciders[decider];
-        using CancellationTokenSource late = new(DatabaseLimits.Patience);
+        using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
         return await state.Database.SettleAsync(action, state.Origin, late.Token).ConfigureAwait(false);
     }
 
@@ -92,7 +92,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
 
     private async Task AddAsync(Deciding state, ulong number, StandaloneDatabase database)
     {
-        using CancellationTokenSource late = new(DatabaseLimits.Patience);
+        using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
         try
         {
             ServerOrigin place = (await database.ReadOriginAsync(late.Token).ConfigureAwait(false)).Place;
@@ -142,7 +142,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     {
         try
         {
-            using CancellationTokenSource late = new(DatabaseLimits.Patience);
+            using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
             if (!(await state.Database.ReadOriginAsync(late.Token).ConfigureAwait(false)).Origin.IsSameAs(state.Origin))
             {
                 _hasOldOrigin = true;
@@ -154,9 +154,9 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         }
     }
 
-    private sealed class Deciding(StandaloneDatabase database)
+    private sealed class Deciding(StandaloneDatabase database, long checkedAt)
     {
-        public long CheckedAt = Stopwatch.GetTimestamp();
+        public long CheckedAt = checkedAt;
 
         public StandaloneDatabase Database => database;
 

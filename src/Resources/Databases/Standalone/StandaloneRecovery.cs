@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
@@ -14,9 +15,10 @@ namespace Ccr.Resources.Databases;
 internal sealed class StandaloneRecovery(DatabasesOptions options, string application, ILogger logger)
     : IAsyncDisposable
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private readonly PeriodicJob _job =
+        new("the recovery without the log store", TimeSpan.FromSeconds(1), options.Time, logger);
 
-    private readonly DatabaseDrivers _drivers = new(options, TimeProvider.System);
+    private readonly DatabaseDrivers _drivers = new(options, options.Time);
     private readonly DatabaseDefinition[] _configured = options.Definitions;
     private readonly ConcurrentDictionary<DatabaseDefinition, Lazy<StandaloneWatch>> _watches = [];
     private readonly ConcurrentDictionary<CcrDatabase, StandaloneDatabase> _used = [];
@@ -27,12 +29,15 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     // No log keeps transaction IDs apart, so they start at random. A decision's key has 24 and 48 bits for these.
     private readonly uint _epoch = (uint)Random.Shared.Next(1, 1 << 24);
     private long _counter = Random.Shared.NextInt64(1L << 47);
+    private long _sweepAtMs;
     private volatile StandaloneIdentity? _identity;
     private volatile bool _hasOutage, _isSweepDue = true;
     private Task _running = Task.CompletedTask, _sweeping = Task.CompletedTask;
 
     /// <summary>The owner of the application's standalone transactions. Slots are numbered from 1.</summary>
     public NodeName Node { get; } = NodeName.Parse($"{SlotNames.SharedNameOf(application)}-r0");
+
+    public TimeProvider Time => options.Time;
 
     public bool HasOutage => _hasOutage;
 
@@ -51,7 +56,11 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     private IEnumerable<StandaloneWatch> Watches =>
         _watches.Values.Where(one => one.IsValueCreated).Select(one => one.Value);
 
-    public void Start(Func<bool> hasOutage) => _running = Task.Run(() => RunAsync(hasOutage));
+    public void Start(Func<bool> hasOutage)
+    {
+        _job.Wake();
+        _running = _job.RunAsync(stop => TickAsync(hasOutage(), stop), _stopping.Token);
+    }
 
     /// <summary>Two callers may get different ones, which does no harm.</summary>
     public IStandaloneIdentity CurrentIdentity()
@@ -171,31 +180,28 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task RunAsync(Func<bool> hasOutage)
+    /// <summary>Starts the scans and the sweep that are due. It waits for none of them.</summary>
+    private Task TickAsync(bool hasOutage, CancellationToken stop)
     {
-        using PeriodicTimer timer = new(Interval);
-        long sweepAtMs = 0;
-        do
+        _hasOutage = hasOutage;
+        foreach (DatabaseDefinition database in hasOutage ? Known.Intersect(_configured) : [])
         {
-            _hasOutage = hasOutage();
-            foreach (DatabaseDefinition database in _hasOutage ? Known.Intersect(_configured) : [])
-            {
-                _isSweepDue = true;
-                WatchOf(database).Watch();
-            }
-
-            foreach (StandaloneWatch watch in Watches)
-            {
-                watch.Tick(_stopping.Token);
-            }
-
-            if (_isSweepDue && _sweeping.IsCompleted && Environment.TickCount64 >= sweepAtMs)
-            {
-                (_isSweepDue, sweepAtMs) = (false, Environment.TickCount64 + DatabaseLimits.SweepMs);
-                _sweeping = SweepAsync();
-            }
+            _isSweepDue = true;
+            WatchOf(database).Watch();
         }
-        while (await timer.WaitForNextTickAsync(_stopping.Token).ConfigureAwait(false));
+
+        foreach (StandaloneWatch watch in Watches)
+        {
+            watch.Tick(stop);
+        }
+
+        if (_isSweepDue && _sweeping.IsCompleted && Time.NowMs() >= _sweepAtMs)
+        {
+            (_isSweepDue, _sweepAtMs) = (false, Time.NowMs() + DatabaseLimits.SweepMs);
+            _sweeping = SweepAsync();
+        }
+
+        return Task.CompletedTask;
     }
 
     private DatabaseDefinition DefinitionOf(CcrDatabase database)

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -75,8 +76,7 @@ internal sealed class StandaloneSweep(StandaloneRecovery recovery, CancellationT
         T?[] answers = new T?[databases.Length];
         await Parallel.ForAsync(0, databases.Length, stop, async (i, cancel) =>
         {
-            using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            late.CancelAfter(DatabaseLimits.Patience);
+            using Deadline late = new(DatabaseLimits.Patience, recovery.Time, cancel);
             try
             {
                 answers[i] = await ask(databases[i], late.Token).ConfigureAwait(false);

@@ -25,12 +25,12 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
     public bool HasOwn { get; set; }
 
     /// <summary>Scans for some seconds, because a PREPARE may be on its way.</summary>
-    public void Watch() => Volatile.Write(ref _untilMs, Environment.TickCount64 + WatchMs);
+    public void Watch() => Volatile.Write(ref _untilMs, recovery.Time.NowMs() + WatchMs);
 
     /// <summary>Starts a turn if one is due. A database that does not answer holds up no other.</summary>
     public void Tick(CancellationToken stop)
     {
-        if (Turn.IsCompleted && Environment.TickCount64 < Volatile.Read(ref _untilMs))
+        if (Turn.IsCompleted && recovery.Time.NowMs() < Volatile.Read(ref _untilMs))
         {
             Turn = TurnAsync(isLast: false, stop);
         }
@@ -42,7 +42,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
         IReadOnlyList<PreparedBranch> shown;
         try
         {
-            using CancellationTokenSource late = Limited(stop);
+            using Deadline late = new(DatabaseLimits.Patience, recovery.Time, stop);
             shown = await database.Database.ScanAsync(late.Token).ConfigureAwait(false);
         }
         catch (Exception)
@@ -56,7 +56,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
             return;
         }
 
-        long now = Environment.TickCount64;
+        long now = recovery.Time.NowMs();
         PreparedBranch[] branches = [.. shown.Where(recovery.IsOfApplication)];
         _seen = branches.DistinctBy(one => one.NativeName).ToDictionary(
             one => one.NativeName, one => _seen.GetValueOrDefault(one.NativeName) ?? SightingOf(one, now));
@@ -69,13 +69,6 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
             branches.Where(one => IsDue(one, now, isLast)),
             new ParallelOptions { MaxDegreeOfParallelism = DatabaseLimits.ConnectionsMax },
             (branch, _) => FinishAsync(branch, stop)).ConfigureAwait(false);
-    }
-
-    private static CancellationTokenSource Limited(CancellationToken stop)
-    {
-        CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        late.CancelAfter(DatabaseLimits.Patience);
-        return late;
     }
 
     private Sighting SightingOf(PreparedBranch branch, long now) => new(
@@ -95,7 +88,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
         string? why;
         try
         {
-            using CancellationTokenSource late = Limited(stop);
+            using Deadline late = new(DatabaseLimits.Patience, recovery.Time, stop);
             why = await TryFinishAsync(branch, branch.Managed!, late.Token).ConfigureAwait(false);
         }
         catch (Exception e)

@@ -23,28 +23,28 @@ internal sealed class RegisteredTenants(
     private const int LookMs = 5_000;
 
     private readonly ConcurrentDictionary<string, long> _registeredAtMs = new(StringComparer.Ordinal);
-    private readonly long _startedAtMs = Environment.TickCount64;
+    private readonly long _startedAtMs = parts.Time.NowMs();
     private volatile string[] _closed = [];
 
     /// <summary>Forgets unused databases until it is told to stop.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public Task RunAsync(CancellationToken stop)
     {
-        try
-        {
-            for (bool isListKnown = false; ;)
+        PeriodicJob job = new("forgetting unused tenants", TimeSpan.Zero, parts.Time, parts.Logger);
+        bool isListKnown = false;
+        return job.RunAsync(
+            async stop =>
             {
+                bool isFirstRun = job.Interval == TimeSpan.Zero;
+                job.Interval = TimeSpan.FromMilliseconds(Math.Min(directory.KeptMs, LookMs));
+                await (isFirstRun ? Task.CompletedTask : ForgetUnusedAsync(directory.KeptMs, stop))
+                    .ConfigureAwait(false);
+
                 // A directory's list has the connection strings, so no callback was asked for them at the start.
                 isListKnown = isListKnown || await directory.RecallAsync(parts.Registry.All.Select(one => one.Name)
                     .Where(name => !parts.Options.Databases.ContainsKey(name) && !directory.Has(name)))
                     .WaitAsync(stop).ConfigureAwait(false);
-                await Task.Delay(Math.Min(directory.KeptMs, LookMs), stop).ConfigureAwait(false);
-                await ForgetUnusedAsync(directory.KeptMs, stop).ConfigureAwait(false);
-            }
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
-        {
-            // The next owner of the slot gets the list.
-        }
+            },
+            stop);
     }
 
     /// <summary>A database that cannot be shown to be finished stays.</summary>
@@ -110,7 +110,7 @@ internal sealed class RegisteredTenants(
             await ForgetAsync(batch, cancel).ConfigureAwait(false);
         }
 
-        _registeredAtMs[asked.Name] = !IsFull ? Environment.TickCount64 : throw Later(
+        _registeredAtMs[asked.Name] = !IsFull ? parts.Time.NowMs() : throw Later(
             $"{DatabaseLimits.DatabasesMax} databases are in use, unfinished or unreachable, which is the limit for "
             + $"one process. {asked.Name} can be used when one of them is idle.");
     }
@@ -138,7 +138,7 @@ internal sealed class RegisteredTenants(
            // An earlier owner's PREPARE may still be on its way.
            where !IsInherited(name) || (server.Worker.IsSettled && !directory.IsEndingSessions())
            let usedAtMs = Math.Max(directory.UsedAtMs(name), _registeredAtMs.GetValueOrDefault(name, _startedAtMs))
-           where Environment.TickCount64 - usedAtMs >= idleMs
+           where parts.Time.NowMs() - usedAtMs >= idleMs
            orderby usedAtMs
            select server,
     ];
@@ -156,8 +156,7 @@ internal sealed class RegisteredTenants(
 
     private async Task ForgetAsync(DatabaseServer[] batch, CancellationToken cancel)
     {
-        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        late.CancelAfter(DatabaseLimits.Patience);
+        using Deadline late = new(DatabaseLimits.Patience, parts.Time, cancel);
         string[] names;
         try
         {
@@ -197,8 +196,7 @@ internal sealed class RegisteredTenants(
     /// <summary>True when a scan has shown no branch of this log, and no other database needs its decisions.</summary>
     private async Task<bool> IsCleanAsync(DatabaseServer server, CancellationToken cancel)
     {
-        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        late.CancelAfter(DatabaseLimits.ConnectTimeout);
+        using Deadline late = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
         string name = server.Definition.Name;
         try
         {
@@ -206,7 +204,7 @@ internal sealed class RegisteredTenants(
             string[] branches = await OwnBranchesAsync(server, late.Token).ConfigureAwait(false);
             if (branches.Length > 0)
             {
-                await Task.Delay(DatabaseLimits.OrdersGapMs, late.Token).ConfigureAwait(false);
+                await parts.Time.DelayAsync(DatabaseLimits.OrdersGapMs, late.Token).ConfigureAwait(false);
                 if (branches.Intersect(await OwnBranchesAsync(server, late.Token).ConfigureAwait(false)).Any())
                 {
                     server.Worker.LookSoon();

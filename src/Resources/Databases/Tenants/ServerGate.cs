@@ -1,10 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
+using Ccr.Client;
 
 namespace Ccr.Resources.Databases;
 
 /// <summary>Limits recovery's connections to the tenants' databases on one server, however many those are.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle has nothing to release.")]
-internal sealed class ServerGate
+internal sealed class ServerGate(TimeProvider time)
 {
     /// <summary>How long a connection stays open for the next statement in the same database.</summary>
     public static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(20);
@@ -15,10 +16,19 @@ internal sealed class ServerGate
 
     /// <summary>The caller disposes of the result when it no longer uses its connection.</summary>
     /// <exception cref="TimeoutException">The server has kept all other connections waiting.</exception>
-    public async Task<IDisposable> EnterAsync(CancellationToken cancel) =>
-        await _free.WaitAsync(DatabaseLimits.Patience, cancel).ConfigureAwait(false)
-            ? new Entry(_free)
-            : throw new TimeoutException($"Recovery's {ConnectionsMax} connections to its server are all waiting.");
+    public async Task<IDisposable> EnterAsync(CancellationToken cancel)
+    {
+        using Deadline late = new(DatabaseLimits.Patience, time, cancel);
+        try
+        {
+            await _free.WaitAsync(late.Token).ConfigureAwait(false);
+            return new Entry(_free);
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            throw new TimeoutException($"Recovery's {ConnectionsMax} connections to its server are all waiting.");
+        }
+    }
 
     private sealed class Entry(SemaphoreSlim free) : IDisposable
     {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Client;
 using Ccr.Client.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -15,7 +16,7 @@ internal sealed record TenantFinder(
 internal sealed record Tenant(DatabaseDefinition Definition, TenantFinder Finder, long FoundAtMs);
 
 /// <summary>The tenants' databases that the program's callbacks have found, for all its managers (ADR 0032).</summary>
-internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, ILogger logger)
+internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeProvider time, ILogger logger)
 {
     /// <summary>Long enough for a takeover, and for the scans that look for a fenced owner's late branch.</summary>
     private const int WatchedMs = 60_000;
@@ -42,7 +43,7 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, ILogg
         {
             foreach (KeyValuePair<DatabaseDefinition, long> watched in _watchedUntilMs)
             {
-                _ = watched.Value < Environment.TickCount64 && _watchedUntilMs.TryRemove(watched);
+                _ = watched.Value < time.NowMs() && _watchedUntilMs.TryRemove(watched);
             }
 
             return _registries.Keys.SelectMany(TenantsOf)
@@ -56,11 +57,11 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, ILogg
     public SourceMaker? SourceOf(string name) => _found.GetValueOrDefault(name)?.Finder.RecoverySource;
 
     /// <summary>All tenants on one server share it.</summary>
-    public ServerGate GateOf(string server) => _gates.GetOrAdd(server, static _ => new ServerGate());
+    public ServerGate GateOf(string server) => _gates.GetOrAdd(server, static (_, time) => new ServerGate(time), time);
 
     /// <summary>A recent answer, or null.</summary>
     public Tenant? Recent(string name) =>
-        _found.GetValueOrDefault(name) is { } known && Environment.TickCount64 - known.FoundAtMs < KeptMs
+        _found.GetValueOrDefault(name) is { } known && time.NowMs() - known.FoundAtMs < KeptMs
             ? known
             : null;
 
@@ -78,7 +79,7 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, ILogg
             {
                 DatabaseDefinition found =
                     new(name, finder.Kind, ConnectionUrl.ToConnectionString(text, finder.Kind), "", "");
-                return _found[name] = new Tenant(found, finder, Environment.TickCount64);
+                return _found[name] = new Tenant(found, finder, time.NowMs());
             }
         }
 
@@ -88,7 +89,7 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, ILogg
     /// <summary>Finds the databases of a slot for recovery. False when a callback has failed.</summary>
     public async Task<bool> RecallAsync(IEnumerable<string> names)
     {
-        using CancellationTokenSource late = new(DatabaseLimits.Patience);
+        using Deadline late = new(DatabaseLimits.Patience, time);
         Tuple<string, Exception>? failure = null;
         await Parallel.ForEachAsync(names, new ParallelOptions { MaxDegreeOfParallelism = CallsAtOnce }, RecallOneAsync)
             .ConfigureAwait(false);
@@ -134,7 +135,7 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, ILogg
         return Task.Run(() => finder.FindAsync(name, cancel), cancel);
     }
 
-    private void Watch(DatabaseDefinition tenant) => _watchedUntilMs[tenant] = Environment.TickCount64 + WatchedMs;
+    private void Watch(DatabaseDefinition tenant) => _watchedUntilMs[tenant] = time.NowMs() + WatchedMs;
 
     private IEnumerable<DatabaseDefinition> TenantsOf(DatabaseRegistry registry) =>
         registry.All.Where(one => one is { Connection.Length: > 0, OwnName: null } && Has(one.Name));

@@ -89,7 +89,8 @@ internal sealed class Decider(XaDatabase database)
         }
 
         Task opened = Opened;
-        await opened.WaitAsync(Pause, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await opened.WaitAsync(Pause, database.Time, cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
         return opened.IsCompleted && _objection is { } why
             ? new(0, why, _isTransient)
@@ -163,7 +164,7 @@ internal sealed class Decider(XaDatabase database)
     private async Task<DbConnection> ConnectAsync()
     {
         DriverPool pool = database.Pool.Driver;
-        using CancellationTokenSource late = new(pool.CanBypass ? PoolWaitMax : Timeout.InfiniteTimeSpan);
+        using CancellationTokenSource late = new(pool.CanBypass ? PoolWaitMax : Timeout.InfiniteTimeSpan, database.Time);
         try
         {
             return await pool.OpenAsync(late.Token).ConfigureAwait(false);

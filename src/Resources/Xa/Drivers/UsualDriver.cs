@@ -40,7 +40,8 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPh
 
     /// <summary>A database that registers itself, with a source that does not enlist.</summary>
     public XaDatabase Make(
-        string name, string connectionString, bool databasesDecide, Func<string, DbDataSource>? makeSource = null)
+        string name, string connectionString, bool databasesDecide, Func<string, DbDataSource>? makeSource = null,
+        TimeProvider? time = null)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         if (string.IsNullOrWhiteSpace(connectionString))
@@ -80,7 +81,7 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPh
             throw new ArgumentException($"{Package} cannot parse the connection string of '{name}'. {why}");
         }
 
-        XaDatabase made = new(name, source, TwoPhase, Local, time: null) { SharesDecisions = databasesDecide };
+        XaDatabase made = new(name, source, TwoPhase, Local, time) { SharesDecisions = databasesDecide };
         made.Registration = Local is null ? new Registration(made, this, connectionString) : null;
         made.Pool.Driver.CreateUnpooled = () => makeSource(unpooled);
         EfCoreCommands.Guard(made);

@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -33,7 +34,7 @@ internal sealed partial class OutcomeTable
     /// <summary>Is told each new objection.</summary>
     public Action<string>? OnObjection { get; set; }
 
-    private bool IsCheckDue => Environment.TickCount64 >= Volatile.Read(ref _checkAtMs);
+    private bool IsCheckDue => database.Time.NowMs() >= Volatile.Read(ref _checkAtMs);
 
     /// <summary>A decision could not be written, so the next transaction checks the tables.</summary>
     public void CheckAgain() => Volatile.Write(ref _checkAtMs, 0);
@@ -58,7 +59,7 @@ internal sealed partial class OutcomeTable
             {
                 string? before = Objection;
                 DeciderState now = _state = await CheckAsync(connection, cancel).ConfigureAwait(false);
-                Volatile.Write(ref _checkAtMs, Environment.TickCount64 + (now.Number == 0 ? RetryMs : CheckMs));
+                Volatile.Write(ref _checkAtMs, database.Time.NowMs() + (now.Number == 0 ? RetryMs : CheckMs));
                 if (now.WhyNot is { } why && why != before)
                 {
                     OnObjection?.Invoke(why);

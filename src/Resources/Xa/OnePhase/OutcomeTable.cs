@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Globalization;
 using System.Text;
+using Ccr.Client;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Resources.Xa;
@@ -67,7 +68,8 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         // Branches are prepared while their decider has the lock. So another holder proves that it has ended, and a
         // fence would wait for that holder, which may in turn wait for the prepared branch.
         bool hasEnded = Writer is { } writer && DecisionTable.KeyOf(writer.Name) != action
-            && await Task.Run(writer.Local!.HoldsWriteLock, cancel).WaitAsync(UseTimeout, cancel).ConfigureAwait(false);
+            && await Task.Run(writer.Local!.HoldsWriteLock, cancel).WaitAsync(UseTimeout, database.Time, cancel)
+                .ConfigureAwait(false);
         (bool isDecider, bool? commits) = await UseAsync(BranchMode.ReadOnly, ReadAsync, cancel).ConfigureAwait(false);
         return !isDecider ? null
             : commits is not null || hasEnded ? commits == true
@@ -146,13 +148,12 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
     {
         using (ExecutionContext.SuppressFlow())
         {
-            return Task.Run(RunAsync, cancel).WaitAsync(UseTimeout, cancel);
+            return Task.Run(RunAsync, cancel).WaitAsync(UseTimeout, database.Time, cancel);
         }
 
         async Task<T> RunAsync()
         {
-            using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            late.CancelAfter(UseTimeout);
+            using Deadline late = new(UseTimeout, database.Time, cancel);
 
             // A branch that has lost the write lock keeps its place in the queue, and may be waiting for recovery.
             (DbConnection connection, PoolTicket? ticket) =

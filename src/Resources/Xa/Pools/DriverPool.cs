@@ -47,6 +47,8 @@ internal sealed class DriverPool
 
     public string Database => _database.Name;
 
+    public TimeProvider Time => _database.Time;
+
     /// <summary>Equal for pools that share a server's connections, if their connection strings agree.</summary>
     public string Server { get; }
 
@@ -89,17 +91,17 @@ internal sealed class DriverPool
         {
             return await ConnectAsync(cancellation).ConfigureAwait(false);
         }
-        catch (DbException e) when (IsServerFull(e) && Environment.TickCount64 >= _mayClearAtMs)
+        catch (DbException e) when (IsServerFull(e) && Time.NowMs() >= _mayClearAtMs)
         {
             // After a burst, idle connections of this process may fill the server.
-            _mayClearAtMs = Environment.TickCount64 + ClearIntervalMs;
+            _mayClearAtMs = Time.NowMs() + ClearIntervalMs;
             IEnumerable<DriverPool> pools = _database.Related.Union([_database]).Select(one => one.Pool.Driver);
             foreach (DriverPool pool in pools.Where(one => one.Server == Server))
             {
                 pool.Clear();
             }
 
-            await Task.Delay(BackendExitMs, cancellation).ConfigureAwait(false);
+            await Time.DelayAsync(BackendExitMs, cancellation).ConfigureAwait(false);
             return await ConnectAsync(cancellation).ConfigureAwait(false);
         }
     }

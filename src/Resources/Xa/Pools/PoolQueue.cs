@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -25,6 +26,8 @@ internal sealed class PoolQueue(DriverPool driver)
 
     public DriverPool Driver => driver;
 
+    public long NowMs => driver.Time.NowMs();
+
     /// <summary>When a transaction last asked for a connection, or returned one.</summary>
     public long UsedAtMs => Volatile.Read(ref _usedAtMs);
 
@@ -33,17 +36,17 @@ internal sealed class PoolQueue(DriverPool driver)
 
     public bool IsFull => _admitted.Count >= Size;
 
-    private int? ServerLimit => Environment.TickCount64 < _serverLimit.UntilMs ? _serverLimit.Count : null;
+    private int? ServerLimit => NowMs < _serverLimit.UntilMs ? _serverLimit.Count : null;
 
     private int Size => ServerLimit is { } limit ? limit - Math.Min(limit / 10, HeadroomMax) : driver.Size;
 
     /// <summary>Connections that only a transaction which holds another one may take.</summary>
-    private int Reserve => Environment.TickCount64 < _reserve.UntilMs ? Math.Min(_reserve.Count, Size - 1) : 0;
+    private int Reserve => NowMs < _reserve.UntilMs ? Math.Min(_reserve.Count, Size - 1) : 0;
 
     /// <summary>Opens a connection for a transaction. The caller returns the ticket after it has closed that.</summary>
     public async ValueTask<(DbConnection, PoolTicket)> OpenAsync(object owner, CancellationToken cancellation)
     {
-        long began = Environment.TickCount64;
+        long began = NowMs;
         Volatile.Write(ref _usedAtMs, began);
         PoolTicket ticket = Enqueue(owner);
         try
@@ -70,7 +73,7 @@ internal sealed class PoolQueue(DriverPool driver)
 
     public void Return(PoolTicket ticket)
     {
-        Volatile.Write(ref _usedAtMs, Environment.TickCount64);
+        Volatile.Write(ref _usedAtMs, NowMs);
         bool endsBurst;
         lock (OpenTransaction.Lock)
         {
@@ -98,7 +101,7 @@ internal sealed class PoolQueue(DriverPool driver)
         while (Next() is { } ticket)
         {
             Move(ticket, TicketState.Opening, _admitted);
-            ticket.AdmittedAtMs = Environment.TickCount64;
+            ticket.AdmittedAtMs = NowMs;
             ticket.Admitted?.TrySetResult();
             foreach (PoolTicket other in ticket.Transaction.Tickets)
             {
@@ -121,7 +124,7 @@ internal sealed class PoolQueue(DriverPool driver)
 
     /// <summary>Prevents the next deadlock. A ticket that waits in the driver shows a place that is not free.</summary>
     public void KeepReserve() => _reserve = (
-        Math.Max(Reserve, 1 + _admitted.Count(ticket => ticket.IsWaiting)), Environment.TickCount64 + ReserveMs);
+        Math.Max(Reserve, 1 + _admitted.Count(ticket => ticket.IsWaiting)), NowMs + ReserveMs);
 
     private static void Move(PoolTicket ticket, TicketState state, LinkedList<PoolTicket>? list)
     {
@@ -177,13 +180,13 @@ internal sealed class PoolQueue(DriverPool driver)
         using CancellationTokenSource either =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, ticket.Transaction.RolledBack);
         TimeSpan left = driver.TimeoutSeconds == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(
-            Math.Clamp(began + (driver.TimeoutSeconds * 1_000L) - Environment.TickCount64, 0, int.MaxValue));
+            Math.Clamp(began + (driver.TimeoutSeconds * 1_000L) - NowMs, 0, int.MaxValue));
         Task admitted = ticket.Admitted!.Task;
-        await admitted.WaitAsync(isLockedByOuter ? OuterLockTimeout : left, either.Token)
+        await admitted.WaitAsync(isLockedByOuter ? OuterLockTimeout : left, driver.Time, either.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (driver.IsWriteLock && ticket.Transaction.Deadlock is { } why)
         {
-            throw new XaSessionEndedException(why.Text, new Client.CcrRefusedException(why))
+            throw new XaSessionEndedException(why.Text, new CcrRefusedException(why))
             {
                 MayRetry = true,
                 State = "40001",
@@ -193,7 +196,7 @@ internal sealed class PoolQueue(DriverPool driver)
         if (!admitted.IsCompleted)
         {
             cancellation.ThrowIfCancellationRequested();
-            throw either.IsCancellationRequested ? new Client.CcrRefusedException(ticket.Transaction.RollbackReason)
+            throw either.IsCancellationRequested ? new CcrRefusedException(ticket.Transaction.RollbackReason)
                 : isLockedByOuter ? new InvalidOperationException(
                     $"{driver.Database} allows one writing transaction at a time, and the outer transaction is that "
                     + "one. Do this work in the outer transaction, or after it.")
@@ -284,7 +287,7 @@ internal sealed class PoolQueue(DriverPool driver)
     private void Limit(int connections, List<DriverPool> shrinking)
     {
         bool isNew = ServerLimit is not { } before || connections < before - 1;
-        _serverLimit = (connections, Environment.TickCount64 + ((long)connections * ServerLimitMsPerConnection));
+        _serverLimit = (connections, NowMs + ((long)connections * ServerLimitMsPerConnection));
         if (isNew && Size < _admitted.Count - 1)
         {
             shrinking.Add(driver);

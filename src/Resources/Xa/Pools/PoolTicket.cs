@@ -52,7 +52,7 @@ internal sealed class PoolTicket
     public XaBranch? Branch { get; set; }
 
     public bool IsWaiting => State == TicketState.Queued
-        || (State == TicketState.Opening && Environment.TickCount64 - AdmittedAtMs > OpeningMs);
+        || (State == TicketState.Opening && Pool.NowMs - AdmittedAtMs > OpeningMs);
 
     /// <summary>True if other connections stay in use while it waits.</summary>
     public bool HoldsOthers =>

@@ -33,7 +33,7 @@ public sealed class DeploymentReportTests(Servers servers, ITestOutputHelper out
     [Fact]
     public void The_report_of_an_unknown_branch_does_not_rule_out_its_recovery()
     {
-        string text = new StoreReports("orders", "ccr.slots", NullLogger.Instance)
+        string text = new StoreReports("orders", "ccr.slots", NullLogger.Instance, TimeProvider.System)
             .TextOf(new StoreProblem(StoreProblemKind.UnknownBranch, "stock", "branch"));
 
         Assert.Matches("recovers the branch.*Otherwise.*No replica commits it", text);
