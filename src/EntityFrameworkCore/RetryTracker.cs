@@ -70,7 +70,10 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
         _hasOlderEntity |= !_tracked.Contains(entry.Entity);
         if (_hasOlderEntity && attempt.Previous is { } failed)
         {
-            throw OlderEntities(failed); // that attempt may have changed it without calling the context
+            // That attempt may have changed it without calling the context. It may have been saved just now.
+            StaleStateException error = OlderEntities(failed);
+            attempt.Rejection ??= before == EntityState.Unchanged ? null : error;
+            throw error;
         }
     }
 

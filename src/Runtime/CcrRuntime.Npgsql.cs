@@ -1,3 +1,4 @@
+using System.Data;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -60,15 +61,19 @@ public sealed partial class CcrRuntime
         }
 
         EscapedWrites.Warn(database.Name);
-        bool isReadOnly = Blocking.Run(EscapedWrites.AreForbiddenAsync(database.Name));
-        NpgsqlConnection connection = source.OpenConnection();
-        try
+        NpgsqlConnection connection = source.CreateConnection();
+        connection.StateChange += (_, change) =>
         {
-            if (isReadOnly)
+            // At each Open, because libraries close a connection and open it again.
+            if (change is { OriginalState: ConnectionState.Closed, CurrentState: ConnectionState.Open }
+                && EscapedWrites.AreWatched && Blocking.Run(EscapedWrites.AreForbiddenAsync(database.Name)))
             {
                 Blocking.Run(Sql.ExecuteAsync(connection, database.Engine.ReadOnly!.Begin, default, blocks: true));
             }
-
+        };
+        try
+        {
+            connection.Open();
             return connection;
         }
         catch

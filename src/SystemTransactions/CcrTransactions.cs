@@ -132,7 +132,8 @@ public sealed class CcrTransactions : IAsyncDisposable
     /// <summary>Also takes a database that the constructor did not get.</summary>
     internal ValueTask<XaConnection> OpenInScopeAsync(XaDatabase known, BranchMode mode, CancellationToken cancellation)
     {
-        Transaction transaction = Transaction.Current ?? throw new InvalidOperationException(ErrorMessages.NoScope);
+        Transaction transaction = Transaction.Current ?? throw new InvalidOperationException(
+            RunAttempt.Fence is { HasFailed: true } ? ErrorMessages.AttemptOver : ErrorMessages.NoScope);
         return OpenAsync(transaction, known, mode == BranchMode.ReadWrite
             ? XaOpenOptions.Default
             : new XaOpenOptions { Mode = mode }, cancellation);

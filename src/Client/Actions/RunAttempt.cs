@@ -28,6 +28,9 @@ internal sealed class RunAttempt(RunAttempt? previous)
     /// <summary>Why it was rolled back.</summary>
     public Exception? Failure { get; set; }
 
+    /// <summary>An error after which it must not commit, even if the work catches that error.</summary>
+    public Exception? Rejection { get; set; }
+
     /// <summary>UTC ticks of the first attempt. A retry keeps its age, or it would lose every deadlock.</summary>
     public long Began { get; } = previous?.Began ?? DateTime.UtcNow.Ticks;
 

@@ -37,6 +37,8 @@ internal sealed class AttemptFence(
 
     public bool HasCommitted => _stage == Stage.Committed;
 
+    public bool HasFailed => _stage == Stage.Failed;
+
     /// <summary>Called in the scope of the work.</summary>
     public void BeginWork() => _scope = CurrentScope.Key;
 

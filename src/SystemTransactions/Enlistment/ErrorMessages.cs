@@ -12,6 +12,10 @@ internal static class ErrorMessages
         "There is no Transaction.Current: open a TransactionScope first, with TransactionScopeAsyncFlowOption.Enabled "
         + "if the code uses await. Or do this work in CcrRuntime.RunAsync.";
 
+    public const string AttemptOver =
+        "There is no Transaction.Current, because this task was started in an attempt of RunAsync that did not commit. "
+        + "Await all tasks inside the work, for example with Task.WhenAll.";
+
     public const string Over =
         "The transaction has ended: it was rolled back, or has timed out. Retry with a new TransactionScope.";
 

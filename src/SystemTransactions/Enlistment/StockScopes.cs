@@ -16,7 +16,7 @@ internal sealed partial class StockScopes(CcrTransactions owner)
     public void Executes(StockCommand command, Transaction scope)
     {
         DbConnection connection = command.Connection;
-        if (command.Writes && OptsOut(connection) && owner.Databases.Any(database => IsTo(database, connection)))
+        if (command.Writes && OptsOut(command) && owner.Databases.Any(database => IsTo(database, connection)))
         {
             WarnIfOutside(command);
         }
@@ -33,7 +33,7 @@ internal sealed partial class StockScopes(CcrTransactions owner)
     public void ExecutesInRun(StockCommand command, ScopeAction? run)
     {
         DbConnection connection = command.Connection;
-        if (OptsOut(connection))
+        if (OptsOut(command))
         {
             WarnIfOutside(command);
             return;
@@ -60,7 +60,10 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         }
     }
 
-    private static bool OptsOut(DbConnection connection) => NoEnlistment().IsMatch(connection.ConnectionString);
+    /// <summary>EF Core's providers for MySQL enlist the connection themselves, also with AutoEnlist=false.</summary>
+    private static bool OptsOut(StockCommand command) => NoEnlistment().IsMatch(command.Connection.ConnectionString)
+        && !(command.Connection.GetType().Name == "MySqlConnection"
+            && EnlistedDrivers.Count(command.Scope!) is { All: > 0 });
 
     [GeneratedRegex(@"(^|;)\s*(Auto ?)?Enlist\s*=\s*(false|no)\b", RegexOptions.IgnoreCase)]
     private static partial Regex NoEnlistment();

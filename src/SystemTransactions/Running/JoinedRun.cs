@@ -37,6 +37,10 @@ internal static class JoinedRun
             cancellation.ThrowIfCancellationRequested();
             await work(cancellation).ConfigureAwait(false);
         }
+        catch (ObjectDisposedException e) when (fence is { HasFailed: true })
+        {
+            throw new TransactionAbortedException(ErrorMessages.Over, e); // the attempt has disposed of its transaction
+        }
         catch (Exception e)
         {
             Refusal why = new(

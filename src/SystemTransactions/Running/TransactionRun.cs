@@ -226,6 +226,10 @@ internal sealed class TransactionRun(
         {
             await work(either?.Token ?? rolledBack).ConfigureAwait(false);
             cancellation.ThrowIfCancellationRequested();
+            if (_attempt.Rejection is { } caught)
+            {
+                ExceptionDispatchInfo.Throw(caught);
+            }
         }
         catch (OperationCanceledException) when (rolledBack.IsCancellationRequested
             && !cancellation.IsCancellationRequested)

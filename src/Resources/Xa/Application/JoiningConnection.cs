@@ -238,11 +238,11 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         if (BranchForWork() is { } branch)
         {
-            return _transaction = new JoiningTransaction(this, XaTransaction.Begin(branch, this, isolationLevel));
+            return _transaction = new(this, XaTransaction.Begin(branch, this, isolationLevel), _lasting);
         }
 
         Blocking.Run(_outside.BeforeTransactionAsync(blocks: true));
-        return _transaction = new JoiningTransaction(this, _alone.BeginTransaction(isolationLevel));
+        return _transaction = new JoiningTransaction(this, _alone.BeginTransaction(isolationLevel), _lasting);
     }
 
     /// <inheritdoc/>
@@ -252,9 +252,10 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         XaConnection? branch = BranchForWork();
         await (branch is null ? _outside.BeforeTransactionAsync(blocks: false) : Task.CompletedTask)
             .ConfigureAwait(false);
-        return _transaction = new JoiningTransaction(this, branch is not null
+        DbTransaction begun = branch is not null
             ? await XaTransaction.BeginAsync(branch, this, isolationLevel, cancellationToken).ConfigureAwait(false)
-            : await _alone.BeginTransactionAsync(isolationLevel, cancellationToken).ConfigureAwait(false));
+            : await _alone.BeginTransactionAsync(isolationLevel, cancellationToken).ConfigureAwait(false);
+        return _transaction = new JoiningTransaction(this, begun, _lasting);
     }
 
     /// <inheritdoc/>

@@ -7,8 +7,10 @@ namespace Ccr.Resources.Xa;
 /// A transaction begun on a <see cref="JoiningConnection"/>: the driver's, or a part of a branch. Libraries insist that
 /// it names the connection on which they began it.
 /// </summary>
-internal sealed class JoiningTransaction(DbConnection connection, DbTransaction inner) : DbTransaction
+internal sealed class JoiningTransaction(DbConnection connection, DbTransaction inner, LastingSettings? settings)
+    : DbTransaction
 {
+    private readonly int? _settingsAtStart = settings?.Position;
     private bool _isOver;
     private bool _isDisposed;
 
@@ -32,11 +34,11 @@ internal sealed class JoiningTransaction(DbConnection connection, DbTransaction 
         Over().CommitAsync(cancellationToken);
 
     /// <inheritdoc/>
-    public override void Rollback() => Over().Rollback();
+    public override void Rollback() => Undoing(Over()).Rollback();
 
     /// <inheritdoc/>
     public override Task RollbackAsync(CancellationToken cancellationToken = default) =>
-        Over().RollbackAsync(cancellationToken);
+        Undoing(Over()).RollbackAsync(cancellationToken);
 
     /// <inheritdoc/>
     public override void Save(string savepointName) => inner.Save(savepointName);
@@ -46,11 +48,11 @@ internal sealed class JoiningTransaction(DbConnection connection, DbTransaction 
         inner.SaveAsync(savepointName, cancellationToken);
 
     /// <inheritdoc/>
-    public override void Rollback(string savepointName) => inner.Rollback(savepointName);
+    public override void Rollback(string savepointName) => Undoing(inner).Rollback(savepointName);
 
     /// <inheritdoc/>
     public override Task RollbackAsync(string savepointName, CancellationToken cancellationToken = default) =>
-        inner.RollbackAsync(savepointName, cancellationToken);
+        Undoing(inner).RollbackAsync(savepointName, cancellationToken);
 
     /// <inheritdoc/>
     public override void Release(string savepointName) => inner.Release(savepointName);
@@ -82,7 +84,14 @@ internal sealed class JoiningTransaction(DbConnection connection, DbTransaction 
     }
 
     /// <summary>Once only: Npgsql uses one object for all transactions of a session.</summary>
-    private DbTransaction? TakeForDisposal() => Interlocked.Exchange(ref _isDisposed, true) ? null : Over();
+    private DbTransaction? TakeForDisposal() =>
+        Interlocked.Exchange(ref _isDisposed, true) ? null : _isOver ? inner : Undoing(Over());
+
+    private DbTransaction Undoing(DbTransaction transaction)
+    {
+        settings?.RolledBack(_settingsAtStart);
+        return transaction;
+    }
 
     private DbTransaction Over()
     {

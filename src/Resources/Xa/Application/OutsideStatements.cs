@@ -25,20 +25,33 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
 
     private ReadOnlySql? ReadOnly => database.Engine.ReadOnly;
 
+    /// <summary>
+    /// Rejects a write of a failed attempt's task in another scope's branch. The task reaches that of the retry
+    /// through a connection that both share, and the session cannot be read-only for one statement.
+    /// </summary>
+    public static ValueTask CheckInScopeAsync(string database, IDriverStatement statement, bool callsRoutine) =>
+        EscapedWrites.AreWatched && CodeOf(statement) is var code
+        && (callsRoutine || MayWrite(statement, code) || OtherCall().IsMatch(code))
+            ? EscapedWrites.CheckAsync(database)
+            : default;
+
     /// <summary>Called in the statement's turn.</summary>
     public async ValueTask BeforeStatementAsync(
         IDriverStatement statement, bool callsRoutine, DbTransaction? transaction, bool blocks)
     {
-        string? text = EscapedWrites.AreWatched ? Quoted().Replace(statement.Text, " ") : null;
+        string? text = EscapedWrites.AreWatched ? CodeOf(statement) : null;
         await (transaction is null ? EndReadOnlyAsync(blocks) : Task.CompletedTask).ConfigureAwait(false);
         if (text is null)
         {
             return;
         }
 
-        bool mayWrite = statement is DbCommand { CommandType: CommandType.StoredProcedure }
-            || WritingWord().IsMatch(text) || OtherThanQuery().IsMatch(text);
-        if (WritingStatement().IsMatch(text) || (mayWrite && ReadOnly is null))
+        // Whether a backslash escapes a quote depends on the engine and its settings.
+        bool isClear = !statement.Text.Contains(@"\'", StringComparison.Ordinal);
+        bool mayWrite = MayWrite(statement, text);
+        bool needsGuard = mayWrite || callsRoutine || !isClear || OtherCall().IsMatch(text);
+        if ((isClear && WritingStatement().IsMatch(text)) || (mayWrite && ReadOnly is null)
+            || ReadWrite().IsMatch(text) || (needsGuard && Ending().IsMatch(isClear ? text : statement.Text)))
         {
             await EscapedWrites.CheckAsync(database.Name).ConfigureAwait(false);
             return;
@@ -49,7 +62,7 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
             EscapedWrites.Warn(database.Name);
         }
 
-        if ((mayWrite || callsRoutine) && ReadOnly is { } sql
+        if (ReadOnly is { } sql && (needsGuard || (sql.InTransaction is null && Beginning().IsMatch(text)))
             && await EscapedWrites.AreForbiddenAsync(database.Name).ConfigureAwait(false))
         {
             await ExecuteAsync(transaction is null ? sql.Begin : sql.InTransaction, blocks).ConfigureAwait(false);
@@ -82,6 +95,26 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
             // It is broken, or has an open reader. The driver resets it.
         }
     }
+
+    private static string CodeOf(IDriverStatement statement) => Quoted().Replace(statement.Text, " ");
+
+    private static bool MayWrite(IDriverStatement statement, string code) =>
+        statement is DbCommand { CommandType: CommandType.StoredProcedure }
+        || WritingWord().IsMatch(code) || OtherThanQuery().IsMatch(code);
+
+    /// <summary>A function's call in a statement that is no query.</summary>
+    [GeneratedRegex($@"{Start}(SET|VALUES|EXPLAIN|DECLARE)\b[^;]*\w\s*\(", Options)]
+    private static partial Regex OtherCall();
+
+    [GeneratedRegex($@"{Start}(BEGIN|START)\b", Options)]
+    private static partial Regex Beginning();
+
+    /// <summary>It would end the read-only transaction.</summary>
+    [GeneratedRegex($@"{Start}(COMMIT|ROLLBACK|END|ABORT)\b", Options)]
+    private static partial Regex Ending();
+
+    [GeneratedRegex(@"\bREAD\s+WRITE\b", Options)]
+    private static partial Regex ReadWrite();
 
     /// <summary>Comments, literals and quoted names.</summary>
     [GeneratedRegex("""--[^\n]*|/\*(?!!).*?\*/|'[^']*'|"[^"]*"|`[^`]*`|\[\w+\]""", Options | RegexOptions.Singleline)]

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using System.Net.Sockets;
 using Ccr.Client;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
@@ -112,6 +113,14 @@ public sealed partial class XaBranch
         await StopWorkAsync(cancels: false).ConfigureAwait(false);
         return IsConnected;
     }
+
+    /// <summary>
+    /// MySQL and MariaDB keep no outcome of a one-phase commit, so a session that is known to be closed must not get
+    /// one. They send nothing unasked, except before they close a session.
+    /// </summary>
+    private async ValueTask<bool> IsReadyToCommitAloneAsync() => await IsReadyToEndAsync().ConfigureAwait(false)
+        && !(Dialect is MySqlDialect && DriverTraits.SocketOf(_inner) is { SafeHandle.IsClosed: false } socket
+            && socket.Poll(0, SelectMode.SelectRead));
 
     /// <summary>If the statement fails, the branch is rolled back, and the result says why.</summary>
     private async ValueTask<Refusal?> RunFinalStatementAsync(CancellationToken cancellation)

@@ -284,7 +284,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             return await CommitLocalAsync(action: null).ConfigureAwait(false);
         }
 
-        if (!await IsReadyToEndAsync().ConfigureAwait(false))
+        if (!await IsReadyToCommitAloneAsync().ConfigureAwait(false))
         {
             return await LostAsync().ConfigureAwait(false);
         }
@@ -303,7 +303,7 @@ public sealed partial class XaBranch : IDecidingBranch, IBlockingBranch
             return Blocking.Run(CommitLocalAsync(action: null));
         }
 
-        if (!Blocking.Run(IsReadyToEndAsync()))
+        if (!Blocking.Run(IsReadyToCommitAloneAsync()))
         {
             return Blocking.Run(LostAsync());
         }

@@ -281,6 +281,13 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private async ValueTask<bool> ApplySettingsAsync(
         object? statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
     {
+        if (RunAttempt.Fence is { HasFailed: true } && branch?.Connection.Scope is not null
+            && statement is IDriverStatement stale)
+        {
+            await OutsideStatements.CheckInScopeAsync(database, stale, effects is { Calls.Count: > 0 })
+                .ConfigureAwait(false);
+        }
+
         if (branch is { Local: not null })
         {
             return await branch.BeforeStatementAsync(statement, owner, blocks, cancellation).ConfigureAwait(false);

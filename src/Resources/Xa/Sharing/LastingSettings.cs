@@ -13,6 +13,7 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     private List<Entry> _entries = [];
     private Entry[] _beforeBranch = [];
     private bool _isRepeating;
+    private int _sessionStart;
 
     /// <summary>What <see cref="ReadAsync"/> has found for each entry. Another thread may set it.</summary>
     private volatile Dictionary<Entry, Entry?>? _read;
@@ -20,6 +21,9 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     public SettingsSql Sql => sql;
 
     public bool IsEmpty => _entries.Count == 0;
+
+    /// <summary>Counts the changes, for <see cref="RolledBack"/>.</summary>
+    public int Position { get; private set; }
 
     /// <summary>True if <see cref="ReadAsync"/> has something to do.</summary>
     public bool NeedsReading => _entries.Exists(static entry => entry is { IsUnrepeatable: true, IsLost: false });
@@ -37,6 +41,7 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     /// <summary>The connection is about to get another session.</summary>
     public void LeavesSession(bool isRolledBack)
     {
+        _sessionStart = Position;
         Dictionary<Entry, Entry?>? read = Interlocked.Exchange(ref _read, null);
         _entries =
         [
@@ -44,6 +49,17 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
                 .Select(entry => read is null ? entry : read.GetValueOrDefault(entry, entry)).OfType<Entry>()
                 .Select(entry => entry with { IsLost = entry.IsUnrepeatable }),
         ];
+    }
+
+    /// <summary>A rollback may have undone changes. So they are not repeated, and their values are read.</summary>
+    /// <param name="since">The <see cref="Position"/> of its start. Null if that is not known.</param>
+    public void RolledBack(int? since)
+    {
+        if (sql.IsTransactional && Position > (since ??= _sessionStart))
+        {
+            _entries = _entries.ConvertAll(
+                entry => entry.Position > since ? entry with { Change = new(entry.Change.Names) } : entry);
+        }
     }
 
     /// <summary>Reads the values that cannot be repeated, from a session that has no transaction any more.</summary>
@@ -55,7 +71,8 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
         foreach (Entry entry in _entries.FindAll(static one => one is { IsUnrepeatable: true, IsLost: false }))
         {
             SettingsCatalog catalog = await sql.CatalogAsync(database, session).ConfigureAwait(false);
-            Entry? named = read[entry] = Classified(entry with { IsLost = true }, catalog);
+            Entry? named = read[entry] = await HiddenChangesAsync(entry, catalog, session).ConfigureAwait(false)
+                ?? Classified(entry with { IsLost = true }, catalog);
             if (named?.Change.Names is { } names && names.All(name => name != SettingEffects.Computed && isOwn(name)))
             {
                 object?[] values = await sql.ReadAsync(session, names).ConfigureAwait(false);
@@ -94,13 +111,19 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
 
         foreach (LastingChange change in effects.Lasting)
         {
-            _entries = [.. _entries.Select(entry => entry.After(change)).OfType<Entry>(), new(change)];
+            Entry made = new(change) { Position = ++Position };
+            _entries = [.. _entries.Select(entry => entry.After(change)).OfType<Entry>(), made];
         }
 
         foreach (string routine in effects.Calls.Keys.Where(name => name != SettingEffects.Computed))
         {
             _entries.RemoveAll(entry => routine.Equals(entry.Routine, StringComparison.OrdinalIgnoreCase));
             _entries.Add(new(new([]), routine));
+        }
+
+        if (effects.RollsBack)
+        {
+            RolledBack(since: null);
         }
     }
 
@@ -148,6 +171,15 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     private static bool RunsFirst(string text) => !text.TrimEnd().TrimEnd(';').Contains(';', StringComparison.Ordinal)
         && ((string[])["SET ", "LOCK "]).Any(verb => text.StartsWith(verb, StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>For a routine whose body this login may not read, all user variables count. Otherwise null.</summary>
+    private async Task<Entry?> HiddenChangesAsync(Entry entry, SettingsCatalog catalog, SettingsSession session) =>
+        entry.Routine is { } routine && catalog.Follow([new(routine, [])]) is { Calls.Count: > 0 } called
+        && await sql.FindComputedAsync(session, catalog, []).ConfigureAwait(false) is [_, ..] names
+            ? Classified(
+                new(new([.. names.Union(called.Lasting.SelectMany(change => change.Names))])) { IsLost = true },
+                catalog)
+            : null;
+
     /// <summary>Null for a call that leaves no setting behind.</summary>
     private Entry? Classified(Entry entry, SettingsCatalog catalog)
     {
@@ -169,6 +201,8 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     {
         /// <summary>The values that it has left in an earlier session, if they were read.</summary>
         public Dictionary<string, object?>? Values { get; init; }
+
+        public int Position { get; init; }
 
         public bool IsUnrepeatable => Change.Sql is null && Values is null;
 

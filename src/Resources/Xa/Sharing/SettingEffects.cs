@@ -23,6 +23,9 @@ internal sealed class SettingEffects
     /// <summary>The changes that outlast the transaction, in their order. <see cref="Add"/> leaves them out.</summary>
     public List<LastingChange> Lasting { get; } = [];
 
+    /// <summary>The text has a ROLLBACK, which may undo earlier changes and its own.</summary>
+    public bool RollsBack { get; set; }
+
     public void Add(SettingEffects later)
     {
         Names.UnionWith(later.Names);

@@ -118,6 +118,11 @@ internal abstract partial class SettingsSql
     {
         string sql = type == CommandType.StoredProcedure ? $"CALL {text}()" : text ?? "";
         FindChanges(sql, parameters, ref effects);
+        if (IsTransactional && Rollback().IsMatch(sql))
+        {
+            (effects ??= new()).RollsBack = true;
+        }
+
         foreach (ValueMatch first in MayCall().EnumerateMatches(sql))
         {
             FindCalls(sql, first.Index, parameters, ref effects);
@@ -146,6 +151,9 @@ internal abstract partial class SettingsSql
 
     [GeneratedRegex(@"(^|;|\*/|--.*\n)\s*(SELECT|CALL|DO|WITH)\b", Options)]
     private static partial Regex MayCall();
+
+    [GeneratedRegex(@"ROLLBACK\b(?<=(^|;|\*/|--.*\n)\s*ROLLBACK)", Options)]
+    private static partial Regex Rollback();
 
     [GeneratedRegex("'(?>[^']+|'')*'", Options)]
     private static partial Regex Literal();

@@ -42,6 +42,19 @@ public sealed class EscapedWriteTests(Servers servers, ITestOutputHelper output)
                 await Assert.ThrowsAnyAsync<DbException>(() => connection.ExecuteAsync(sql, transaction: local));
             }
 
+            foreach (string sql in (string[])[
+                "VALUES (put())", "SELECT 1; COMMIT; SELECT put()", "START TRANSACTION READ WRITE",
+                isMariaDb ? "SET sql_select_limit = put()" : "EXPLAIN ANALYZE SELECT put()",
+                $@"SELECT {(isMariaDb ? "" : "E")}'\''; {Insert}; SELECT ''"])
+            {
+                Assert.NotNull(await Record.ExceptionAsync(() => connection.ExecuteAsync(sql)));
+            }
+
+            await connection.ExecuteAsync("START TRANSACTION");
+            await Assert.ThrowsAnyAsync<DbException>(() => connection.ExecuteAsync("SELECT put()"));
+            await connection.ExecuteAsync("COMMIT WORK");
+            Assert.Contains(
+                "did not commit", Assert.Throws<InvalidOperationException>(() => ccr.Open("orders")).Message);
             Assert.Equal(0, await connection.ExecuteScalarAsync<int>("SELECT abs(count(*)), 'DELETE' FROM t"));
             using (new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled))
             {
@@ -75,9 +88,80 @@ public sealed class EscapedWriteTests(Servers servers, ITestOutputHelper output)
             await using NpgsqlConnection lent = ccr.OpenNpgsql("orders");
             Assert.Equal(0, await lent.ExecuteScalarAsync<int>("SELECT count(*) FROM t"));
             await Assert.ThrowsAsync<PostgresException>(() => InsertAsync(lent, 1));
+            await lent.CloseAsync();
+            await Assert.ThrowsAsync<PostgresException>(() => lent.ExecuteAsync(Insert));
         });
 
         Assert.Equal("0", await orders.AskAsync("SELECT count(*) FROM t"));
+    }
+
+    [Fact]
+    public async Task Nor_can_it_write_into_the_retry_through_a_shared_connection()
+    {
+        Db orders = await DatabaseAsync("orders");
+        await using CcrRuntime ccr = await StartAsync([orders]);
+        await using DbConnection shared = ccr.CreateConnection("orders");
+        Task? late = null;
+
+        await ccr.RunAsync(async cancel =>
+        {
+            await shared.OpenAsync(cancel);
+            if (late is null)
+            {
+                late = AfterGoAsync(async () =>
+                {
+                    await shared.ExecuteAsync("SELECT count(*) FROM t");
+                    await Assert.ThrowsAsync<TransactionAbortedException>(() => shared.ExecuteAsync(Insert));
+                });
+                throw new NpgsqlException("Lost.", new IOException());
+            }
+
+            _go.SetResult();
+            await late;
+            await shared.ExecuteAsync(Insert);
+        });
+
+        Assert.Equal("1", await orders.AskAsync("SELECT count(*) FROM t"));
+    }
+
+    [Fact]
+    public async Task A_retry_that_saves_the_entity_of_such_a_task_does_not_commit_if_it_catches_the_error()
+    {
+        Db orders = await DatabaseAsync("orders");
+        await using CcrRuntime ccr = await StartAsync([orders]);
+        await using Shop shared = ShopOf(ccr);
+        Task? late = null;
+
+        await Assert.ThrowsAnyAsync<InvalidOperationException>(() => ccr.RunAsync(async cancel =>
+        {
+            if (late is null)
+            {
+                late = AfterGoAsync(() => Task.FromResult(shared.Add(new Row { Id = 1 })));
+                throw new NpgsqlException("Lost.", new IOException());
+            }
+
+            _go.SetResult();
+            await late;
+            await Record.ExceptionAsync(() => shared.SaveChangesAsync(cancel));
+        }));
+
+        Assert.Equal("0", await orders.AskAsync("SELECT count(*) FROM t"));
+    }
+
+    [Fact]
+    public async Task An_inner_run_that_outlives_its_attempt_says_that_the_transaction_has_ended()
+    {
+        await using CcrRuntime ccr = await StartAsync([await DatabaseAsync("orders")]);
+        Task? late = null;
+
+        await Assert.ThrowsAsync<FormatException>(() => ccr.RunAsync(cancel =>
+        {
+            late = ccr.RunAsync(_ => AfterGoAsync(() => WriteAsync(ccr)), cancel);
+            throw new FormatException();
+        }));
+        _go.SetResult();
+
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => late!);
     }
 
     [Theory]
@@ -163,6 +247,21 @@ public sealed class EscapedWriteTests(Servers servers, ITestOutputHelper output)
 
         Assert.Equal("2", await orders.AskAsync("SELECT count(*) FROM t"));
         Assert.Contains("ten minutes", Assert.Single(Seen.Lines("did not commit")));
+    }
+
+    [Fact]
+    public async Task The_limit_of_the_retries_follows_the_applications_clock()
+    {
+        Clock clock = new();
+        await using CcrRuntime ccr = await StartAsync([await DatabaseAsync("orders")], setup => setup.Time = clock);
+
+        await Assert.ThrowsAsync<NpgsqlException>(() => ccr.RunAsync(_ =>
+        {
+            clock.Ahead += TimeSpan.FromSeconds(31);
+            throw new NpgsqlException("Lost.", new IOException());
+        }));
+
+        Assert.Equal(31, clock.Ahead.TotalSeconds);
     }
 
     [Fact]

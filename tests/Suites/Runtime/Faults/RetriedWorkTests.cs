@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
 using MySqlConnector;
 using Npgsql;
@@ -154,6 +155,27 @@ public sealed class RetriedWorkTests(Servers servers, ITestOutputHelper output) 
 
             await InsertAsync(connection, 2);
         }
+    }
+
+    [Fact]
+    public async Task The_only_session_is_retried_if_MariaDB_has_closed_it_before_the_commit()
+    {
+        Db stock = await DatabaseAsync("stock", isMariaDb: true);
+        await using CcrRuntime ccr = await StartAsync([stock]);
+
+        await ccr.RunAsync(async cancel =>
+        {
+            XaConnection connection = await ccr.OpenAsync("stock", cancel);
+            await InsertAsync(connection, 1);
+            if (++_attempts == 1)
+            {
+                stock.Gate.Disconnect();
+                Assert.True(DriverTraits.SocketOf(connection.Inner)!.Poll(
+                    TimeSpan.FromMinutes(1), System.Net.Sockets.SelectMode.SelectRead));
+            }
+        });
+
+        Assert.Equal(("1", 2), (await stock.AskAsync("SELECT count(*) FROM t"), _attempts));
     }
 
     [Fact]
