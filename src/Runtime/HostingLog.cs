@@ -45,6 +45,9 @@ internal static partial class HostingLog
     [LoggerMessage(1214, LogLevel.Warning, "This replica gets no transactions, because others cannot reach it. {Why}")]
     public static partial void ReplicaUnreachable(ILogger logger, string why);
 
+    [LoggerMessage(1215, LogLevel.Warning, "{Text}")]
+    public static partial void LogFellBack(ILogger logger, string text);
+
     [LoggerMessage(1471, LogLevel.Warning, "Transactions are failing. {Cause}")]
     public static partial void TransactionsFailing(ILogger logger, string cause);
 

@@ -12,7 +12,7 @@ internal sealed partial class ManagerRuntime
     {
         // A lane that hangs gets no further pings, so that probes cannot fill its inbox.
         Task ping = _ping is { IsCompleted: false } pending ? pending : _ping = CountAsync((_, _) => 0);
-        await ping.WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ping.WaitAsync(timeout, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return ping.IsCompleted && Failure is null;
     }
 }

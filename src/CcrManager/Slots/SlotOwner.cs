@@ -103,6 +103,9 @@ internal sealed class SlotOwner(TimeProvider time)
     /// <summary>Transactions that need no log then begin without a slot. A dropped store is no outage.</summary>
     public bool HasOutage => State == SlotState.StoreDown && _status.Failure is not null && !_isMissing;
 
+    /// <summary>The same for a store that has worked. One that has never answered may only be slow.</summary>
+    public bool HasLostStore => HasOutage && _startedAt is not null;
+
     /// <summary>No heartbeat has run for long, as under a debugger. The next one may confirm the slot.</summary>
     public bool WasPaused => State == SlotState.StoreDown && _status.Failure is null;
 
@@ -178,7 +181,7 @@ internal sealed class SlotOwner(TimeProvider time)
     /// <summary>Whether a transaction keeps waiting after that check, because a slot is likely to come.</summary>
     public bool IsSlotExpected(bool isAnswered) => _phase != SlotState.Stopping && (isAnswered
         ? _status.Failure is null && _phase != SlotState.Running && _failures < AttemptsAtStart
-        : _status.NeedsRecheck);
+        : _status.NeedsRecheck && !HasLostStore);
 
     /// <summary>True when heartbeats fail, and the store has been down for longer than this.</summary>
     public bool IsDownFor(TimeSpan duration) =>

@@ -240,8 +240,14 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
 
     private async Task WaitForSlotAsync(Task check)
     {
-        await check.WaitAsync(CheckTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         long since = time.GetTimestamp();
+        do
+        {
+            await check.WaitAsync(PollPause, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (!check.IsCompleted && time.GetElapsedTime(since) < CheckTimeout && !Ask(owner => owner.HasLostStore));
+
+        since = time.GetTimestamp();
         while (time.GetElapsedTime(since) < SlotTimeout && Ask(owner => owner.IsSlotExpected(check.IsCompleted)))
         {
             await Task.Delay(PollPause, time).ConfigureAwait(false);

@@ -46,6 +46,11 @@ internal static partial class DatabasesLog
     public static partial void DecisionsNotDeleted(ILogger logger, string reason);
 
     [LoggerMessage(
+        1109, LogLevel.Information, "Recovered {Node} in {Name}: {Committed} committed, {RolledBack} rolled back.")]
+    public static partial void BranchesRecovered(
+        ILogger logger, string node, string name, int committed, int rolledBack);
+
+    [LoggerMessage(
         1500, LogLevel.Information, "Database {Name}: the standalone branch {Branch} is {Outcome}.",
         EventName = "StandaloneBranchRecovered")]
     public static partial void StandaloneRecovered(ILogger logger, string name, string branch, string outcome);

@@ -45,6 +45,11 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             return;
         }
 
+        if (parts.Manager?.FallbackProblem is { } fallback)
+        {
+            findings.Add(fallback);
+        }
+
         XaDatabase[] databases = [.. runtime.Setup.Databases.Values];
         Task<string?[]> connecting =
             Task.WhenAll(databases.Select(one => ConnectionProbe.WhyNotAsync(one, cancellation)));

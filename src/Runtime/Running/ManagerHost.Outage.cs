@@ -14,6 +14,9 @@ internal sealed partial class ManagerHost
     private bool HasOutage =>
         _choice.Rule is StoreRule.Unreachable or StoreRule.NotNeeded || Runner.Ask(static owner => owner.HasOutage);
 
+    /// <summary>The database that may hold the store, if it has not answered two attempts at the start.</summary>
+    public string? SilentDatabase { get; private set; }
+
     /// <summary>A store that has never answered is asked first, but not by every transaction.</summary>
     public async ValueTask<string?> PrepareTransactionAsync(CancellationToken cancellation)
     {
@@ -37,6 +40,15 @@ internal sealed partial class ManagerHost
 
     /// <summary>The retry asks the store first, unless that would hold up the transactions that need no log.</summary>
     public void MissedLog() => _isOutageChecked = _wasCheckSlow;
+
+    /// <summary>Finishes the branches that earlier runs have left during an outage.</summary>
+    public async Task FinishStandaloneAsync(CancellationToken cancellation)
+    {
+        using Deadline enough =
+            new(TimeSpan.FromMilliseconds(_setup.Settings.RecoveryTimeoutMs), _setup.Time, cancellation);
+        await (_standalone?.FinishAsync(HasOutage, SilentDatabase ?? Database, enough.Token) ?? Task.CompletedTask)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     private void StartStandaloneRecovery()
     {

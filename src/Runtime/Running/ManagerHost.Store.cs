@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
 
@@ -19,6 +20,9 @@ internal sealed partial class ManagerHost
     private volatile StoreChoice _choice;
     private volatile Task _asked = Task.CompletedTask;
     private string[] _storesInUse = [];
+
+    /// <summary>Set if the log is in a directory only because no database could hold it.</summary>
+    public HealthProblem? FallbackProblem { get; private set; }
 
     private EmbeddedCcrManagerOptions SharedOptions => field ??= DatabaseStore.OptionsOf(_setup);
 
@@ -68,9 +72,18 @@ internal sealed partial class ManagerHost
         bool hasTime = limitMs == Timeout.Infinite || (took + timeout).TotalMilliseconds <= limitMs;
 
         // Drivers report a timeout in several ways. A refusal comes at once.
-        return hasTime && choice.Rule == StoreRule.Unreachable && took > timeout / 2
-            ? await ChooseAsync(isNeeded: false, cancel).ConfigureAwait(false)
-            : choice;
+        if (!hasTime || choice.Rule != StoreRule.Unreachable || took <= timeout / 2)
+        {
+            return choice;
+        }
+
+        choice = await ChooseAsync(isNeeded: false, cancel).ConfigureAwait(false);
+        if (choice.Rule == StoreRule.Unreachable)
+        {
+            (SilentDatabase, _isOutageChecked, _wasCheckSlow) = (choice.Subject, true, true);
+        }
+
+        return choice;
     }
 
     /// <summary>Asks all databases, and creates the tables in the one that is chosen.</summary>
@@ -223,6 +236,14 @@ internal sealed partial class ManagerHost
         }
 
         store.WarnIfTemporary(plan.Logger);
+        if (choice.Rule == StoreRule.NoneCan)
+        {
+            string text = $"The log of {options.Application} is in {store.Info.Place}, which other machines cannot "
+                + $"recover, because {choice.Reason}. Create the log tables (docs/DBA.md), or choose a directory with "
+                + "UseLog.";
+            FallbackProblem = new(ProblemKinds.StoreDegraded, HealthLevel.Warning, store.Info.Name, text, "");
+            HostingLog.LogFellBack(_setup.Logger, text);
+        }
     }
 
     private SlotPlan PlanOf(EmbeddedCcrManagerOptions options) => SlotPlan.Embedded(

@@ -65,7 +65,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             Manager.Runner.ProgramHealth = Health = Keep(new ReplicaHealth(setup, Manager.Runner));
             await Manager.StartAsync(cancellation).ConfigureAwait(false);
             reached = [.. setup.Registered.Select(one => CheckAsync(survey, one, cancellation))];
-            await Task.WhenAll(reached).ConfigureAwait(false);
+            await Task.WhenAll([.. reached, Manager.FinishStandaloneAsync(cancellation)]).ConfigureAwait(false);
         }
 
         setup.Tenants?.Start(Manager);
@@ -164,6 +164,11 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     /// <returns>True when the application can reach the database.</returns>
     private async Task<bool> CheckAsync(StoreSurvey survey, XaDatabase database, CancellationToken cancellation)
     {
+        if (Manager?.SilentDatabase == database.Name)
+        {
+            return false;
+        }
+
         using Deadline enough = new(DatabaseLimits.Patience, Time, cancellation);
         try
         {
@@ -203,7 +208,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
-            return await database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
+            return await ConnectWait.OpenAsync(database.Source.CreateConnection(), cancellation).ConfigureAwait(false);
         }
     }
 

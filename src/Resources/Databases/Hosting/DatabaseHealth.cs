@@ -100,7 +100,8 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         .FirstOrDefault(owner => StoreBranches.EpochOf(branch, owner.Log) <= owner.Epoch)?.Node.Value;
 
     private static string Why(PreparedBranch branch, bool isOwn) =>
-        OutcomeTable.MayDecide(branch.DecidedAt)
+        branch.IsOfNewerRelease ? "Only a newer release of Ccr can recover it. Start a replica of that release."
+        : OutcomeTable.MayDecide(branch.DecidedAt)
             ? "Its application hangs, or its one-phase database is unreachable, on another machine, or a copy."
         : branch.Managed?.DeciderOrigin is not null
             ? "It began while the log store was down. Its deciding database is unreachable, or may be an old copy."

@@ -43,7 +43,7 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     public string[] NotServed => [.. parts.Registry.All.Select(one => one.Name).Where(name => Find(name) is null)];
 
     /// <summary>True when nothing that the manager promised is known or feared at any of them.</summary>
-    public bool AreSettled => _byName.Values.All(one => one.Worker.IsSettled);
+    public bool AreSettled => _byName.Values.All(one => one.Worker.IsSettled || one.Worker.Refused is not null);
 
     public DatabaseServer? Find(string name) => _byName.GetValueOrDefault(name);
 

@@ -91,6 +91,11 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
             List<long> marks = table.Marks(_stopping.Token);
             Status = Status with { NeedsRecheck = !held.All(one => marks.Contains(one.Mark)) };
         }
+        catch (IOException e) when (e.InnerException is TimeoutException)
+        {
+            Status = Failed(e);
+            return true; // a heartbeat would keep the callers waiting once more
+        }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             Status = Interrupted();
@@ -106,7 +111,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
         {
             Beat(_stopping.Token);
         }
-        catch (Exception e) when (wasUp && e.InnerException is not TimeoutException)
+        catch (Exception e) when (wasUp && e.InnerException is not (TimeoutException or OperationCanceledException))
         {
             Status = Interrupted();
             Beat(_stopping.Token); // only the connection may have been broken

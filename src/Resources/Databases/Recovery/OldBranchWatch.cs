@@ -31,7 +31,7 @@ internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILog
         lock (_lock)
         {
             Dictionary<string, (long SinceMs, bool IsReported)> seen = [];
-            foreach (PreparedBranch one in shown.Where(one => one is { IsHere: true, IsForeign: false }))
+            foreach (PreparedBranch one in shown.Where(one => one.IsHere && (!one.IsForeign || one.IsOfNewerRelease)))
             {
                 // MySQL and MariaDB do not tell the age of a branch.
                 (long sinceMs, bool isReported) = _seen.GetValueOrDefault(

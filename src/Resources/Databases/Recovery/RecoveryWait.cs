@@ -32,9 +32,9 @@ internal sealed class RecoveryWait(
             scanned = server;
             Task pause = Task.Delay(TimeSpan.FromMilliseconds(DatabaseLimits.OrdersGapMs), time, enough);
             await Task.WhenAny(scan, pause).ConfigureAwait(false);
-            if (server.Worker.Refused is { } refused)
+            if (server.Worker.Refused is not null)
             {
-                return refused;
+                return null; // the same database is recovered under another name
             }
 
             if (scan.IsCompleted && databases.Find(name) == server)

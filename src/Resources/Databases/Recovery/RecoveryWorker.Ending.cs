@@ -6,6 +6,9 @@ namespace Ccr.Resources.Databases;
 /// <content>Ends the branches that a scan has shown.</content>
 internal sealed partial class RecoveryWorker
 {
+    /// <summary>The branches that were ended since the last log event.</summary>
+    private int _committed, _rolledBack;
+
     /// <summary>Ends what was ordered of what the last scan showed; false when there was nothing of it.</summary>
     private async Task<bool> EndListedAsync(CancellationToken stop)
     {
@@ -53,6 +56,12 @@ internal sealed partial class RecoveryWorker
             work[^1].Order.Link.Flush();
         }
 
+        if (_committed + _rolledBack > 0)
+        {
+            DatabasesLog.BranchesRecovered(parts.Logger, parts.Self.Node.Value, name, _committed, _rolledBack);
+            (_committed, _rolledBack) = (0, 0);
+        }
+
         if (!refused.IsEmpty)
         {
             await EndOwnersAsync(refused, stop).ConfigureAwait(false);
@@ -83,6 +92,7 @@ internal sealed partial class RecoveryWorker
             if (end.End == BranchEnd.Done)
             {
                 order.NameEnded();
+                Interlocked.Increment(ref commits.Value ? ref _committed : ref _rolledBack);
                 continue;
             }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -98,21 +99,20 @@ internal sealed class ConnectionPool : IAsyncDisposable
     private async Task<DbConnection> OpenAsync(
         Func<DbConnection, CancellationToken, Task> admit, CancellationToken cancel)
     {
-        using CancellationTokenSource late = new(DatabaseLimits.ConnectTimeout, _time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using Deadline late = new(DatabaseLimits.ConnectTimeout, _time, cancel);
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         DbConnection connection = _make();
         bool isOpened = false;
         try
         {
-            await connection.OpenAsync(either.Token).ConfigureAwait(false);
+            await ConnectWait.OpenAsync(connection, late.Token).ConfigureAwait(false);
             isOpened = true;
-            await admit(connection, either.Token).ConfigureAwait(false);
+            await admit(connection, late.Token).ConfigureAwait(false);
             return connection;
         }
         catch (Exception e)
         {
-            await connection.DisposeAsync().ConfigureAwait(false);
+            await (isOpened ? connection.DisposeAsync().AsTask() : Task.CompletedTask).ConfigureAwait(false);
             if (late.IsCancellationRequested && !cancel.IsCancellationRequested)
             {
                 throw new TimeoutException(

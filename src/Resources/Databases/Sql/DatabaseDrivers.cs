@@ -63,17 +63,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
     {
         using Deadline late = new(DatabaseLimits.ConnectTimeout, time, cancel);
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        DbConnection connection = Connector(definition, node, database)();
-        try
-        {
-            await connection.OpenAsync(late.Token).ConfigureAwait(false);
-            return connection;
-        }
-        catch
-        {
-            await connection.DisposeAsync().ConfigureAwait(false);
-            throw;
-        }
+        return await ConnectWait.OpenAsync(Connector(definition, node, database)(), late.Token).ConfigureAwait(false);
     }
 
     /// <summary>Asks a short question on such a connection.</summary>

@@ -119,10 +119,9 @@ internal sealed class SqlDatabase : IDatabase
         try
         {
             using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-            DbConnection connection = _neighbour();
+            DbConnection connection = await ConnectWait.OpenAsync(_neighbour(), cancel).ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
-                await connection.OpenAsync(cancel).ConfigureAwait(false);
                 return await _dialect.IsDroppedAsync(connection, identity, cancel).ConfigureAwait(false);
             }
         }

@@ -72,7 +72,8 @@ internal sealed class DatabaseLists(StandaloneDatabase decider, NodeName applica
         {
             await decider.WriteAsync(
                 $"DELETE FROM {_sql.Table} WHERE action BETWEEN '{KeyOf(list.LogHash, 0)}' "
-                + $"AND '{KeyOf(list.LogHash, (uint)list.Places!.Length - 1)}'", cancel).ConfigureAwait(false);
+                + $"AND '{KeyOf(list.LogHash, (uint)list.Places!.Length - 1)}' "
+                + $"OR {new TableNumberProof(_sql, list.LogHash).Row}", cancel).ConfigureAwait(false);
         }
     }
 

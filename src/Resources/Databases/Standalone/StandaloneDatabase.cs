@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -36,16 +37,19 @@ internal sealed class StandaloneDatabase(
         sql.UseAsync(connection => OriginAsync(connection, cancel), cancel);
 
     /// <summary>Asks a decider. Null: it has no commit, and may be a copy that has lost one.</summary>
+    /// <param name="log">The standalone identity of the transaction.</param>
     /// <param name="action">The key of the decision.</param>
     /// <param name="origin">That of the decider when the transaction began.</param>
     /// <param name="cancel">Ends the wait.</param>
-    public Task<bool?> SettleAsync(Guid action, ServerOrigin origin, CancellationToken cancel) => sql.UseAsync<bool?>(
-        async connection =>
-        {
-            ServerOrigin now = (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin;
+    public Task<bool?> SettleAsync(LogIdentity log, Guid action, ServerOrigin origin, CancellationToken cancel)
+    {
+        return sql.UseAsync(AskAsync, cancel);
 
+        async Task<bool?> AskAsync(DbConnection connection)
+        {
             // A commit is true in every copy. But a clone, at another address, must not end its original's branches.
-            if (!now.IsSameAs(origin) && (!now.HasAddressOf(origin)
+            ServerOrigin now = (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin;
+            if (!await IsOriginalAsync(connection, now).ConfigureAwait(false) && (!now.HasAddressOf(origin)
                 || await decisions.ReadAsync(connection, action).ConfigureAwait(false) != true))
             {
                 return null;
@@ -57,7 +61,36 @@ internal sealed class StandaloneDatabase(
             }
 
             // Behind a pooler the server can change between two statements.
-            return (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin.IsSameAs(origin) ? false : null;
+            now = (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin;
+            return await IsOriginalAsync(connection, now).ConfigureAwait(false) ? false : null;
+        }
+
+        async Task<bool> IsOriginalAsync(DbConnection connection, ServerOrigin now) => now.IsSameAs(origin)
+            || (now.HasAddressOf(origin) && await new TableNumberProof(kind.Standalone!, AssistedName.HashOf(log))
+                .HoldsAsync(connection, origin, cancel).ConfigureAwait(false));
+    }
+
+    /// <summary>Records a <see cref="TableNumberProof"/>, where the server needs one and allows it.</summary>
+    public async Task WriteProofAsync(LogIdentity log, ServerOrigin origin, CancellationToken cancel)
+    {
+        TableNumberProof proof = new(kind.Standalone!, AssistedName.HashOf(log));
+        if (await sql.UseAsync(InsertOfAsync, cancel).ConfigureAwait(false) is { } insert)
+        {
+            await WriteAsync(insert, cancel).ConfigureAwait(false);
+        }
+
+        // The table may have been replaced since its origin was read.
+        async Task<string?> InsertOfAsync(DbConnection connection) =>
+            await proof.InsertOfAsync(connection, origin, cancel).ConfigureAwait(false) is { } text
+            && (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin.IsSameAs(origin) ? text : null;
+    }
+
+    /// <summary>Ends the open transactions of the processes with these tags.</summary>
+    public Task EndSessionsAsync(IEnumerable<string> tags, CancellationToken cancel) => sql.UseAsync(
+        async connection =>
+        {
+            await kind.Store!.EndSessionsAsync(connection, tags, cancel).ConfigureAwait(false);
+            return true;
         },
         cancel);
 

@@ -72,7 +72,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     {
         Deciding state = _deciders[decider];
         using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
-        return await state.Database.SettleAsync(action, state.Origin, late.Token).ConfigureAwait(false);
+        return await state.Database.SettleAsync(Identity.Log, action, state.Origin, late.Token).ConfigureAwait(false);
     }
 
     /// <summary>Deletes its old decisions from one-phase databases.</summary>
@@ -93,9 +93,11 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     private async Task AddAsync(Deciding state, ulong number, StandaloneDatabase database)
     {
         using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
+        bool isReached = false;
         try
         {
             ServerOrigin place = (await database.ReadOriginAsync(late.Token).ConfigureAwait(false)).Place;
+            isReached = true;
             await state.Adding.WaitAsync(late.Token).ConfigureAwait(false);
             try
             {
@@ -109,7 +111,14 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         }
         catch (Exception e) when (e is DbException or OperationCanceledException || XaDialect.IsOfDriver(e))
         {
-            throw new IOException($"It cannot be listed in {state.Database.Name} for recovery. {e.Message}", e);
+            IOException error = new(
+                isReached ? $"It cannot be listed in {state.Database.Name} for recovery. {e.Message}" : e.Message, e);
+            if (!isReached)
+            {
+                error.Data[StandaloneBranch.Unreachable] = true;
+            }
+
+            throw error;
         }
     }
 
@@ -134,6 +143,12 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         {
             await lists.AddAsync(AssistedName.HashOf(Identity.Log), state.Written, state.Places[state.Written], cancel)
                 .ConfigureAwait(false);
+        }
+
+        // After the list, because the sweep finds the proof through it.
+        if (state.Listed.IsEmpty)
+        {
+            await state.Database.WriteProofAsync(Identity.Log, state.Origin, cancel).ConfigureAwait(false);
         }
     }
 

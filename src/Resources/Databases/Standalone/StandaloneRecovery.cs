@@ -15,6 +15,9 @@ namespace Ccr.Resources.Databases;
 internal sealed class StandaloneRecovery(DatabasesOptions options, string application, ILogger logger)
     : IAsyncDisposable
 {
+    /// <summary>A field, because the generated configuration binder follows every property.</summary>
+    public readonly TimeProvider Time = options.Time;
+
     private readonly PeriodicJob _job =
         new("the recovery without the log store", TimeSpan.FromSeconds(1), options.Time, logger);
 
@@ -36,8 +39,6 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
 
     /// <summary>The owner of the application's standalone transactions. Slots are numbered from 1.</summary>
     public NodeName Node { get; } = NodeName.Parse($"{SlotNames.SharedNameOf(application)}-r0");
-
-    public TimeProvider Time => options.Time;
 
     public bool HasOutage => _hasOutage;
 
@@ -157,6 +158,26 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
         }
     }
 
+    /// <summary>Waits until the branches that are prepared now are finished, or are known to stay.</summary>
+    /// <param name="hasOutage">The store is down, so no manager has scanned the databases.</param>
+    /// <param name="store">The store's database. It is not waited for during an outage.</param>
+    /// <param name="enough">Ends the wait.</param>
+    public Task FinishAsync(bool hasOutage, string? store, CancellationToken enough)
+    {
+        NoteOutage(hasOutage);
+        return Task.WhenAll(Watches.Where(one => !hasOutage || one.Database.Name != store)
+            .Select(one => one.FinishAsync(_stopping.Token, enough)));
+    }
+
+    /// <summary>Ends the open transactions of a process in all databases, as the takeover of a slot does.</summary>
+    public void EndSessions(string tag)
+    {
+        foreach (StandaloneDatabase database in All)
+        {
+            WatchOf(database.Definition).EndSessions(tag);
+        }
+    }
+
     /// <summary>Finishes what this process has left, because there may be no other replica.</summary>
     public async Task StopAsync(CancellationToken hurry)
     {
@@ -183,16 +204,11 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     /// <summary>Starts the scans and the sweep that are due. It waits for none of them.</summary>
     private Task TickAsync(bool hasOutage, CancellationToken stop)
     {
-        _hasOutage = hasOutage;
-        foreach (DatabaseDefinition database in hasOutage ? Known.Intersect(_configured) : [])
-        {
-            _isSweepDue = true;
-            WatchOf(database).Watch();
-        }
+        NoteOutage(hasOutage);
 
         foreach (StandaloneWatch watch in Watches)
         {
-            watch.Tick(stop);
+            _ = watch.TickAsync(stop);
         }
 
         if (_isSweepDue && _sweeping.IsCompleted && Time.NowMs() >= _sweepAtMs)
@@ -202,6 +218,16 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
         }
 
         return Task.CompletedTask;
+    }
+
+    private void NoteOutage(bool hasOutage)
+    {
+        _hasOutage = hasOutage;
+        foreach (DatabaseDefinition database in hasOutage ? Known.Intersect(_configured) : [])
+        {
+            _isSweepDue = true;
+            WatchOf(database).Watch();
+        }
     }
 
     private DatabaseDefinition DefinitionOf(CcrDatabase database)

@@ -37,7 +37,17 @@ internal sealed record StandaloneSql(string Origin, string Table, string Value, 
         "ccr_decisions", "asked",
         "INSERT INTO ccr_decisions (action, committed, at, asked) VALUES ('{0}', false, UTC_TIMESTAMP(6), {1}) "
         + "ON DUPLICATE KEY UPDATE asked = asked",
-        "at < UTC_TIMESTAMP(6) - INTERVAL 5 MINUTE");
+        "at < UTC_TIMESTAMP(6) - INTERVAL 5 MINUTE")
+    {
+        TableNumber = """
+            SELECT CONCAT_WS('/', @@server_id, @@port, HEX(DATABASE()), table_id)
+            FROM information_schema.innodb_sys_tables WHERE HEX(name) = HEX(CONCAT(DATABASE(), '/ccr_decisions'))
+            LIMIT 1
+            """,
+    };
+
+    /// <summary>The query of a <see cref="TableNumberProof"/>, or null.</summary>
+    public string? TableNumber { get; private init; }
 
     /// <summary>Precedes a write, where the session's defaults could keep it from running.</summary>
     public string Begin { get; private init; } = "";

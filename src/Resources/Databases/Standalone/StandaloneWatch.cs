@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
@@ -11,9 +12,16 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDatabase database, ILogger logger)
 {
-    private const int AbandonedMs = 5_000, WatchMs = 10_000;
+    private const int AbandonedMs = 5_000, WatchMs = 10_000, PollMs = 200;
 
-    private Dictionary<string, Sighting> _seen = [];
+    /// <summary>Statements that were on their way can begin more transactions, so sessions are ended again.</summary>
+    private const int EndSessionsForMs = 3_000;
+
+    private readonly Lock _lock = new();
+    private readonly ConcurrentDictionary<string, long> _endSessionsUntilMs = new(StringComparer.Ordinal);
+    private readonly FailureLog _sessionsStay = new(why => StoreReports.SessionsStay(logger, why));
+    private volatile Dictionary<string, Sighting> _seen = [];
+    private volatile bool _isScanned;
     private long _untilMs;
 
     public StandaloneDatabase Database => database;
@@ -28,11 +36,38 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
     public void Watch() => Volatile.Write(ref _untilMs, recovery.Time.NowMs() + WatchMs);
 
     /// <summary>Starts a turn if one is due. A database that does not answer holds up no other.</summary>
-    public void Tick(CancellationToken stop)
+    /// <returns>The current turn.</returns>
+    public Task TickAsync(CancellationToken stop)
     {
-        if (Turn.IsCompleted && recovery.Time.NowMs() < Volatile.Read(ref _untilMs))
+        lock (_lock)
         {
-            Turn = TurnAsync(isLast: false, stop);
+            return Turn = Turn.IsCompleted && recovery.Time.NowMs() < Volatile.Read(ref _untilMs)
+                ? Task.Run(() => TurnAsync(isLast: false, stop), CancellationToken.None)
+                : Turn;
+        }
+    }
+
+    /// <summary>Ends the open transactions of a process in this database, in the next turns.</summary>
+    public void EndSessions(string tag)
+    {
+        _endSessionsUntilMs[tag] = recovery.Time.NowMs() + EndSessionsForMs;
+        Watch();
+    }
+
+    /// <summary>Waits for the standalone branches of one scan. Those of a living replica end in a moment.</summary>
+    public async Task FinishAsync(CancellationToken stop, CancellationToken enough)
+    {
+        for (string[]? first = null; ;)
+        {
+            await TickAsync(stop).WaitAsync(enough).ConfigureAwait(false);
+            string[] left = [.. _seen.Where(one => one.Value is { IsStandalone: true, IsOver: false })
+                .Select(one => one.Key)];
+            if (!_isScanned || !left.Intersect(first ??= left).Any())
+            {
+                return;
+            }
+
+            await recovery.Time.DelayAsync(PollMs, enough).ConfigureAwait(false);
         }
     }
 
@@ -44,9 +79,12 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
         {
             using Deadline late = new(DatabaseLimits.Patience, recovery.Time, stop);
             shown = await database.Database.ScanAsync(late.Token).ConfigureAwait(false);
+            _isScanned = true;
         }
         catch (Exception)
         {
+            _isScanned = false;
+
             // After an outage the manager's scans take over, and the health check reports the database.
             if (recovery.HasOutage)
             {
@@ -68,11 +106,13 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
         await Parallel.ForEachAsync(
             branches.Where(one => IsDue(one, now, isLast)),
             new ParallelOptions { MaxDegreeOfParallelism = DatabaseLimits.ConnectionsMax },
-            (branch, _) => FinishAsync(branch, stop)).ConfigureAwait(false);
+            (branch, _) => FinishBranchAsync(branch, stop)).ConfigureAwait(false);
+        await EndSessionsAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private Sighting SightingOf(PreparedBranch branch, long now) => new(
-        now, new FailureLog(why => DatabasesLog.StandaloneWaits(logger, database.Name, branch.NativeName, why)));
+        now, branch.Managed!.DeciderOrigin is not null,
+        new FailureLog(why => DatabasesLog.StandaloneWaits(logger, database.Name, branch.NativeName, why)));
 
     /// <summary>An own transaction may have ended since the scan, so it has to be seen twice.</summary>
     private bool IsDue(PreparedBranch branch, long now, bool isLast)
@@ -83,7 +123,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
             : !isLast && Math.Max(seenForMs, branch.Age?.TotalMilliseconds ?? 0) >= AbandonedMs;
     }
 
-    private async ValueTask FinishAsync(PreparedBranch branch, CancellationToken stop)
+    private async ValueTask FinishBranchAsync(PreparedBranch branch, CancellationToken stop)
     {
         string? why;
         try
@@ -99,6 +139,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
         if (why is not null)
         {
             _seen[branch.NativeName].Waits.Say(why);
+            _seen[branch.NativeName].IsOver = true;
         }
     }
 
@@ -116,11 +157,15 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
         {
             string outcome = commits ? "committed" : "rolled back";
             DatabasesLog.StandaloneRecovered(logger, database.Name, branch.NativeName, outcome);
+            _seen[branch.NativeName].IsOver = true;
         }
-        else if (end.End != BranchEnd.Unknown && database.Database.EndsOwnersFirst && !recovery.IsOwn(name)
-            && name.DeciderOrigin is not null)
+
+        // Its process is frozen, cut off or dead. Its other sessions may hold locks, and MariaDB keeps a prepared
+        // branch for its session. A branch that is gone may have been finished by that process.
+        if (!recovery.IsOwn(name) && name.DeciderOrigin is not null && end.End != BranchEnd.Unknown
+            && (end.End == BranchEnd.Done || await IsHeldBySessionAsync(branch, cancel).ConfigureAwait(false)))
         {
-            await EndOwnerAsync(branch, name, cancel).ConfigureAwait(false);
+            recovery.EndSessions(StandaloneIdentity.TagOf(name));
         }
 
         return end.End == BranchEnd.Unknown ? end.Refusal.Text : null;
@@ -141,28 +186,41 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, StandaloneDat
         }
 
         return (
-            await decider.SettleAsync(DecisionTable.KeyOf(name), new ServerOrigin(name.DeciderOrigin.Value), cancel)
+            await decider.SettleAsync(
+                name.Manager.Log, DecisionTable.KeyOf(name), new ServerOrigin(name.DeciderOrigin.Value), cancel)
                 .ConfigureAwait(false),
             $"Its deciding database {decider.Name} has failed over, or is a restored copy or a clone, and may lack the "
             + "decision. See 'ccrctl orphans' and 'ccrctl resolve-orphan'.");
     }
 
-    /// <summary>MariaDB keeps a branch for the session that has prepared it, also if that process is paused.</summary>
-    private async Task EndOwnerAsync(PreparedBranch branch, XaName name, CancellationToken cancel)
+    private async Task<bool> IsHeldBySessionAsync(PreparedBranch branch, CancellationToken cancel) =>
+        database.Database.EndsOwnersFirst && (await database.Database.ScanAsync(cancel).ConfigureAwait(false))
+            .Any(one => one.NativeName == branch.NativeName);
+
+    private async Task EndSessionsAsync(CancellationToken stop)
     {
-        IReadOnlyList<PreparedBranch> shown = await database.Database.ScanAsync(cancel).ConfigureAwait(false);
-        if (shown.Any(one => one.NativeName == branch.NativeName))
+        KeyValuePair<string, long>[] owners = _endSessionsUntilMs.ToArray();
+        if (owners.Length == 0)
         {
-            await database.Database.UseAsync(
-                async connection =>
-                {
-                    await database.Kind.Store!.EndSessionsAsync(connection, [StandaloneIdentity.TagOf(name)], cancel)
-                        .ConfigureAwait(false);
-                    return true;
-                },
-                cancel).ConfigureAwait(false);
+            return;
+        }
+
+        long now = recovery.Time.NowMs();
+        Array.ForEach(owners, owner => _ = owner.Value <= now && _endSessionsUntilMs.TryRemove(owner));
+        using Deadline late = new(DatabaseLimits.Patience, recovery.Time, stop);
+        try
+        {
+            await database.EndSessionsAsync(owners.Select(owner => owner.Key), late.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            _sessionsStay.Say($"{database.Name}: {e.Message}");
         }
     }
 
-    private sealed record Sighting(long SinceMs, FailureLog Waits);
+    private sealed record Sighting(long SinceMs, bool IsStandalone, FailureLog Waits)
+    {
+        /// <summary>It was finished, or has been reported as one that stays.</summary>
+        public bool IsOver { get; set; }
+    }
 }

@@ -164,7 +164,7 @@ internal sealed class Decider(XaDatabase database)
     private async Task<DbConnection> ConnectAsync()
     {
         DriverPool pool = database.Pool.Driver;
-        using CancellationTokenSource late = new(pool.CanBypass ? PoolWaitMax : Timeout.InfiniteTimeSpan, database.Time);
+        using Deadline late = new(pool.CanBypass ? PoolWaitMax : Timeout.InfiniteTimeSpan, database.Time);
         try
         {
             return await pool.OpenAsync(late.Token).ConfigureAwait(false);

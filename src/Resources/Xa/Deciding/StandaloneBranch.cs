@@ -9,6 +9,9 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal static class StandaloneBranch
 {
+    /// <summary>Marks an error of the branch's own database, for which the log store is not to blame.</summary>
+    public const string Unreachable = "Ccr.Unreachable";
+
     /// <exception cref="CcrManagerLostException">The transaction needs the log.</exception>
     public static async ValueTask<XaBranch> BeginAsync(
         AtomicAction action, XaDatabase database, XaDatabase? decider, XaOpenOptions options,
@@ -43,7 +46,11 @@ internal static class StandaloneBranch
         {
             // A program that has never had a manager gets this exception also for the database that is down.
             action.Client.Host!.MissedLog();
-            throw new CcrManagerLostException($"{action.AtManager.WhyNoLog} {database.Name}: {e.Message}", e);
+            throw new CcrManagerLostException(
+                e is DbException || e.Data.Contains(Unreachable)
+                    ? $"Cannot connect to {database.Name} at {database.Pool.Driver.Server}. {e.Message}"
+                    : $"{action.AtManager.WhyNoLog} {database.Name}: {e.Message}",
+                e);
         }
     }
 }

@@ -22,6 +22,11 @@ public sealed record PreparedBranch(
     /// <summary>True when no manager of Ccr can have named it: it is shown and never touched.</summary>
     public bool IsForeign => Managed is null && Assisted is null;
 
+    /// <summary>Its name has Ccr's prefix or format ID and all its parts, in a form that this release lacks.</summary>
+    internal bool IsOfNewerRelease => IsForeign && NativeName.Count(letter => letter == '/') >= 7
+        && (NativeName.StartsWith("ccr1/", StringComparison.Ordinal)
+            || NativeName.EndsWith($",{XaName.FormatId}", StringComparison.Ordinal));
+
     /// <summary>Where it may have been decided, if the manager's log knows nothing; null: nowhere.</summary>
     public DecisionPlace? DecidedAt =>
         Managed is { DecidedBy: not 0 } managed
