@@ -76,28 +76,47 @@ internal sealed class AttemptFence(
     /// <param name="target">The database or service that it may write to.</param>
     public async ValueTask<bool> ForbidsWriteAsync(string target)
     {
+        bool? isOfWork = IsOfWork(out Task commit);
+        await commit.WaitAsync(CommitTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Forbids(isOfWork, target);
+    }
+
+    /// <summary>The same for a synchronous caller.</summary>
+    public bool ForbidsWrite(string target)
+    {
+        bool? isOfWork = IsOfWork(out Task commit);
+        commit.Wait(CommitTimeout);
+        return Forbids(isOfWork, target);
+    }
+
+    /// <summary>Whether the task was started in the work's own scope. Null while the work runs.</summary>
+    private bool? IsOfWork(out Task commit)
+    {
         // An inner scope that has ended may have been one with Suppress. It was not, if it has aborted the transaction.
         object? key = CurrentScope.Key;
-        bool isOfWork;
-        Task commit = Task.CompletedTask;
+        commit = Task.CompletedTask;
         lock (_lock)
         {
             bool isAborted = _stage == Stage.Working ? IsAborted() : _hasFailedScope;
             if (_stage == Stage.Working && !isAborted)
             {
-                return false;
+                return null;
             }
 
-            isOfWork = CurrentScope.IsKnown
+            bool isOfWork = CurrentScope.IsKnown
                 && (key is null || key == _scope || _innerScopes?.Contains(key) == true || isAborted);
             if (isOfWork && _stage == Stage.Committing)
             {
                 commit = (_outcome ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
-        }
 
-        await commit.WaitAsync(CommitTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!isOfWork && _stage == Stage.Failed)
+            return isOfWork;
+        }
+    }
+
+    private bool Forbids(bool? isOfWork, string target)
+    {
+        if (isOfWork == false && _stage == Stage.Failed)
         {
             log.WarnOnce(
                 $"A task writes to {target} on its own, although its attempt of RunAsync did not commit. It was "
@@ -105,7 +124,7 @@ internal sealed class AttemptFence(
                 + "or start it in AfterCommit. This is logged once.");
         }
 
-        return isOfWork && !HasCommitted && !HasExpired(target);
+        return isOfWork == true && !HasCommitted && !HasExpired(target);
     }
 
     private bool HasExpired(string target)

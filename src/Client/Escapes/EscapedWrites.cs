@@ -44,10 +44,20 @@ internal static class EscapedWrites
         Warn(target);
         if (await AreForbiddenAsync(target).ConfigureAwait(false))
         {
-            throw new TransactionAbortedException(
-                "This task was started in an attempt of RunAsync that did not commit, so nothing was written to "
-                + $"{target}. Await all tasks inside the work, for example with Task.WhenAll. For a write that must "
-                + "commit on its own, and that a retry may repeat, use TransactionScopeOption.Suppress.");
+            throw Rejection(target);
+        }
+    }
+
+    /// <summary>The same for a synchronous caller. It blocks only during the commit of that caller's attempt.</summary>
+    public static void Check(string target)
+    {
+        if (AreWatched)
+        {
+            Warn(target);
+            if (RunAttempt.Fence?.ForbidsWrite(target) == true)
+            {
+                throw Rejection(target);
+            }
         }
     }
 
@@ -56,6 +66,11 @@ internal static class EscapedWrites
         $"A write to {target} commits on its own, although a transaction from BeginAsync is open. That transaction is "
         + "not ambient. To make the write part of it, call CcrAmbient.Enter(action), or use RunAsync. If the write is "
         + "meant to commit on its own, use CcrAmbient.EnterNothing(). This is logged once.");
+
+    private static TransactionAbortedException Rejection(string target) => new(
+        $"This task was started in an attempt of RunAsync that did not commit, so nothing was written to {target}. "
+        + "Await all tasks inside the work, for example with Task.WhenAll. For a write that must commit on its own, "
+        + "and that a retry may repeat, use TransactionScopeOption.Suppress.");
 
     private sealed class Begun(Begun? outer)
     {

@@ -87,5 +87,5 @@ public sealed class CcrClientInterceptor : Interceptor
     }
 
     /// <summary>A gRPC method does not say whether it writes. This blocks only during its attempt's commit.</summary>
-    private void CheckOutside() => EscapedWrites.CheckAsync(_server).AsTask().GetAwaiter().GetResult();
+    private void CheckOutside() => EscapedWrites.Check(_server);
 }

@@ -98,12 +98,19 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
                 $"A synchronous request cannot join an atomic action: use SendAsync. {ServiceRequest.OptOut}");
         }
 
-        CheckOutsideAsync(request).AsTask().GetAwaiter().GetResult();
+        if (!IsRead(request))
+        {
+            EscapedWrites.Check(server);
+        }
+
         return base.Send(request, cancellationToken);
     }
 
+    private static bool IsRead(HttpRequestMessage request) =>
+        request.Method.Method is "GET" or "HEAD" or "OPTIONS" or "QUERY";
+
     private ValueTask CheckOutsideAsync(HttpRequestMessage request) =>
-        request.Method.Method is "GET" or "HEAD" or "OPTIONS" or "QUERY" ? default : EscapedWrites.CheckAsync(server);
+        IsRead(request) ? default : EscapedWrites.CheckAsync(server);
 
     private async Task<(HttpResponseMessage Response, Refusal? Refused)> AnswerAsync(
         HttpRequestMessage request, RequestAttempts attempts, CancellationToken cancellation)

@@ -12,6 +12,9 @@ public abstract partial class XaDialect
     /// <summary>True if a branch's name is first used when it is prepared.</summary>
     internal virtual bool NamesAtPrepare => false;
 
+    /// <summary>True if the server sends nothing unasked, except before it closes the session.</summary>
+    internal virtual bool IsSilentWhileIdle => false;
+
     /// <summary>
     /// True where nobody can end a prepared branch as long as the connection that prepared it is open.
     /// </summary>

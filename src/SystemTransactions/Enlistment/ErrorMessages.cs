@@ -66,9 +66,6 @@ internal static class ErrorMessages
         + "directly after creating the TransactionScope. With Enlist=false, the connection would commit on its own, "
         + "even if the transaction is rolled back.";
 
-    public static bool IsDriverWithoutAssist(Exception error) =>
-        error.Message.StartsWith(DriverEnlisted, StringComparison.Ordinal);
-
     public static string ContextOutside(string context, string database) =>
         $"The DbContext {context} has written to {database} during a transaction, over a connection that is not part "
         + "of it. That write commits on its own, even if the transaction is rolled back. To make it part of the "

@@ -64,8 +64,11 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <summary>The class of the first DbContext whose connection has enlisted by itself.</summary>
     public string? StockContext { get; set; }
 
+    /// <summary>Set when a driver that has enlisted by itself was rejected.</summary>
+    public string? DriverExplanation { get; private set; }
+
     /// <summary>Why a driver that has enlisted by itself is rejected.</summary>
-    public string ExplainDriver() => ErrorMessages.DriverWithoutAssist(
+    public string ExplainDriver() => DriverExplanation = ErrorMessages.DriverWithoutAssist(
         StockContext, EnlistedDrivers.NameOfDatabase(Transaction, _owner.Databases));
 
     /// <summary>Enlists, once: nobody durable may be there.</summary>

@@ -88,10 +88,9 @@ internal sealed class TransactionRun(
                 + $"data. With a connection from OpenAsync or UseCcr, Ccr could ask the server. {cause.Message}",
                 cause);
         }
-        catch (TransactionAbortedException e) when (TransientErrors.CausesOf(e).FirstOrDefault(
-            ErrorMessages.IsDriverWithoutAssist) is { } explained)
+        catch (TransactionAbortedException e) when (scope.DriverExplanation is { } explanation)
         {
-            throw new TransactionAbortedException(explained.Message, e.InnerException);
+            throw new TransactionAbortedException(explanation, e.InnerException);
         }
     }
 

@@ -14,6 +14,7 @@ public sealed partial class MessageTests
 
         // Servers and libraries that use one code for several errors.
         "src/Ccrctl/CommandLine.cs",
+        "src/Client/Actions/DatabaseErrors.cs",
         "src/Cluster/Etcd/",
         "src/Resources/Xa/Drivers/UsualDriver.cs",
         "src/Resources/Xa/MySql/MySqlDialect.Refusals.cs",

@@ -116,10 +116,10 @@ public sealed partial class XaBranch
 
     /// <summary>
     /// MySQL and MariaDB keep no outcome of a one-phase commit, so a session that is known to be closed must not get
-    /// one. They send nothing unasked, except before they close a session.
+    /// one.
     /// </summary>
     private async ValueTask<bool> IsReadyToCommitAloneAsync() => await IsReadyToEndAsync().ConfigureAwait(false)
-        && !(Dialect is MySqlDialect && DriverTraits.SocketOf(_inner) is { SafeHandle.IsClosed: false } socket
+        && !(Dialect.IsSilentWhileIdle && DriverTraits.SocketOf(_inner) is { SafeHandle.IsClosed: false } socket
             && socket.Poll(0, SelectMode.SelectRead));
 
     /// <summary>If the statement fails, the branch is rolled back, and the result says why.</summary>

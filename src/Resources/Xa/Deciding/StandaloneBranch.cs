@@ -47,7 +47,7 @@ internal static class StandaloneBranch
             // A program that has never had a manager gets this exception also for the database that is down.
             action.Client.Host!.MissedLog();
             throw new CcrManagerLostException(
-                e is DbException || e.Data.Contains(Unreachable)
+                (e is DbException || e.Data.Contains(Unreachable)) && action.Client.Host.Database != database.Name
                     ? $"Cannot connect to {database.Name} at {database.Pool.Driver.Server}. {e.Message}"
                     : $"{action.AtManager.WhyNoLog} {database.Name}: {e.Message}",
                 e);

@@ -39,6 +39,8 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
     /// <inheritdoc/>
     public override bool EndsOwnersFirst => true;
 
+    internal override bool IsSilentWhileIdle => true;
+
     /// <inheritdoc/>
     public override string? EnlistSettingOf(string driver) =>
         driver is "MySqlConnector" or "MySql.Data" ? "AutoEnlist" : null;

@@ -172,7 +172,7 @@ public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output)
 
         orders.Gate.Open();
 
-        await BecomesAsync(host, HealthStatus.Healthy);
+        await BecomesAsync(host, HealthStatus.Degraded, "is in the directory");
         Assert.Equal("manager", await WriteAsync(CcrOf(host), 1, orders, stock));
         await AssertEndedAsync(1, isThere: true, orders, stock);
         Assert.Equal(Path.Combine(UsualRoot, "shop-1"), CcrOf(host).NodeFolder);

@@ -99,6 +99,7 @@ public sealed partial class LibraryTests
             connection.EnlistTransaction(Transaction.Current);
             await connection.ExecuteAsync($"{InsertFirst}; UPDATE t SET v = 2 WHERE id = {_rows[0]}");
             await connection.ExecuteAsync("CALL show_tenant()");
+            await connection.CloseAsync(); // if it stays open, the call may have set something that must follow it
         }
 
         Assert.Equal(before, fixture.SentToStock("information_schema.routines"));
