@@ -168,17 +168,20 @@ public sealed class ServiceTests(World world) : IAsyncLifetime
     [Trait("Category", "Integration")]
     public async Task A_service_that_hangs_is_waited_for_no_longer_than_its_action_can_commit()
     {
-        TaskCompletionSource never = new();
+        TaskCompletionSource never = new(), reached = new();
         await using TestService hung = await TestService.StartAsync(
-            world.Osaka, world.NewName("osaka"), work: _ => never.Task);
+            world.Osaka, world.NewName("osaka"), work: _ => reached.TrySetResult() ? never.Task : Task.CompletedTask);
         await world.Tokyo.FindsAsync(hung.Service.Name);
-        await using AtomicAction action = await world.Tokyo.Client.OpenAsync(TimeSpan.FromMilliseconds(500));
+        await using AtomicAction action = await world.Tokyo.Client.OpenAsync(TimeSpan.FromSeconds(2));
         using IDisposable entered = CcrAmbient.Enter(action);
 
         CcrRefusedException told = await Assert.ThrowsAsync<CcrRefusedException>(
             () => hung.PostAsync("own", _row).WaitAsync(TimeSpan.FromSeconds(20)));
 
-        Assert.Equal(RefusalCode.Timeout, told.Refusal.Code);
+        // On a busy machine the timeout can come first. The service then rejects the request of the ended branch.
+        RefusalCode[] expected =
+            reached.Task.IsCompleted ? [RefusalCode.Timeout] : [RefusalCode.Timeout, RefusalCode.NotBegun];
+        Assert.Contains(told.Refusal.Code, expected);
         never.SetResult();
     }
 

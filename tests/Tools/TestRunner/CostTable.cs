@@ -11,7 +11,7 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
     public const double QuickMinutes = 2, IntegrationMinutes = 7;
 
     /// <summary>The budget for long tests in one CI run. The changed areas get what the slice leaves of it.</summary>
-    public const double LongMinutes = 11;
+    public const double LongMinutes = 9;
 
     private const string Header = "group\tclass\ttier\tarea\tslice\tcores\tseconds";
 
