@@ -10,10 +10,17 @@ internal static class CheckpointNotice
 {
     private delegate void Notice();
 
+    /// <summary>True if the process runs under ARTEMIS.</summary>
+    internal static bool IsCheckpointed => Function != 0;
+
+    private static nint Function => OperatingSystem.IsLinux()
+        && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "jacket_note_ccr", out nint function)
+            ? function
+            : 0;
+
     internal static void Give()
     {
-        if (OperatingSystem.IsLinux()
-            && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "jacket_note_ccr", out nint function))
+        if (Function is not 0 and nint function)
         {
             Marshal.GetDelegateForFunctionPointer<Notice>(function)();
         }

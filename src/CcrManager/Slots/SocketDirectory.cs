@@ -9,7 +9,7 @@ namespace Ccr.CcrManager;
 /// </summary>
 internal sealed class SocketDirectory : IDisposable
 {
-    private const string Prefix = "ccr-";
+    private const string Prefix = "ccr-", CheckpointMark = "checkpointed";
 
     /// <summary>A younger directory may not be locked yet.</summary>
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(10);
@@ -28,11 +28,19 @@ internal sealed class SocketDirectory : IDisposable
 
     private bool WasCreated { get; }
 
-    public static SocketDirectory Create()
+    public static SocketDirectory Create() => Create(CheckpointNotice.IsCheckpointed);
+
+    /// <param name="isCheckpointed">The process may be restored after its death, and then needs the directory.</param>
+    public static SocketDirectory Create(bool isCheckpointed)
     {
         try
         {
             NodeLayout layout = new(Directory.CreateTempSubdirectory(Prefix).FullName);
+            if (isCheckpointed)
+            {
+                File.WriteAllBytes(Path.Combine(layout.Root, CheckpointMark), []);
+            }
+
             return new SocketDirectory(layout, true, Lock(layout, FileMode.CreateNew));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -74,7 +82,8 @@ internal sealed class SocketDirectory : IDisposable
         NodeLayout layout = new(found.FullName);
         FileInfo mark = new(layout.TemporaryMark);
         if (!mark.Exists || found.LinkTarget is not null || DateTime.UtcNow - mark.LastWriteTimeUtc < StaleAfter
-            || new DirectoryInfo(layout.TraceDirectory).LinkTarget is not null)
+            || new DirectoryInfo(layout.TraceDirectory).LinkTarget is not null
+            || File.Exists(Path.Combine(layout.Root, CheckpointMark)))
         {
             return;
         }
