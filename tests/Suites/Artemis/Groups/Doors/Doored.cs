@@ -110,7 +110,8 @@ internal sealed class Doored : IAsyncDisposable
         string dotnet = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
         using Process process = Shell.Start(
         [
-            .. user, "env", "-C", Work.Folder, $"HOME={Work.Folder}", $"DOTNET_ROOT={dotnet}",
+            // Under nohup the program would inherit that SIGHUP is ignored.
+            .. user, "env", "--default-signal=HUP", "-C", Work.Folder, $"HOME={Work.Folder}", $"DOTNET_ROOT={dotnet}",
             Path.Combine(AppContext.BaseDirectory, "ccrctl"), "artemis", words[0], "--dir", ".", .. words[1..],
         ]);
         process.OutputDataReceived += Note;
