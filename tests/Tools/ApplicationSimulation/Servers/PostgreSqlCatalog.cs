@@ -1,0 +1,116 @@
+using Ccr.ApplicationSimulation.Sql;
+using Ccr.Resources.Databases;
+
+namespace Ccr.ApplicationSimulation.Servers;
+
+/// <summary>PostgreSQL's views, functions and default settings, for a superuser.</summary>
+internal static class PostgreSqlCatalog
+{
+    private const long DatabaseId = 16_000, SchemaId = 16_001, PublicId = 2_200;
+
+    private static readonly string ServerState = new PostgreSqlStore().ServerState;
+
+    /// <summary>The views of lock waits are denied, so only a timeout ends a deadlock between servers.</summary>
+    public static string Simplify(string sql) =>
+        sql.Contains("pg_blocking_pids", StringComparison.Ordinal) ? "SELECT denied()"
+        : sql.Replace(ServerState, "server_state()", StringComparison.Ordinal)
+            .Replace("USING (pid)", "", StringComparison.Ordinal);
+
+    public static string Setting(Server server, string name) => name switch
+    {
+        "synchronous_standby_names" => server.HasStandby ? "standby" : "",
+        "synchronous_commit" or "fsync" or "full_page_writes" or "track_activities" or "is_superuser" => "on",
+        "transaction_isolation" or "default_transaction_isolation" => "read committed",
+        "transaction_read_only" => "off",
+        "client_min_messages" => "notice",
+        "server_version_num" => "150000",
+        "max_prepared_transactions" => "100",
+        "port" => "5432",
+        "lock_timeout" or "idle_in_transaction_session_timeout" => "0",
+        _ => throw new NotSupportedException($"There is no setting {name}."),
+    };
+
+    public static Relation? View(Server server, string name) => name switch
+    {
+        "pg_control_system" => Relation.Of("system_identifier", [[server.SystemId]]),
+        "pg_database" => Relation.Of("oid datname", [[DatabaseId, server.Database]]),
+        "pg_namespace" => Relation.Of(
+            "oid nspname", HasSchema(server) ? [[SchemaId, "ccr"], [PublicId, "public"]] : [[PublicId, "public"]]),
+        "pg_class" => Relation.Of("oid relname relnamespace relkind tableoid", Tables(server, table =>
+            [table.Number, table.Name.Split('.')[^1], IsOfCcr(table) ? SchemaId : PublicId, "r", 0L])),
+        "pg_index" => Relation.Of("indrelid indisunique", Tables(server, table => [table.Number, true])),
+        "information_schema.tables" => Relation.Of("table_schema table_name", Tables(server, table =>
+            [IsOfCcr(table) ? "ccr" : "public", table.Name.Split('.')[^1]])),
+        "pg_prepared_xacts" => Relation.Of("gid transaction owner database prepared", server.Storage.Prepared.Select(
+            one => new object?[] { one.Name, one.Id, "ccr", server.Database, one.PreparedAt })),
+        "pg_stat_activity" => Relation.Of(
+            "pid datid datname application_name backend_start xact_start state state_change query wait_event "
+            + "backend_xmin",
+            server.Sessions.Select(Activity)),
+        "pg_settings" => Relation.Of("name setting", [["data_directory", "/data"]]),
+        "pg_publication" or "pg_depend" or "pg_locks" or "pg_replication_slots" or "pg_stat_replication" =>
+            Relation.Of("none"),
+        _ => null,
+    };
+
+    public static object? Call(PostgreSqlSession session, string name, object?[] a)
+    {
+        Server server = session.Server;
+        return name switch
+        {
+            "clock_timestamp" or "now" => server.Clock.Now,
+            "current_database" => server.Database,
+            "current_setting" => session.Setting(Values.Text(a[0])!),
+            "set_config" => session.Set(Values.Text(a[0])!, Values.Text(a[1]), Values.IsTrue(a[2])),
+            "inet_server_addr" => server.Machine,
+            "pg_backend_pid" => session.Id,
+            "pg_postmaster_start_time" => server.Started,
+            "pg_stat_get_bgwriter_stat_reset_time" => server.Recovered,
+            "pg_walfile_name" => $"{server.Timeline:X8}0000000000000001",
+            "pg_current_xact_id_if_assigned" => session.Transaction.Id is > 0 and long id ? id : null,
+            "pg_snapshot_xmax" => server.Storage.NextId,
+            "pg_xact_status" => StatusOf(server, Values.Number(a[0])),
+            "pg_advisory_xact_lock" =>
+                session.Transaction.Lock(server.Storage.Tables[Storage.Locks].RowOf(string.Join(',', a))),
+            "pg_terminate_backend" => Terminate(server.Sessions.Find(one => one.Id == Values.Number(a[0]))),
+            "to_regclass" => server.Storage.Tables.GetValueOrDefault(Values.Text(a[0])!)?.Number,
+            "to_regnamespace" => HasSchema(server) ? SchemaId : null,
+            "has_schema_privilege" or "has_table_privilege" or "has_database_privilege" => a[0] is null ? null : true,
+            "pg_is_in_recovery" or "has_function_privilege" => false,
+            "pg_current_snapshot" or "pg_current_wal_insert_lsn" or "pg_current_wal_lsn" or "obj_description" => null,
+            "age" => 0L,
+            "server_state" => $"{server.Started.Ticks}/{Values.Text(server.HasStandby)}/f/"
+                + Values.Text(server.HasStandby),
+            "denied" => throw session.Error(ErrorCode.Denied),
+            _ => Functions.Call(name, a),
+        };
+    }
+
+    private static bool IsOfCcr(Table table) => table.Name.StartsWith("ccr.", StringComparison.Ordinal);
+
+    private static bool HasSchema(Server server) => server.Storage.Tables.Values.Any(IsOfCcr);
+
+    private static IEnumerable<object?[]> Tables(Server server, Func<Table, object?[]> describe) =>
+        server.Storage.Tables.Values.Where(table => table.Name != Storage.Locks).Select(describe);
+
+    private static object?[] Activity(Session one) =>
+    [
+        one.Id, DatabaseId, one.Server.Database, one.Application, one.Connected,
+        one.HasTransaction || one.Running is not null ? one.LastUsed : null,
+        one.Running is not null ? "active" : one.HasTransaction ? "idle in transaction" : "idle",
+        one.LastUsed, "", one.WaitsForStandby ? "SyncRep" : null, null,
+    ];
+
+    private static bool Terminate(Session? session)
+    {
+        session?.Terminate();
+        return session is not null;
+    }
+
+    private static string StatusOf(Server server, long id) =>
+        id >= server.Storage.NextId ? throw new ServerException("22023: transaction ID is in the future", "22023")
+        : server.Storage.CommittedIds.Contains(id) ? "committed"
+        : server.Storage.Prepared.Exists(one => one.Id == id)
+            || server.Sessions.Exists(one => one.HasTransaction && one.Transaction.Id == id) ? "in progress"
+        : "aborted";
+}

@@ -1,0 +1,124 @@
+namespace Ccr.ApplicationSimulation.Servers;
+
+/// <summary>What servers need from their surroundings.</summary>
+internal interface IServerClock
+{
+    DateTime Now { get; }
+
+    void Schedule(TimeSpan delay, Action act);
+}
+
+/// <summary>A PostgreSQL or MariaDB server with one database, in memory. One thread uses it at a time.</summary>
+internal sealed class Server(string host, string database, bool isPostgreSql, IServerClock clock)
+{
+    private int _lastSession = 100;
+    private long _lastObject = 16_384;
+    private Storage? _standby;
+
+    public string Host => host;
+
+    public string Database => database;
+
+    public bool IsPostgreSql => isPostgreSql;
+
+    public IServerClock Clock => clock;
+
+    public Storage Storage { get; private set; } = new();
+
+    public List<Session> Sessions { get; } = [];
+
+    /// <summary>PostgreSQL's system identifier, or MariaDB's server ID. Copies share it.</summary>
+    public long SystemId { get; init; } = 1;
+
+    public string Machine { get; private set; } = $"{host}-1";
+
+    public int Timeline { get; private set; } = 1;
+
+    public DateTime Started { get; private set; } = clock.Now.AddHours(-1);
+
+    /// <summary>When it last recovered from a crash, or was initialized.</summary>
+    public DateTime Recovered { get; private set; } = clock.Now.AddHours(-1);
+
+    public bool IsDown { get; private set; }
+
+    /// <summary>It has a synchronous standby. Only PostgreSQL's are modelled.</summary>
+    public bool HasStandby { get; init; }
+
+    /// <summary>The standby receives nothing, so commits wait.</summary>
+    public bool IsStandbyStalled => _standby is not null;
+
+    public long NewObjectNumber() => ++_lastObject;
+
+    public Session Connect(string application)
+    {
+        Session session = isPostgreSql ? new PostgreSqlSession(this) : new MariaDbSession(this);
+        (session.Id, session.Application) = (++_lastSession, application);
+        Sessions.Add(session);
+        return session;
+    }
+
+    public void End(Transaction transaction, bool commits)
+    {
+        transaction.End(commits);
+        Storage.Prepared.Remove(transaction);
+        _ = commits && transaction.Id != 0 && Storage.CommittedIds.Add(transaction.Id);
+        foreach (Session waiting in Sessions.FindAll(one => one.WaitsFor == transaction))
+        {
+            clock.Schedule(TimeSpan.Zero, () => waiting.Retry(transaction));
+        }
+    }
+
+    /// <summary>A commit that waits for the standby is on the disk, and is visible after the restart.</summary>
+    public void Crash()
+    {
+        Sessions.ToList().ForEach(session => session.Terminate(isCrash: true));
+        (Storage, IsDown) = (Storage.Copy(), true);
+    }
+
+    public void Start() =>
+        (IsDown, Started, Recovered) = IsDown ? (false, clock.Now, clock.Now) : (false, Started, Recovered);
+
+    public void StallStandby() => _standby ??= Storage.Copy();
+
+    public void ResumeStandby()
+    {
+        _standby = null;
+        Sessions.ToList().ForEach(session => session.EndStandbyWait());
+    }
+
+    /// <summary>The standby takes the server's address, with what it has received. It has a standby again.</summary>
+    public void FailOver()
+    {
+        Crash();
+        (Storage, _standby) = (_standby ?? Storage, null);
+        Machine = $"{host}-{++Timeline}";
+        Start();
+    }
+
+    /// <summary>Replaces all tables with those of a dump. They are new objects, and nothing is prepared.</summary>
+    public void Restore(Storage dump)
+    {
+        Crash();
+        Storage restored = dump.Copy();
+        restored.Prepared.ToList().ForEach(one => one.End(commits: false));
+        Storage.Prepared.Clear();
+        Storage.Tables.Clear();
+        foreach (Table table in restored.Tables.Values)
+        {
+            (table.Number, table.Created, Storage.Tables[table.Name]) = (NewObjectNumber(), clock.Now, table);
+        }
+
+        Start();
+    }
+
+    /// <summary>Starts a copy of its files on another machine.</summary>
+    public Server Clone(string address) => new(address, database, isPostgreSql, clock)
+    {
+        Storage = Storage.Copy(),
+        SystemId = SystemId,
+        Timeline = Timeline,
+        Started = clock.Now,
+        Recovered = clock.Now,
+        _lastObject = _lastObject,
+    };
+}

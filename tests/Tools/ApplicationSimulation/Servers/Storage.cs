@@ -1,0 +1,46 @@
+namespace Ccr.ApplicationSimulation.Servers;
+
+/// <summary>What a server keeps on its disk.</summary>
+internal sealed class Storage
+{
+    /// <summary>Its rows stand for PostgreSQL's advisory locks.</summary>
+    public const string Locks = "locks";
+
+    public Dictionary<string, Table> Tables { get; } = new() { [Locks] = new(Locks, [], []) };
+
+    public List<Transaction> Prepared { get; } = [];
+
+    public HashSet<long> CommittedIds { get; private init; } = [];
+
+    public long NextId { get; set; } = 700;
+
+    /// <summary>
+    /// Returns what a crash, a standby or a copy of the files keeps. The IDs of transactions that have left nothing on
+    /// the disk are assigned again.
+    /// </summary>
+    public Storage Copy()
+    {
+        Storage copy = new()
+        {
+            CommittedIds = [.. CommittedIds],
+            NextId = CommittedIds.Concat(Prepared.Select(one => one.Id)).Append(699).Max() + 1,
+        };
+        foreach (Table table in Tables.Values)
+        {
+            copy.Tables[table.Name] = table.Copy();
+        }
+
+        foreach (Transaction prepared in Prepared)
+        {
+            Transaction twin = new() { Id = prepared.Id, Name = prepared.Name, PreparedAt = prepared.PreparedAt };
+            foreach (Row row in prepared.Rows)
+            {
+                twin.Write(copy.Tables[row.Table.Name].RowOf(row.Key), row.Pending);
+            }
+
+            copy.Prepared.Add(twin);
+        }
+
+        return copy;
+    }
+}

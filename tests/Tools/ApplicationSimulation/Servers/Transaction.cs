@@ -1,0 +1,82 @@
+namespace Ccr.ApplicationSimulation.Servers;
+
+/// <summary>A statement has met a lock. It is undone, and runs again when that transaction has ended.</summary>
+internal sealed class LockWaitException(Transaction holder) : Exception
+{
+    public Transaction Holder => holder;
+}
+
+/// <summary>A read-committed transaction with row locks.</summary>
+internal sealed class Transaction
+{
+    private readonly List<(Row Row, Transaction? Owner, object?[]? Pending)> _undo = [];
+
+    /// <summary>Null once it is prepared, and its session has let go of it.</summary>
+    public Session? Session { get; set; }
+
+    /// <summary>0 until it writes.</summary>
+    public long Id { get; set; }
+
+    /// <summary>That of its XA branch, or of its prepared transaction.</summary>
+    public string? Name { get; set; }
+
+    public DateTime PreparedAt { get; set; }
+
+    /// <summary>Counts its statements.</summary>
+    public int Statement { get; set; }
+
+    public Dictionary<string, int> Savepoints { get; } = [];
+
+    /// <summary>The position to which <see cref="RollbackTo"/> can return.</summary>
+    public int Mark => _undo.Count;
+
+    public IEnumerable<Row> Rows => _undo.Select(one => one.Row);
+
+    public object?[]? Sees(Row row) =>
+        row.Owner == this && row.Before.Statement == Statement ? row.Before.Values : Latest(row);
+
+    public object?[]? Latest(Row row) => row.Owner == this ? row.Pending : row.Committed;
+
+    public void WaitFor(Row row)
+    {
+        if (row.Owner is { } holder && holder != this)
+        {
+            throw new LockWaitException(holder);
+        }
+    }
+
+    /// <summary>Returns true, for use in an expression.</summary>
+    public bool Lock(Row row)
+    {
+        Write(row, Latest(row));
+        return true;
+    }
+
+    public void Write(Row row, object?[]? values)
+    {
+        WaitFor(row);
+        _undo.Add((row, row.Owner, row.Pending));
+        row.Before = (Statement, Sees(row));
+        (row.Owner, row.Pending) = (this, values);
+    }
+
+    public void RollbackTo(int mark)
+    {
+        for (; _undo.Count > mark; _undo.RemoveAt(_undo.Count - 1))
+        {
+            (Row row, Transaction? owner, object?[]? pending) = _undo[^1];
+            (row.Owner, row.Pending) = (owner, pending);
+        }
+    }
+
+    public void End(bool commits)
+    {
+        foreach (Row row in Rows.Where(one => one.Owner == this))
+        {
+            (row.Committed, row.Owner, row.Pending) = (commits ? row.Pending : row.Committed, null, null);
+            _ = row.Committed is null && row.Table.Rows.Remove(row.Key);
+        }
+
+        _undo.Clear();
+    }
+}

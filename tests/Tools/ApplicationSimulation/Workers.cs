@@ -1,0 +1,70 @@
+using System.Diagnostics;
+using System.Reflection;
+using System.Text.Json;
+using Ccr.ApplicationSimulation.Scheduling;
+using Ccr.ApplicationSimulation.World;
+
+namespace Ccr.ApplicationSimulation;
+
+/// <summary>Runs seeds in child processes, because a simulation takes over its process's thread pool.</summary>
+internal static class Workers
+{
+    public const string Argument = "--worker";
+
+    /// <summary>Returns the results in the order of their seeds. A single or failed seed has a transcript.</summary>
+    /// <exception cref="InvalidOperationException">A child has ended abnormally.</exception>
+    public static async Task<SeedResult[]> RunAsync(int first, int last, int jobs, bool endsAtFailure = false)
+    {
+        List<SeedResult>[] all = await Task.WhenAll(Enumerable.Range(first, Math.Min(jobs, last - first + 1))
+            .Select(start => RunChildAsync(start, last, jobs, endsAtFailure, isWritten: first == last)));
+        return [.. all.SelectMany(one => one).OrderBy(one => one.Seed)];
+    }
+
+    /// <summary>The child's main program. It continues in the rewritten copy of this assembly.</summary>
+    public static void RunRewritten(string[] arguments) => new RewritingContext()
+        .LoadFromAssemblyName(typeof(Workers).Assembly.GetName()).GetType(typeof(Workers).FullName!)!
+        .GetMethod(nameof(RunSeeds))!.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [arguments], null);
+
+    public static void RunSeeds(string[] arguments)
+    {
+        (int first, int last, int step) = (int.Parse(arguments[0]), int.Parse(arguments[1]), int.Parse(arguments[2]));
+        CapturedPool.Capture();
+        for (long seed = first; seed <= last; seed += step)
+        {
+            SeedResult result = Script.Run((int)seed, isWritten: bool.Parse(arguments[4]));
+            result = result.Failure is null ? result
+                : result with { Transcript = Script.Run((int)seed, isWritten: true).Transcript };
+            Console.WriteLine(JsonSerializer.Serialize(result));
+            seed = result.Failure is not null && bool.Parse(arguments[3]) ? last : seed;
+        }
+    }
+
+    private static async Task<List<SeedResult>> RunChildAsync(
+        int first, int last, int step, bool endsAtFailure, bool isWritten)
+    {
+        ProcessStartInfo start = new(
+            "dotnet",
+            [
+                typeof(Workers).Assembly.Location, Argument, $"{first}", $"{last}", $"{step}", $"{endsAtFailure}",
+                $"{isWritten}",
+            ])
+        {
+            RedirectStandardOutput = true,
+        };
+
+        // The number of processors changes the order of parallel work, so a seed would depend on the machine.
+        start.Environment["DOTNET_PROCESSOR_COUNT"] = "1";
+        start.Environment["DOTNET_TC_DelaySingleProcMultiplier"] = "1";
+        start.Environment["DOTNET_GCgen0size"] = "4000000"; // hexadecimal
+        using Process child = Process.Start(start)!;
+        List<SeedResult> results = [];
+        while (await child.StandardOutput.ReadLineAsync() is { } line)
+        {
+            results.Add(JsonSerializer.Deserialize<SeedResult>(line)!);
+        }
+
+        await child.WaitForExitAsync();
+        return child.ExitCode == 0 ? results : throw new InvalidOperationException(
+            $"The simulation of seed {first + (results.Count * step)} has ended with the code {child.ExitCode}.");
+    }
+}

@@ -1,0 +1,133 @@
+using Ccr.ApplicationSimulation.Driver;
+using Ccr.ApplicationSimulation.Scheduling;
+using Ccr.ApplicationSimulation.Servers;
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.ApplicationSimulation.World;
+
+/// <summary>The replicas and the servers of one seed. A supervisor replaces the replicas that end.</summary>
+internal sealed class Deployment : IServerClock
+{
+    /// <summary>A store's problem, a standalone branch that stays, and held messages.</summary>
+    private static readonly int[] CallsForOperator = [50, 1501, 1605];
+
+    private readonly Dictionary<Server, long> _hangsUntilUs = [];
+    private readonly List<Replica> _replicas = [];
+    private bool _hasChangedHistory, _hasCalledOperator;
+
+    public Deployment(int seed, bool isWritten)
+    {
+        (Scheduler, Random) = (new Scheduler(seed), new Random(seed));
+        (Plan, Transcript) = (new Plan(Random), new Transcript(Scheduler, isWritten));
+        (Ledger, Faults) = (new Ledger(Scheduler.Fail), new Faults(this));
+        Servers = [.. Plan.Databases.Select(CreateServer)];
+        Size = Plan.Replicas;
+    }
+
+    public Scheduler Scheduler { get; }
+
+    public Random Random { get; }
+
+    public Plan Plan { get; }
+
+    public Transcript Transcript { get; }
+
+    public Ledger Ledger { get; }
+
+    public Faults Faults { get; }
+
+    /// <summary>In the order of the plan's databases. A clone comes last.</summary>
+    public List<Server> Servers { get; }
+
+    public List<Replica> Replicas => _replicas.FindAll(one => !one.Process.IsDead && !one.IsStaging);
+
+    /// <summary>How many replicas the supervisor keeps running.</summary>
+    public int Size { get; set; }
+
+    public bool HasFaults { get; set; }
+
+    public bool TakesCalls { get; set; } = true;
+
+    public bool IsStoreAway { get; set; }
+
+    /// <summary>After a failover, a restore or a clone, Ccr may leave a branch to a person, if it says so.</summary>
+    public bool NeedsOperator => _hasChangedHistory && _hasCalledOperator;
+
+    DateTime IServerClock.Now => Scheduler.Date;
+
+    public static Task PauseAsync(long us) => SimulatedTime.Pause(TimeSpan.FromMicroseconds(us));
+
+    public Server ServerOf(DatabasePlan database) => Servers[Plan.Databases.IndexOf(database)];
+
+    public void After(long us, Action act) => Scheduler.Post(null, us, act);
+
+    void IServerClock.Schedule(TimeSpan delay, Action act) => After((long)delay.TotalMicroseconds, act);
+
+    public void Supervise()
+    {
+        if (Replicas.Count(one => !one.Process.IsFrozen) < Size && Replicas.Count <= Size)
+        {
+            Start();
+        }
+
+        After(Random.Seconds(0.1, _replicas.Count < Size ? 0.5 : 6), Supervise);
+    }
+
+    public void Start(Server? clone = null) => _replicas.Add(new Replica(this, $"replica{_replicas.Count + 1}", clone));
+
+    /// <param name="replica">It stops at once, and its connections stay open.</param>
+    /// <param name="forUs">Null: until the script thaws it.</param>
+    public void Freeze(Replica replica, long? forUs)
+    {
+        replica.Process.IsFrozen = true;
+        if (forUs is not null || Replicas.Count(one => one.Process.IsFrozen) > 1)
+        {
+            After(forUs ?? 0, () => Scheduler.Thaw(replica.Process));
+        }
+    }
+
+    public void Hang(Server server, long forUs) =>
+        _hangsUntilUs[server] = Math.Max(HangsUntilUs(server), Scheduler.NowUs + forUs);
+
+    public long HangsUntilUs(Server server) => _hangsUntilUs.GetValueOrDefault(server);
+
+    public void ChangesHistory(Server server, string how)
+    {
+        _hasChangedHistory = true;
+        Transcript.Event(server.Host, how);
+    }
+
+    public void Logged(Replica replica, EventId id, string text)
+    {
+        _hasCalledOperator |= !replica.IsStaging && CallsForOperator.Contains(id.Id);
+        Transcript.Count($"log event {id.Id} {id.Name}");
+        Transcript.Explain(replica.Name, $"# {id.Id} {text}");
+    }
+
+    public void Sent(Replica replica, Link link, Request request)
+    {
+        Transcript.Write(replica.Name, $"{link.Server.Host}/{link.Session?.Id} {request.Text}");
+        Transcript.Count("statements");
+        if (request.Text.Contains("PREPARE", StringComparison.Ordinal)
+            && request.Text.Contains("shop-r0", StringComparison.Ordinal))
+        {
+            Transcript.Count("statements for standalone branches");
+        }
+    }
+
+    private Server CreateServer(DatabasePlan database, int index)
+    {
+        Server server = new(database.Name, database.Name, database.IsPostgreSql, this)
+        {
+            SystemId = 7_000 + index,
+            HasStandby = database.IsPostgreSql && Plan.Scenario == Scenario.Failover,
+        };
+        Session session = server.Connect("setup");
+        session.Execute(new Request(
+            "CREATE TABLE effects (attempt bigint PRIMARY KEY); "
+            + "CREATE TABLE accounts (id int PRIMARY KEY, balance int); INSERT INTO accounts VALUES (1, 0)",
+            new Dictionary<string, object?>()));
+        session.Terminate();
+        return server;
+    }
+}

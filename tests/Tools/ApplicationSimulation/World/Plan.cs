@@ -1,0 +1,107 @@
+namespace Ccr.ApplicationSimulation.World;
+
+internal enum DatabaseRole
+{
+    TwoPhase,
+
+    /// <summary>Added with AddOnePhasePostgreSql.</summary>
+    OnePhase,
+
+    /// <summary>Added with AddDatabase, as SQLite and SQL Server are.</summary>
+    Generic,
+}
+
+/// <summary>The event that a seed has besides its ordinary faults.</summary>
+internal enum Scenario
+{
+    Ordinary,
+
+    /// <summary>The store's server is away for most of the run.</summary>
+    StoreOutage,
+
+    /// <summary>Synchronous standbys stall, and take over.</summary>
+    Failover,
+
+    /// <summary>All replicas die, and a database is restored from an older dump.</summary>
+    Restore,
+
+    /// <summary>A staging replica runs on a clone of one database, and on the originals of the others.</summary>
+    Clone,
+
+    /// <summary>Branches stay prepared for long, while their decisions become old enough for deletion.</summary>
+    OldDecisions,
+}
+
+internal sealed record DatabasePlan(string Name, bool IsPostgreSql, DatabaseRole Role = DatabaseRole.TwoPhase)
+{
+    public override string ToString() => $"{Name} ({(IsPostgreSql ? "PostgreSQL" : "MariaDB")}, {Role})";
+}
+
+/// <summary>The application and the kinds of faults that a seed draws. The first database holds the log.</summary>
+internal sealed class Plan
+{
+    public Plan(Random random)
+    {
+        Scenario = random.Pick(Enum.GetValues<Scenario>());
+        double postgreSql = Scenario == Scenario.Failover ? 0.8 : 0.55;
+        Databases = [new("orders", random.Chance(postgreSql)), new("stock", random.Chance(postgreSql))];
+        HasLongOutage = Scenario == Scenario.StoreOutage || (Scenario != Scenario.Ordinary && random.Chance(0.35));
+        DecidesInLog = !HasLongOutage && random.Chance(0.25);
+        if (!DecidesInLog && random.Chance(0.3) && random.Chance(0.4) is var isPostgreSql)
+        {
+            Databases.Add(new("legacy", isPostgreSql, isPostgreSql ? DatabaseRole.OnePhase : DatabaseRole.Generic));
+        }
+        else if (HasLongOutage || random.Chance(0.4))
+        {
+            Databases.Add(new("audit", random.Chance(postgreSql)));
+        }
+
+        Outbox = Scenario != Scenario.Restore && random.Chance(0.45) ? random.Pick(TwoPhase).Name : null;
+        Replicas = random.Next(1, 4);
+        StatementFaults = random.Pick([0.02, 0.05, 0.12]);
+        Faults = [.. Enum.GetValues<Fault>().Where(_ => random.Chance(0.6)).DefaultIfEmpty(Fault.Kill)];
+        AwaitsCleanup = Scenario is Scenario.Ordinary or Scenario.StoreOutage && random.Chance(0.15);
+    }
+
+    public Scenario Scenario { get; }
+
+    public List<DatabasePlan> Databases { get; }
+
+    public List<DatabasePlan> TwoPhase => Databases.FindAll(one => one.Role == DatabaseRole.TwoPhase);
+
+    /// <summary>Ccr cannot end the sessions of such a database, so no process may keep one open for good.</summary>
+    public bool HasGeneric => Databases.Exists(one => one.Role == DatabaseRole.Generic);
+
+    public bool HasLongOutage { get; }
+
+    public bool DecidesInLog { get; }
+
+    public string? Outbox { get; }
+
+    public int Replicas { get; }
+
+    /// <summary>The probability of a fault at a statement that prepares, decides or commits.</summary>
+    public double StatementFaults { get; }
+
+    /// <summary>Each seed leaves some kinds out, so that the others can take their full effect.</summary>
+    public Fault[] Faults { get; }
+
+    /// <summary>The run goes on until all commit decisions are deleted.</summary>
+    public bool AwaitsCleanup { get; }
+
+    public override string ToString() =>
+        $"{Scenario}{(HasLongOutage ? " with a long outage" : "")}: {Replicas} replicas, "
+        + $"{string.Join(", ", Databases)}; {(DecidesInLog ? "the log decides" : "databases decide")}; "
+        + $"outbox: {Outbox ?? "none"}";
+}
+
+internal static class Chances
+{
+    public static bool Chance(this Random random, double probability) => random.NextDouble() < probability;
+
+    public static T Pick<T>(this Random random, IReadOnlyList<T> items) => items[random.Next(items.Count)];
+
+    /// <summary>A time between two numbers of seconds, in microseconds.</summary>
+    public static long Seconds(this Random random, double least, double most) =>
+        (long)((least + (random.NextDouble() * (most - least))) * 1e6);
+}

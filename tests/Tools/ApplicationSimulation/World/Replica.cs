@@ -1,0 +1,162 @@
+using System.Data.Common;
+using Ccr.ApplicationSimulation.Driver;
+using Ccr.ApplicationSimulation.Scheduling;
+using Ccr.ApplicationSimulation.Servers;
+using Ccr.Client;
+using Ccr.Messaging;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.ApplicationSimulation.World;
+
+/// <summary>One process of the application. It starts Ccr with default settings, and runs two callers.</summary>
+internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
+{
+    private readonly Deployment _world;
+    private readonly Server? _clone;
+    private bool _isStopping;
+
+    /// <param name="world">Its surroundings.</param>
+    /// <param name="name">Its name in the transcript.</param>
+    /// <param name="clone">Takes the place of its original. Such a replica runs no transactions.</param>
+    public Replica(Deployment world, string name, Server? clone = null)
+    {
+        (_world, _clone, Network) = (world, clone, new ReplicaNetwork(world, this));
+        Process = world.Scheduler.StartProcess(name, RunAsync);
+    }
+
+    public string Name => Process.Name;
+
+    public SimulatedProcess Process { get; }
+
+    public ReplicaNetwork Network { get; }
+
+    public bool IsStaging => _clone is not null;
+
+    /// <summary>It has started, and its callers have their answers.</summary>
+    public bool IsIdle { get; private set; }
+
+    /// <summary>It exits in an orderly way after its current transactions.</summary>
+    public void Stop() => _isStopping = true;
+
+    /// <param name="isMachineLost">True if the servers never learn that its connections are closed.</param>
+    public void Kill(bool isMachineLost)
+    {
+        Network.Close(isMachineLost);
+        _world.Scheduler.Kill(Process);
+    }
+
+    async Task<IReadOnlyList<RejectedMessage>> IMessageSender.SendAsync(
+        IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken)
+    {
+        await Deployment.PauseAsync(_world.Random.Seconds(0, 0.01));
+        if (_clone?.Database == _world.Plan.Outbox)
+        {
+            _world.Scheduler.Fail($"Outbox: {Name} has sent a message from a clone.");
+        }
+
+        bool fails = _world.HasFaults && _world.Random.Chance(0.15), isLost = fails && _world.Random.Chance(0.5);
+        foreach (long attempt in isLost ? [] : messages.Select(one => BitConverter.ToInt64(one.Body.Span)))
+        {
+            _world.Transcript.Event(Name, "message delivered", $"attempt {attempt}");
+            _world.Ledger.Delivered(attempt);
+        }
+
+        return fails ? throw new IOException("The broker does not answer.") : [];
+    }
+
+    void ILogger.Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+        Func<TState, Exception?, string> formatter)
+    {
+        if (!Process.IsDead)
+        {
+            _world.Logged(this, eventId, _world.Transcript.IsWritten ? formatter(state, exception) : "");
+        }
+    }
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    ILogger ILoggerFactory.CreateLogger(string categoryName) => this;
+
+    void ILoggerFactory.AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+    void IDisposable.Dispose()
+    {
+    }
+
+    private async Task RunAsync()
+    {
+        CcrRuntime ccr;
+        try
+        {
+            ccr = await CcrRuntime.StartAsync(Configure);
+        }
+        catch (Exception e) when (e is CcrException or IOException)
+        {
+            _world.Transcript.Event(Name, "failed start", e.Message);
+            Kill(isMachineLost: false);
+            return;
+        }
+
+        await Task.WhenAll(CallAsync(ccr), CallAsync(ccr));
+        IsIdle = !_isStopping;
+        if (_isStopping)
+        {
+            await ccr.DisposeAsync();
+            Kill(isMachineLost: false);
+        }
+    }
+
+    private async Task CallAsync(CcrRuntime ccr)
+    {
+        Workload workload = new(_world, this, ccr);
+        while (!IsStaging && !_isStopping && _world.TakesCalls)
+        {
+            await workload.CallAsync();
+            await Deployment.PauseAsync(_world.Random.Seconds(0, 4));
+        }
+    }
+
+    private void Configure(CcrBuilder ccr)
+    {
+        ccr.UseName("shop").UseLoggerFactory(this);
+        _world.Plan.Databases.ForEach(database => Add(ccr, database));
+        _ = _world.Plan.DecidesInLog ? ccr.DecideInLog().UseLogInDatabase(_world.Plan.Databases[0].Name) : ccr;
+        _ = _world.Plan.Outbox is { } outbox ? ccr.AddOutbox(outbox, this) : ccr;
+    }
+
+    /// <summary>It does what AddPostgreSql and AddMariaDb do, with the model's data sources.</summary>
+    private void Add(CcrBuilder ccr, DatabasePlan database)
+    {
+        Server server = _clone?.Database == database.Name ? _clone : _world.ServerOf(database);
+        string connection = $"Host={server.Host};Database={server.Database}";
+        if (database.Role == DatabaseRole.Generic)
+        {
+            ccr.AddDatabase(database.Name, new ModelDataSource(Network, connection), new GenericDialect());
+            return;
+        }
+
+        UsualDriver driver = database.IsPostgreSql ? UsualDriver.Npgsql : UsualDriver.MySqlConnector;
+        ccr.Databases.Add(new(database.Name, driver, connection, text => new ModelDataSource(Network, text))
+        {
+            IsOnePhase = database.Role == DatabaseRole.OnePhase,
+            RecoverySource = new SourceMaker(driver.Kind, (text, tune) =>
+            {
+                DbConnectionStringBuilder settings = new() { ConnectionString = text };
+                tune(settings);
+                return new ModelDataSource(Network, settings.ConnectionString);
+            }),
+        });
+    }
+
+    private sealed class GenericDialect : DecisionDialect
+    {
+        public override string Product => "Generic";
+
+        public override string TransactionIdQuery => "SELECT transaction_number()";
+    }
+}

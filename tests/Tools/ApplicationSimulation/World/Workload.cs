@@ -1,0 +1,93 @@
+using System.Data.Common;
+using System.Transactions;
+using Ccr.ApplicationSimulation.Servers;
+using Ccr.Client;
+
+namespace Ccr.ApplicationSimulation.World;
+
+/// <summary>The application's transactions. Some contend for a row, and some are careless.</summary>
+internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr)
+{
+    /// <summary>Stands for the transaction's timeout, whose timer is .NET's.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(20);
+
+    private Random Random => world.Random;
+
+    public async Task CallAsync()
+    {
+        // A one-phase database has to be opened first.
+        List<DatabasePlan> opened = [.. world.Plan.Databases
+            .Where((_, i) => Random.Chance(i == 0 && world.IsStoreAway ? 0.05 : 0.8))
+            .DefaultIfEmpty(world.Plan.Databases[1]).OrderBy(one => one.Role == DatabaseRole.TwoPhase)
+            .ThenBy(_ => Random.Next())];
+        List<Server> writes = [.. opened.Where((_, i) => i == 0 || Random.Chance(0.92)).Select(world.ServerOf)];
+        bool sends = writes.Exists(one => one.Database == world.Plan.Outbox) && Random.Chance(0.7);
+        Call call = world.Ledger.Begin(writes);
+        using CancellationTokenSource late = new(CallTimeout, TimeProvider.System);
+        string why = "";
+        try
+        {
+            await ccr.RunAsync(cancel => WorkAsync(call, opened, sends, cancel), late.Token);
+            call.Told = Told.Committed;
+        }
+        catch (Exception e) when (e is CcrException or TransactionException or DbException or TimeoutException
+            or OperationCanceledException or InvalidOperationException or IOException)
+        {
+            call.Told = e is CcrOutcomeUnknownException or TransactionInDoubtException ? Told.Unknown : Told.RolledBack;
+            why = $"{e.GetType().Name}: {e.Message}";
+        }
+
+        world.Transcript.Event(replica.Name, $"told {call.Told}", $"call {call.Number} {why}");
+    }
+
+    private static async Task ExecuteAsync(DbConnection connection, string sql, CancellationToken cancel)
+    {
+        await using DbCommand command = connection.CreateCommand();
+        command.CommandText = sql;
+        await command.ExecuteNonQueryAsync(cancel);
+    }
+
+    private async Task WorkAsync(Call call, List<DatabasePlan> opened, bool sends, CancellationToken cancel)
+    {
+        Attempt attempt = world.Ledger.Begin(call);
+        world.Transcript.Event(replica.Name, call.Attempts.Count == 1 ? "first attempt" : "retry", $"{attempt}");
+        bool ignoresErrors = Random.Chance(0.3);
+        foreach (DatabasePlan database in opened)
+        {
+            DbConnection connection = await ccr.OpenAsync(database.Name, cancel);
+            try
+            {
+                await ExecuteAsync(
+                    connection,
+                    call.Writes.Contains(world.ServerOf(database))
+                        ? $"INSERT INTO effects VALUES ({attempt.Number})"
+                        : "SELECT balance FROM accounts",
+                    cancel);
+            }
+            catch (DbException) when (ignoresErrors)
+            {
+                world.Transcript.Count("errors ignored by the work");
+            }
+        }
+
+        // Rows are locked in the order of their databases, so there is no deadlock between servers.
+        foreach (Server server in Random.Chance(0.15) ? call.Writes.OrderBy(one => one.Database).ToList() : [])
+        {
+            await ExecuteAsync(
+                await ccr.OpenAsync(server.Database, cancel), "UPDATE accounts SET balance = balance + 1", cancel);
+        }
+
+        if (sends)
+        {
+            string? key = Random.Pick<string?>([null, "a", "b"]);
+            await ccr.Outbox.SendAsync("queue", BitConverter.GetBytes(attempt.Number), key, cancel);
+            world.Ledger.Sent(attempt, key);
+        }
+
+        await Deployment.PauseAsync(Random.Seconds(0, Random.Chance(0.1) ? 3 : 0.01));
+        if (Random.Chance(0.03))
+        {
+            throw new InvalidOperationException("The work has failed.");
+        }
+    }
+}
