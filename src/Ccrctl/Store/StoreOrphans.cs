@@ -55,10 +55,7 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
         }
 
         string here = (await store.ReadAsync(
-            connection => Sql.RowsAsync(
-                connection, store.Kind.Store!.DatabasePlace, row => Fingerprint.Of(row.Text(0), row.Text(1), ""),
-                cancel),
-            cancel))[0];
+            connection => store.Kind.Store!.Facts.ReadAsync(connection, cancel), cancel)).PlaceAt(address: "");
         List<StoredSlot> slots = await StoreReader.SlotsAsync(store, null, cancel);
         ILookup<string, string> places =
             slots.SelectMany(slot => slot.Row.Resources).ToLookup(one => one.Key, one => one.Value);

@@ -10,6 +10,12 @@ internal static partial class DatabasesLog
     public static FailureLog FailuresOf(string name, ILogger logger, Action<ILogger, string, string>? write = null) =>
         new(failure => (write ?? Failed)(logger, name, failure), () => IsWell(logger, name));
 
+    public static void SessionsNotEnded(ILogger logger, string why) => StoreNotice(
+        logger, $"The sessions of a replica that was taken over cannot be ended, and may hold locks. {why}");
+
+    [LoggerMessage(53, LogLevel.Warning, "{Text}")]
+    public static partial void StoreNotice(ILogger logger, string text);
+
     [LoggerMessage(1100, LogLevel.Warning, "Database {Name}: {Sentence}", EventName = "DatabaseWarning")]
     public static partial void Failed(ILogger logger, string name, string sentence);
 

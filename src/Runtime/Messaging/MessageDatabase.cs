@@ -12,9 +12,7 @@ namespace Ccr.Messaging;
 /// </summary>
 internal sealed class MessageDatabase : IAsyncDisposable
 {
-    private static readonly NodeName SessionName = NodeName.Parse("messages");
 
-    private readonly DatabaseDrivers _drivers;
     private readonly ConnectionPool _pool;
     private readonly string? _tag;
     private int _opened;
@@ -22,12 +20,11 @@ internal sealed class MessageDatabase : IAsyncDisposable
     public MessageDatabase(CcrSetup setup, string name)
     {
         (Application, Time) = (setup.Databases[name], setup.Time);
-        DatabaseOptions options = setup.Recovery.Databases[Name];
-        Kind = setup.Recovery.Kinds.Find(options.Kind)!;
-        DatabaseDefinition definition = new(Name, Kind.Name, options.Connection, "", "");
+        (DatabaseCatalog catalog, _tag) = (setup.Recovery.Catalog, setup.Recovery.SessionTag);
+        DatabaseDefinition definition = catalog.Configured.First(one => one.Name == Name);
+        (Recovery, string session) = (catalog[definition], DatabaseDrivers.SessionNameOf("messages", _tag));
         Address = ProgramDatabases.AddressOf(definition, setup.Recovery.Drivers[Kind.Name]);
-        (_drivers, _tag) = (new DatabaseDrivers(setup.Recovery, Time), setup.Recovery.SessionTag);
-        _pool = new ConnectionPool(() => _drivers.Connector(definition, SessionName, null)(), AdmitAsync, Time);
+        _pool = new ConnectionPool(() => catalog.Drivers.Connector(definition, session, null)(), AdmitAsync, Time);
     }
 
     /// <summary>The database as the application's transactions use it.</summary>
@@ -40,7 +37,10 @@ internal sealed class MessageDatabase : IAsyncDisposable
 
     public TimeProvider Time { get; }
 
-    public DatabaseKind Kind { get; }
+    /// <summary>The same database, for scans.</summary>
+    public SqlDatabase Recovery { get; }
+
+    public DatabaseKind Kind => Recovery.Kind;
 
     public MessageSql Statements => Kind.Messages!;
 
@@ -61,26 +61,12 @@ internal sealed class MessageDatabase : IAsyncDisposable
     public async Task<T> UseApartAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel)
     {
         T result = default!;
-        await DetachedTask.Run(async () =>
-        {
-            int opened = Opened;
-            try
-            {
-                result = await UseAsync(use, cancel).ConfigureAwait(false);
-            }
-            catch (Exception e) when (XaDialect.IsOfDriver(e) && opened == Opened && opened > 0)
-            {
-                result = await UseAsync(use, cancel).ConfigureAwait(false);
-            }
-        }).ConfigureAwait(false);
+        await DetachedTask.Run(async () => result = await _pool.RepeatAsync(use, cancel).ConfigureAwait(false))
+            .ConfigureAwait(false);
         return result;
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _pool.DisposeAsync().ConfigureAwait(false);
-        await _drivers.DisposeAsync().ConfigureAwait(false);
-    }
+    public ValueTask DisposeAsync() => _pool.DisposeAsync();
 
     private async Task AdmitAsync(DbConnection connection, CancellationToken cancel)
     {

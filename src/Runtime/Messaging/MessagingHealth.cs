@@ -58,7 +58,7 @@ internal sealed class MessagingHealth(OutboxRelay? outbox, OtherOutbox[] others,
         catch (Exception e) when (ConnectFailure.Is(e) || e is StandbyException or TimeoutException)
         {
             DatabaseHealth.AddUnreachable(
-                findings, database.Name, DatabaseHealth.NoAnswer(database.Name, $"{Printable.Clause(e.Message)}."));
+                findings, database.Name, UnreachableAdvice.NoAnswer(database.Name, $"{Printable.Clause(e.Message)}."));
         }
         catch (Exception e)
         {

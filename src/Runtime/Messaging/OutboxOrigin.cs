@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Messaging;

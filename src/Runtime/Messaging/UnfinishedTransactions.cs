@@ -79,8 +79,7 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
     {
         try
         {
-            return await database.UseAsync(connection => database.Kind.Dialect.ScanAsync(connection, stop), stop)
-                .ConfigureAwait(false);
+            return await database.Recovery.ScanAsync(stop).ConfigureAwait(false);
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {

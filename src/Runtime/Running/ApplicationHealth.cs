@@ -170,7 +170,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             findings.Read(ReadingNames.DatabaseUp, one.Name, 1);
             if (await RecoveryProbe.WhyNotAsync(parts, one.Name, cancellation).ConfigureAwait(false) is { } why)
             {
-                DatabaseHealth.AddUnreachable(findings, one.Name, DatabaseHealth.NoAnswer(one.Name, why));
+                DatabaseHealth.AddUnreachable(findings, one.Name, UnreachableAdvice.NoAnswer(one.Name, why));
             }
         })).ConfigureAwait(false);
         return findings.ToReport();

@@ -52,7 +52,7 @@ internal static class ConnectionProbe
         {
             return enough.IsCancellationRequested
                 ? $"The database {database.Name} does not answer in time."
-                : DatabaseHealth.NoAnswer(database.Name, $"{Printable.Clause(e.Message)}.");
+                : UnreachableAdvice.NoAnswer(database.Name, $"{Printable.Clause(e.Message)}.");
         }
 
         async Task ConnectAsync(Func<CancellationToken, ValueTask<DbConnection>> connect, bool mayRetry)

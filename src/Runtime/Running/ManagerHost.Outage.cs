@@ -8,11 +8,13 @@ internal sealed partial class ManagerHost
 {
     private static readonly TimeSpan SlowCheck = TimeSpan.FromSeconds(1);
 
-    private StandaloneRecovery? _standalone;
     private volatile bool _isOutageChecked, _wasCheckSlow;
 
     private bool HasOutage =>
         _choice.Rule is StoreRule.Unreachable or StoreRule.NotNeeded || Runner.Ask(static owner => owner.HasOutage);
+
+    /// <summary>Null unless the log may be in a shared store.</summary>
+    public StandaloneRecovery? StandaloneRecovery { get; private set; }
 
     /// <summary>The database that may hold the store, if it has not answered two attempts at the start.</summary>
     public string? SilentDatabase { get; private set; }
@@ -36,7 +38,7 @@ internal sealed partial class ManagerHost
         return WhyUnavailable;
     }
 
-    public IStandaloneIdentity Standalone() => _standalone!.CurrentIdentity();
+    public IStandaloneIdentity Standalone() => StandaloneRecovery!.CurrentIdentity();
 
     /// <summary>The retry asks the store first, unless that would hold up the transactions that need no log.</summary>
     public void MissedLog() => _isOutageChecked = _wasCheckSlow;
@@ -46,17 +48,16 @@ internal sealed partial class ManagerHost
     {
         using Deadline enough =
             new(TimeSpan.FromMilliseconds(_setup.Settings.RecoveryTimeoutMs), _setup.Time, cancellation);
-        await (_standalone?.FinishAsync(HasOutage, SilentDatabase ?? Database, enough.Token) ?? Task.CompletedTask)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (StandaloneRecovery?.FinishAsync(HasOutage, SilentDatabase ?? Database, enough.Token)
+            ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void StartStandaloneRecovery()
     {
         if (_setup.Recovery.SessionTag is not null)
         {
-            _setup.Recovery.Standalone = _standalone =
-                new(_setup.Recovery, SharedOptions.Application, _setup.Logger) { OwnManager = () => Identity };
-            _standalone.Start(() => HasOutage);
+            StandaloneRecovery = new(_setup.Recovery.Catalog, _setup.Logger) { OwnManager = () => Identity };
+            StandaloneRecovery.Start(() => HasOutage);
         }
     }
 }

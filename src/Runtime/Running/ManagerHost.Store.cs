@@ -30,6 +30,8 @@ internal sealed partial class ManagerHost
     /// <exception cref="IOException">The store may not be used.</exception>
     public async Task StartAsync(CancellationToken cancellation)
     {
+        _setup.Recovery.Catalog.Node =
+            _setup.Recovery.SessionTag is null ? null : StandaloneRecovery.NodeOf(SharedOptions.Application);
         _choice = IsChosen ? _choice : await ChooseAtStartAsync(cancellation).ConfigureAwait(false);
         _sockets = _choice.Kind == StoreKind.Directory ? null
             : _choice.Rule == StoreRule.NotNeeded ? SocketDirectory.None()
@@ -90,31 +92,28 @@ internal sealed partial class ManagerHost
     private async Task<StoreChoice> ChooseAsync(bool isNeeded, CancellationToken cancel)
     {
         StoreSurvey survey = new(_setup.Recovery, SharedOptions.Application);
-        await using (survey.ConfigureAwait(false))
+        StoreAnswer[] answers = await Task.WhenAll(
+            _setup.Store.Databases.Select(name => survey.AskAsync(name, false, cancel))).ConfigureAwait(false);
+        _storesInUse = [.. answers.Where(one => one.Facts?.Slots == SlotUse.InUse).Select(one => one.Database)];
+        StoreChoice choice;
+        while ((choice = StoreChoice.Of(_setup.Store, answers, isNeeded)).Rule == StoreRule.CanCreate)
         {
-            StoreAnswer[] answers = await Task.WhenAll(
-                _setup.Store.Databases.Select(name => survey.AskAsync(name, false, cancel))).ConfigureAwait(false);
-            _storesInUse = [.. answers.Where(one => one.Facts?.Slots == SlotUse.InUse).Select(one => one.Database)];
-            StoreChoice choice;
-            while ((choice = StoreChoice.Of(_setup.Store, answers, isNeeded)).Rule == StoreRule.CanCreate)
+            // MySQL cannot be asked beforehand whether the user may create a table.
+            StoreAnswer answer = await survey.AskAsync(choice.Subject, creates: true, cancel).ConfigureAwait(false);
+            answers[Array.IndexOf(_setup.Store.Databases, choice.Subject)] = answer;
+            if (answer.Facts is { Objection: null })
             {
-                // MySQL cannot be asked beforehand whether the user may create a table.
-                StoreAnswer answer = await survey.AskAsync(choice.Subject, creates: true, cancel).ConfigureAwait(false);
-                answers[Array.IndexOf(_setup.Store.Databases, choice.Subject)] = answer;
-                if (answer.Facts is { Objection: null })
-                {
-                    break;
-                }
+                break;
             }
-
-            if (choice is { Kind: not StoreKind.Unknown, Rule: not StoreRule.HasSlots }
-                && StoreChoice.ObjectionsOf(answers.Where(one => one.IsUnreadable)) is [_, ..] unreadable)
-            {
-                HostingLog.UnreadableStore(_setup.Logger, SharedOptions.Application, unreadable);
-            }
-
-            return choice;
         }
+
+        if (choice is { Kind: not StoreKind.Unknown, Rule: not StoreRule.HasSlots }
+            && StoreChoice.ObjectionsOf(answers.Where(one => one.IsUnreadable)) is [_, ..] unreadable)
+        {
+            HostingLog.UnreadableStore(_setup.Logger, SharedOptions.Application, unreadable);
+        }
+
+        return choice;
     }
 
     private async Task KeepChoosingAsync()

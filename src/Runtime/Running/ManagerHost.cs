@@ -85,7 +85,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
         await StopChoosingAsync().ConfigureAwait(false);
         await Runner.StopClaimingAsync().ConfigureAwait(false);
         await (OtherStores?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
-        await (_standalone?.StopAsync(hurry) ?? Task.CompletedTask).ConfigureAwait(false);
+        await (StandaloneRecovery?.StopAsync(hurry) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
             await Task.WhenAll(StopOldLogsAsync(hurry), _recovery.StopAsync(hurry)).ConfigureAwait(false);
@@ -101,7 +101,6 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     {
         await (OtherStores?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         await Runner.DisposeAsync().ConfigureAwait(false);
-        await (_standalone?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         _sockets?.Dispose();
     }
 

@@ -3,6 +3,7 @@ using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 
 namespace Ccr;
 
@@ -48,7 +49,8 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
             await plan.Time.DelayAsync(PollMs, stop).ConfigureAwait(false);
             if ((isInUse || own.UnknownBranches.Count > 0) && own.Seen.Any())
             {
-                isInUse = await AskAsync(database, stop).ConfigureAwait(false) switch
+                StoreSurvey survey = new(setup.Recovery, plan.Options.Application);
+                isInUse = await survey.AskAsync(database, creates: false, stop).ConfigureAwait(false) switch
                 {
                     { Facts: null, IsMissing: false } => isInUse,
                     { Facts.Slots: not SlotUse.None } => !await TryFinishAsync(database, stop).ConfigureAwait(false),
@@ -59,19 +61,10 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
         }
     }
 
-    private async Task<StoreAnswer> AskAsync(string database, CancellationToken stop)
-    {
-        StoreSurvey survey = new(setup.Recovery, plan.Options.Application);
-        await using (survey.ConfigureAwait(false))
-        {
-            return await survey.AskAsync(database, creates: false, stop).ConfigureAwait(false);
-        }
-    }
-
     private async Task<bool> TryFinishAsync(string database, CancellationToken stop)
     {
         // Whoever takes a slot from this process ends the sessions with its tag, and cannot see that it is alive.
-        StoreDatabases databases = new(setup.Recovery.WithNewSessionTag(), database) { IsNamed = false };
+        StoreDatabases databases = new(setup.Recovery, database) { IsNamed = false, Tag = DatabaseStore.NewTag() };
         SqlSlotStore store = new(databases, plan.Options.Application, setup.Logger, plan.Time)
         {
             Heartbeat = { Failover = { LosesNothing = setup.Settings.FailoversLoseNothing } },

@@ -51,7 +51,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     {
         MessagingParts.Check(setup);
         Task<bool>[] reached = [];
-        StoreSurvey survey = Keep(new StoreSurvey(setup.Recovery, setup.Program));
+        StoreSurvey survey = new(setup.Recovery, setup.Program);
         StoreChoice choice = StoreChoice.Of(setup.Store);
         if (setup.Settings.NodeFolder is { } node)
         {
@@ -85,7 +85,6 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, Time));
         await Task.WhenAll(setup.Registered.Zip(reached, (one, app) => CheckRecoveryAsync(one.Name, app, cancellation)))
             .ConfigureAwait(false);
-        await survey.DisposeAsync().ConfigureAwait(false);
         if (lifetime is null)
         {
             Keep(new SignalDrain(Client));
@@ -140,6 +139,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
                     await Manager.StopAsync(hurry).ConfigureAwait(false);
                 }
             }
+
+            await setup.Recovery.Catalog.DisposeAsync().ConfigureAwait(false);
 
             // The manager reads their decisions through the application's data source.
             foreach (XaDatabase database in setup.Databases.Values.Except(setup.Registered))

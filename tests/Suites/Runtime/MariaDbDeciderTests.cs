@@ -130,7 +130,8 @@ public sealed class MariaDbDeciderTests(Servers servers, ITestOutputHelper outpu
         await _orders.AskAsync(
             $"INSERT INTO ccr_decisions VALUES ('{keys[4]}', false, '{clock}' - INTERVAL 121 SECOND, 1)");
 
-        Assert.Equal(2, await Store.SweepAsync(_other, _action.Manager.Log, clock, [keys[2]], "", default));
+        ulong log = AssistedName.HashOf(_action.Manager.Log);
+        Assert.Equal(2, await Store.SweepAsync(_other, log, clock, [keys[2]], "", default));
         Assert.Equal("4 4", await _orders.AskAsync("SELECT CONCAT(count(*), ' ', sum(asked)) FROM ccr_decisions"));
     }
 

@@ -8,9 +8,10 @@ namespace Ccr.Resources.Databases;
 /// Stops a manager whose databases show that another copy of its log runs, or has run (ADR 0019). Two copies give the
 /// same names to different transactions, and end each other's branches.
 /// </summary>
-internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, ManagerSurroundings manager)
-    : LogGuard(manager)
+internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) : LogGuard(manager)
 {
+    private readonly DatabaseDrivers _drivers = parts.Options.Catalog.Drivers;
+    private readonly string _session = parts.Options.Catalog.SessionName;
     private readonly ILogOwner _log = manager.Log!;
     private readonly string _start = $"{Guid.NewGuid():N}";
     private readonly Lock _lock = new();
@@ -133,7 +134,7 @@ internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, Mana
     {
         try
         {
-            using DbConnection connection = drivers.Connector(definition, parts.Self.Node, dialect.Neighbour ?? "")();
+            using DbConnection connection = _drivers.Connector(definition, _session, dialect.Neighbour ?? "")();
             return $"{definition.Kind}:{connection.ConnectionString}";
         }
         catch (DriverException)
@@ -148,13 +149,13 @@ internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, Mana
     {
         try
         {
-            return await drivers.ConnectAsync(definition, parts.Self.Node, dialect.Neighbour ?? "", cancel)
+            return await _drivers.ConnectAsync(definition, _session, dialect.Neighbour ?? "", cancel)
                 .ConfigureAwait(false);
         }
         catch (DbException e)
             when (e.SqlState is { } state ? !state.StartsWith("57P", StringComparison.Ordinal) : !e.IsTransient)
         {
-            return await drivers.ConnectAsync(definition, parts.Self.Node, null, cancel).ConfigureAwait(false);
+            return await _drivers.ConnectAsync(definition, _session, null, cancel).ConfigureAwait(false);
         }
     }
 
@@ -163,7 +164,7 @@ internal sealed class CopyGuard(WorkerParts parts, DatabaseDrivers drivers, Mana
     {
         try
         {
-            await drivers.UseAsync(definition, parts.Self.Node, LookAsync, cancel).ConfigureAwait(false);
+            await _drivers.UseAsync(definition, _session, LookAsync, cancel).ConfigureAwait(false);
         }
         catch (Exception e) when (!cancel.IsCancellationRequested
             && (XaDialect.IsOfDriver(e) || e is OperationCanceledException))

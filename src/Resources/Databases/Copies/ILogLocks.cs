@@ -7,6 +7,9 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal interface ILogLocks
 {
+    /// <summary>How long <see cref="PulseAsync"/> holds its lock.</summary>
+    const string PulseSeconds = "0.3";
+
     /// <summary>False behind a connection pooler, where a lock would stay with a session of other clients.</summary>
     bool HasOwnSession { get; }
 

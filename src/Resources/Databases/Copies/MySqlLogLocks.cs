@@ -28,7 +28,7 @@ internal sealed class MySqlLogLocks(DbConnection connection, LogIdentity log, st
 
     public Task PulseAsync(string name, CancellationToken cancel) => Sql.ScalarAsync(
         connection,
-        $"SELECT {Mark}, GET_LOCK({NameOf(name)}, 0), SLEEP({ServerGuard.PulseSeconds}), RELEASE_LOCK({NameOf(name)})",
+        $"SELECT {Mark}, GET_LOCK({NameOf(name)}, 0), SLEEP({ILogLocks.PulseSeconds}), RELEASE_LOCK({NameOf(name)})",
         cancel);
 
     public async Task<IReadOnlyList<string>> HeldByOthersAsync(IReadOnlyList<string> names, CancellationToken cancel)

@@ -41,7 +41,7 @@ internal sealed class PostgreSqlLogLocks(DbConnection connection, LogIdentity lo
     public Task PulseAsync(string name, CancellationToken cancel) => Sql.ExecuteAsync(
         connection,
         $"SELECT pg_advisory_xact_lock_shared({KeyOf(start)}), pg_advisory_xact_lock_shared({KeyOf(name)}), "
-        + $"pg_sleep({ServerGuard.PulseSeconds})", cancel);
+        + $"pg_sleep({ILogLocks.PulseSeconds})", cancel);
 
     public async Task<IReadOnlyList<string>> HeldByOthersAsync(IReadOnlyList<string> names, CancellationToken cancel)
     {

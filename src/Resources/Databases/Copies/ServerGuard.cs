@@ -13,8 +13,6 @@ internal sealed class ServerGuard(
     string database, Func<CancellationToken, Task<DbConnection>> connect, Func<DbConnection, ILogLocks> locksOf,
     WorkerParts parts, Action<string> foundCopy, CancellationToken over) : IAsyncDisposable
 {
-    /// <summary>How long one answer can be seen.</summary>
-    public const string PulseSeconds = "0.3";
 
     private const string Running = "running", Question = "question", Answer = "answer";
     private const string SameLog = "another process runs the same log";

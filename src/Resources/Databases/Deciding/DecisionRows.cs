@@ -29,12 +29,21 @@ internal sealed class DecisionRows(string table, string inCatalog, string? colla
     {
         // The epoch is bytes 7 to 9 of the key (AssistedName).
         const string Epoch = "concat(substr(concat(action, ''), 17, 2), substr(concat(action, ''), 20, 4))";
-        (Guid first, Guid last) = AssistedName.RangeOf(manager.Log);
         string bytewise = collation is null ? "" : $" COLLATE {collation}";
-        return await IsThereAsync(connection, cancel).ConfigureAwait(false) && await Sql.ScalarAsync(
+        return await IsThereAsync(connection, cancel).ConfigureAwait(false) && await HasCommitsAsync(
+                connection, AssistedName.HashOf(manager.Log), $"AND {Epoch}{bytewise} >= '{manager.Epoch:x6}' ", cancel)
+                .ConfigureAwait(false);
+    }
+
+    /// <summary>True if a log has a commit decision that meets a further condition. The table has to exist.</summary>
+    public async Task<bool> HasCommitsAsync(
+        DbConnection connection, ulong logHash, string condition, CancellationToken cancel)
+    {
+        (Guid first, Guid last) = AssistedName.RangeOf(logHash);
+        return await Sql.ScalarAsync(
             connection,
-            $"SELECT 1 FROM {table} WHERE action BETWEEN '{first}' AND '{last}' AND committed "
-            + $"AND {Epoch}{bytewise} >= '{manager.Epoch:x6}' LIMIT 1", cancel).ConfigureAwait(false) is not null;
+            $"SELECT 1 FROM {table} WHERE action BETWEEN '{first}' AND '{last}' AND committed {condition}LIMIT 1",
+            cancel).ConfigureAwait(false) is not null;
     }
 
     private async Task<bool> IsThereAsync(DbConnection connection, CancellationToken cancel) =>

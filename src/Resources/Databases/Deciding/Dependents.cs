@@ -53,7 +53,8 @@ internal sealed class Dependents(DatabaseSet databases, WorkerParts parts)
         if (server is null || await TryAsync(server.Database.ScanAsync, cancel).ConfigureAwait(false)
             is not (true, { } shown))
         {
-            return server is not null && (await TryAsync(server.IsDroppedAsync, cancel).ConfigureAwait(false)).Value
+            return server is not null
+                && (await TryAsync(server.Known.IsDroppedAsync, cancel).ConfigureAwait(false)).Value
                 ? null
                 : new Refusal(RefusalCode.RetryLater,
                     $"{name} holds commit decisions, and {other} cannot be checked for branches that need them. "

@@ -37,8 +37,6 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         findings.AddBranches(ProblemKinds.OrphanedBranches, name, [.. old[false]]);
     }
 
-    public static string NoAnswer(string name, string why) => $"The database {name} does not answer: {why}";
-
     /// <summary>A dead process has left nothing in a database that it never used.</summary>
     public Task CheckAsync(HealthFindings findings, CancellationToken cancel) => Task.WhenAll(parts.Registry.All
         .Where(one => !isAdopted || !parts.Registry.IsUnused(one.Name))
@@ -66,7 +64,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
             return;
         }
 
-        Report(findings, name, server.Worker.Ages.Look(shown, parts.NowMs));
+        Report(findings, name, server.Worker.Ages.Look(shown));
         if (!isAdopted && shown.Any(ForeignBranchWatch.IsOld))
         {
             IReadOnlyList<OrphanDetails> locks = await server.Database.OrphansAsync(cancel).ConfigureAwait(false);
@@ -77,7 +75,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         {
             if (databases.Tenants?.IsChanging(name, server) != true)
             {
-                AddUnreachable(findings, name, NoAnswer(name, why));
+                AddUnreachable(findings, name, UnreachableAdvice.NoAnswer(name, why));
             }
         }
     }

@@ -1,13 +1,11 @@
 using System.Collections.Concurrent;
-using System.Data.Common;
-using System.Text;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
 /// <summary>The databases of a node that are served now, by name.</summary>
-internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, string socket) : IAsyncDisposable
+internal sealed class DatabaseSet(WorkerParts parts, string socket) : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, DatabaseServer> _byName = new(StringComparer.Ordinal);
     private readonly Lock _admitting = new();
@@ -16,8 +14,11 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     /// <summary>What deciding databases have answered.</summary>
     public SeenDecisions Seen { get; } = new(parts.Registry.DecisionsFile, parts.Logger);
 
-    /// <inheritdoc cref="DatabasesOptions.OnePhase"/>
-    public IReadOnlyList<OutcomeTable> OnePhase => parts.Options.OnePhase;
+    public DecisionLookup Decisions => field ??= new(() => Known, parts.Options.OnePhase) { Seen = Seen };
+
+    /// <summary>All that are registered, whether they can be used or not.</summary>
+    public IEnumerable<KnownDatabase> Known => All.Select(one => one.Known).Concat(NotServed.Select(
+        name => new KnownDatabase(name, null, parts.Registry.IdentityOf(name)) { WhyNot = DatabaseHealth.NotServed }));
 
     public LogGuard Guard { get; init; } = new(null);
 
@@ -47,26 +48,11 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
 
     public DatabaseServer? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>
-    /// What names of branches call a database when it decides, by what it was when it was last reached; null: it never
-    /// was.
-    /// </summary>
-    public ulong? NumberOf(string name) =>
-        parts.Registry.IdentityOf(name) is { } identity && identity.LastIndexOf('/') is > 0 and int port
-            // As DecisionTable does.
-            ? Math.Max(1, StableHash.Of64(Encoding.UTF8.GetBytes($"{name}/{identity[..port]}")))
-            : null;
-
     /// <summary>A database that is not served yet.</summary>
     /// <exception cref="DriverException">There is no such driver.</exception>
     public IDatabase Open(DatabaseDefinition definition) => definition.Connection.Length > 0
-        ? drivers.Open(definition, parts.Self.Node)
+        ? parts.Options.Catalog[definition]
         : throw new Xa.DriverException("There is no connection string with its address here. Add the database.");
-
-    /// <inheritdoc cref="DatabaseDrivers.UseAsync"/>
-    public Task<T> UseAsync<T>(
-        DatabaseServer server, Func<DatabaseKind, DbConnection, CancellationToken, Task<T>> ask,
-        CancellationToken cancel) => drivers.UseAsync(server.Definition, parts.Self.Node, ask, cancel);
 
     /// <summary>Serves a database, in the place of the one that had its name.</summary>
     /// <param name="definition">What was registered.</param>
@@ -89,13 +75,9 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
         Admit(definition.Name, identity);
         DatabaseServer server = new(definition, database, parts, socket, incarnation);
         server.Worker.Slot = Slot;
-        server.Worker.Deciders = new Deciders(this);
+        server.Worker.Decisions = Decisions;
         server.Worker.Admit = found => Admit(definition.Name, found);
-        server.Worker.Inspect = (shown, cancel) =>
-        {
-            parts.Options.Standalone?.Saw(definition.OwnName ?? definition.Name, shown);
-            return Guard.InspectAsync(definition.Name, shown, cancel);
-        };
+        server.Worker.Inspect = (shown, cancel) => Guard.InspectAsync(definition.Name, shown, cancel);
         await Guard.ReplaceAsync(definition.Name, database is GoneDatabase ? null : definition).ConfigureAwait(false);
         _byName[definition.Name] = server;
         server.Start();
@@ -113,7 +95,7 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
         }
 
         await Guard.ReplaceAsync(name, null).ConfigureAwait(false);
-        await drivers.ForgetTenantsAsync(one => one.Name == name).ConfigureAwait(false);
+        await parts.Options.Catalog.ForgetTenantsAsync(one => one.Name == name).ConfigureAwait(false);
         lock (_admitting)
         {
             _identities.Remove(name);
@@ -138,7 +120,6 @@ internal sealed class DatabaseSet(WorkerParts parts, DatabaseDrivers drivers, st
     {
         await Task.WhenAll(_byName.Values.Select(one => one.DisposeAsync().AsTask())).ConfigureAwait(false);
         await Guard.DisposeAsync().ConfigureAwait(false);
-        await drivers.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <summary>Of two that are reached at the same time, the first has the database.</summary>

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
-using System.Security.Cryptography;
 
 namespace Ccr.Resources.Databases;
 
@@ -9,6 +8,9 @@ public sealed class DatabasesOptions
 {
     /// <summary>The configuration section.</summary>
     public const string Section = "Ccr";
+
+    /// <summary>Creates the default options.</summary>
+    public DatabasesOptions() => Catalog = new DatabaseCatalog(this);
 
     /// <summary>The databases, by the name that Clients use; more are registered by Clients and operators.</summary>
     public Dictionary<string, DatabaseOptions> Databases { get; } = new(StringComparer.Ordinal);
@@ -38,8 +40,8 @@ public sealed class DatabasesOptions
     /// <summary>Null unless the program has a callback that finds databases.</summary>
     internal TenantDirectory? Tenants { get; set; }
 
-    /// <summary>Is shown the program's scans, where its log may be in a shared store.</summary>
-    internal StandaloneRecovery? Standalone { get; set; }
+    /// <summary>A field, because the generated configuration binder follows every property.</summary>
+    internal readonly DatabaseCatalog Catalog;
 
     /// <summary>The program's one-phase databases that are not served, and are only asked for decisions.</summary>
     /// <remarks>A field, because the generated configuration binder follows every property.</remarks>
@@ -65,14 +67,6 @@ public sealed class DatabasesOptions
     internal void LoadDrivers() => Kinds.LoadDrivers(Drivers);
 
     internal bool IsTenant(string name) => Tenants?.Has(name) == true;
-
-    /// <summary>The same databases, for sessions that are not ended together with those of the program.</summary>
-    internal DatabasesOptions WithNewSessionTag()
-    {
-        DatabasesOptions copy = (DatabasesOptions)MemberwiseClone();
-        copy.SessionTag = RandomNumberGenerator.GetHexString(16, lowercase: true);
-        return copy;
-    }
 
     /// <summary>Serves databases of another kind, beside those of PostgreSQL, MySQL and MariaDB.</summary>
     /// <exception cref="ArgumentException">One of its names means another kind.</exception>

@@ -83,7 +83,7 @@ internal sealed class DroppedDatabases(DatabaseSet databases, WorkerParts parts)
         }
         catch (Exception e) when (parts.Options.Kinds.Find(server.Definition.Kind)?.Store?.IsMissing(e) == true)
         {
-            return await server.IsDroppedAsync(cancel).ConfigureAwait(false);
+            return await server.Known.IsDroppedAsync(cancel).ConfigureAwait(false);
         }
     }
 }

@@ -28,7 +28,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     private ManagerQueries? _questions;
     private Task _configuring = Task.CompletedTask;
     private Task _sweeping = Task.CompletedTask;
-    private DecisionSweep? _sweep;
+    private ManagerCleanup? _sweep;
     private bool _isOneMissing;
     private volatile bool _isLeftClean;
 
@@ -91,12 +91,9 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         DatabaseRegistry registry = _registry = slot.OpenRegistry(options);
         WorkerParts parts = new(surroundings.Identity, registry, options, surroundings.Time, surroundings.Logger);
         string socket = surroundings.Layout.ManagerSocket;
-        DatabaseDrivers drivers = new(options, surroundings.Time);
-        _databases = new DatabaseSet(parts, drivers, socket)
-        {
-            Guard = slot.GuardOf(parts, drivers, surroundings),
-            Slot = slot,
-        };
+        options.Catalog.Node ??= surroundings.Identity.Node;
+        options.Time = surroundings.Time;
+        _databases = new DatabaseSet(parts, socket) { Guard = slot.GuardOf(parts, surroundings), Slot = slot };
         options.Tenants?.Hold(registry);
         _databases.Tenants = options.Tenants is { } tenants && surroundings is { IsAdopted: false, Log: { } log }
             ? new RegisteredTenants(tenants, _databases, parts, log)
@@ -132,7 +129,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             await ServeAllAsync(registry, slot, cancellation).ConfigureAwait(false);
         }
 
-        _sweep = new DecisionSweep(_databases, parts);
+        _sweep = new ManagerCleanup(_databases, parts);
         _sweeping = Task.Run(() => _sweep.RunAsync(_stopping.Token), CancellationToken.None);
         _sweeping = Task.WhenAll(_sweeping, _databases.Tenants?.RunAsync(_stopping.Token) ?? Task.CompletedTask);
         if (slot.TakesOrders)

@@ -66,7 +66,7 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
         {
             if (!isServed)
             {
-                await database.DisposeAsync().ConfigureAwait(false);
+                await database.CloseIdleAsync().ConfigureAwait(false);
             }
         }
     }
@@ -156,7 +156,7 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
 
         if (await WhyNotSeenAsync(server, cancel).ConfigureAwait(false) is { } why)
         {
-            if (server.IsIdle && await server.IsDroppedAsync(cancel).ConfigureAwait(false))
+            if (server.IsIdle && await server.Known.IsDroppedAsync(cancel).ConfigureAwait(false))
             {
                 return;
             }
@@ -285,9 +285,7 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
     /// A standby that was promoted in the place of one that does not answer: it has what was prepared there. Only its
     /// port may differ; while both answer, that shows a copy.
     /// </summary>
-    private static bool IsSuccessor(string? identity, string? known) => identity is not null && known is not null
-        && identity.LastIndexOf('/') is > 0 and int end && end == known.LastIndexOf('/')
-        && identity.AsSpan(0, end).SequenceEqual(known.AsSpan(0, end));
+    private static bool IsSuccessor(string? identity, string? known) => ServerFacts.WithoutPort(identity) is { } kept && kept == ServerFacts.WithoutPort(known);
 
     private async Task RegisteredAsync(DatabaseServer server, CancellationToken cancel)
     {

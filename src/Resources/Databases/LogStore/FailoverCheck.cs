@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 

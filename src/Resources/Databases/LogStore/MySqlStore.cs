@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Protocol;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -58,14 +59,7 @@ internal sealed class MySqlStore : StoreSql
     public override string HasSession =>
         "COALESCE(IS_USED_LOCK(CONCAT('ccr1/', owner, '/beat')), IS_USED_LOCK(CONCAT('ccr1/', owner, '/log')), 0) > 0";
 
-    public override string DatabasePlace => "SELECT HEX(DATABASE()), CONCAT(@@hostname, ':', @@port) LIMIT 1";
-
-    public override string ServerPlaces =>
-        "SELECT HEX(schema_name), CONCAT(@@hostname, ':', @@port), schema_name FROM information_schema.schemata "
-        + "LIMIT 100000";
-
-    public override string IdentityBeside(string identity, string name) =>
-        Convert.ToHexString(System.Text.Encoding.UTF8.GetBytes(name));
+    public override FactsQuery Facts => MySqlFacts.Query;
 
     public override async Task<StoreSession> OpenAsync(
         DbConnection connection, string tag, bool isHeartbeat, CancellationToken cancel)
@@ -98,14 +92,17 @@ internal sealed class MySqlStore : StoreSql
         DbConnection connection, string first, string second, CancellationToken cancel)
     {
         bool isMariaDb = connection.ServerVersion.Contains("MariaDB", StringComparison.OrdinalIgnoreCase);
-        return Task.FromResult($"""
-            SELECT CONCAT_WS('/', @@server_{(isMariaDb ? "id" : "uuid")}, @@port, HEX(DATABASE()), COALESCE(
+        return Task.FromResult(Facts.With($"""
+            COALESCE(
                 (SELECT SUM(table_id) FROM information_schema.innodb_{(isMariaDb ? "sys_" : "")}tables
-                 WHERE HEX(name) IN (HEX(CONCAT(DATABASE(), '/{first}')), HEX(CONCAT(DATABASE(), '/{second}')))),
-                (SELECT TO_SECONDS(CONVERT_TZ(create_time, @@time_zone, '+00:00')) FROM information_schema.tables
-                 WHERE table_schema = DATABASE() AND table_name = '{first}'))), @@hostname
-            """);
+                    WHERE HEX(name) IN (HEX(CONCAT(DATABASE(), '/{first}')), HEX(CONCAT(DATABASE(), '/{second}')))),
+                ({CreationTimeOf(first)}))
+            """));
     }
+
+    public static string CreationTimeOf(string table) =>
+        "SELECT TO_SECONDS(CONVERT_TZ(create_time, @@time_zone, '+00:00')) FROM information_schema.tables "
+        + $"WHERE table_schema = DATABASE() AND table_name = '{table}'";
 
     public override bool IsMissing(Exception error) =>
         error is DbException answer && DriverTraits.NumberOf(answer) == UnknownDatabase;
@@ -165,6 +162,21 @@ internal sealed class MySqlStore : StoreSql
             await MySqlDialect.Instance.EndBackendAsync(connection, (int)session, cancel).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Named locks cannot be listed, so a session shows each bit of its tag as a lock.</summary>
+    protected override string Pollers(NodeName node, string? shownTag)
+    {
+        ulong tag = Convert.ToUInt64(shownTag ?? "0", 16);
+        IEnumerable<int> bits = Enumerable.Range(0, 64).Reverse();
+        IEnumerable<string> shown = bits.Where(bit => ((tag >> bit) & 1) != 0).Select(bit => $"bit{bit}")
+            .Append($"{node}").Select(name => $"GET_LOCK(CONCAT('ccr1/{name}/', CONNECTION_ID()), 0)");
+        IEnumerable<string> read = bits.Select(bit => $"IF(IS_USED_LOCK(CONCAT('ccr1/bit{bit}/', id)), 1, 0)");
+        return (shownTag is null ? "" : $"{MySqlDialect.Tagging(shownTag)}; DO {string.Join(" + ", shown)}; ")
+            + $"SELECT CONCAT({string.Join(", ", read)}), IF(command = 'Sleep', time, 0) "
+            + $"FROM information_schema.processlist WHERE IS_USED_LOCK(CONCAT('ccr1/{node}/', id)) = id LIMIT 100000";
+    }
+
+    protected override string TagOf(string shown) => $"{Convert.ToUInt64(shown, 2):x16}";
 
     private static async Task<bool> HasTablesAsync(DbConnection connection, CancellationToken cancel)
     {

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Protocol;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -21,7 +22,7 @@ internal sealed class PostgreSqlStore : StoreSql
         """;
 
     // The catalog is asked first, so that the server's log shows no denied statement.
-    private const string Facts = """
+    private const string CatalogQuery = """
         SELECT current_user::text, n.oid IS NOT NULL, count(c.oid) = 2,
             coalesce(has_schema_privilege(n.oid, 'CREATE') AND has_schema_privilege(n.oid, 'USAGE'),
                 has_database_privilege(current_database(), 'CREATE')),
@@ -61,11 +62,6 @@ internal sealed class PostgreSqlStore : StoreSql
     private const string Durable =
         $"(SELECT {PostgreSqlStandbys.Forced} || pg_catalog.set_config('lock_timeout', '2s', true)) IS NOT NULL";
 
-    private const string Identity = """
-        (SELECT system_identifier FROM pg_control_system()),
-        (SELECT oid FROM pg_database WHERE datname = current_database())
-        """;
-
     private const string Timeline = "left(pg_walfile_name(pg_current_wal_insert_lsn()), 8)";
     private const string Begin = "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; ", Commit = "; COMMIT";
 
@@ -84,16 +80,7 @@ internal sealed class PostgreSqlStore : StoreSql
         $"('ccr-manager {SessionName} ' || owner IN (SELECT application_name FROM pg_catalog.pg_stat_activity "
         + "WHERE application_name IS NOT NULL))::int";
 
-    /// <summary>By name: a database that was dropped and created again had no prepared branch.</summary>
-    public override string DatabasePlace =>
-        "SELECT concat_ws('/', system_identifier, current_database()), current_setting('port') "
-        + "FROM pg_control_system()";
-
-    public override string ServerPlaces =>
-        "SELECT concat_ws('/', system_identifier, datname), current_setting('port'), datname::text "
-        + "FROM pg_control_system(), pg_catalog.pg_database";
-
-    public override string IdentityBeside(string identity, string name) => $"{identity.Split('/')[0]}/{name}";
+    public override FactsQuery Facts => PostgreSqlFacts.Query;
 
     // Without the right pg_read_all_stats only the number of standbys can be seen. The locks are listed only while a
     // session of another database may be at such a statement: that stops all others for a moment. The functions take
@@ -170,11 +157,7 @@ internal sealed class PostgreSqlStore : StoreSql
         DbConnection connection, string first, string second, CancellationToken cancel)
     {
         string timeline = await HasTimelineAsync(connection, cancel).ConfigureAwait(false) ? Timeline : "''";
-        return $"""
-            SELECT concat_ws('/', {Identity}, '{first}'::regclass::oid, '{second}'::regclass::oid, {timeline},
-                    current_setting('port')),
-                nullif(nullif(host(inet_server_addr()), '127.0.0.1'), '::1')
-            """;
+        return Facts.With($"concat_ws('/', '{first}'::regclass::oid, '{second}'::regclass::oid, {timeline})");
     }
 
     public override string Update(string set, string where) =>
@@ -223,9 +206,18 @@ internal sealed class PostgreSqlStore : StoreSql
             SELECT pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity
             WHERE datname = current_database() AND pid <> pg_backend_pid()
                 AND (right(application_name, 16) IN ({list}) OR pid IN ({PostgreSqlDialect.TaggedBackends(list)}))
-                AND xact_start IS NOT NULL AND wait_event IS DISTINCT FROM 'SyncRep'
+                AND (xact_start IS NOT NULL OR application_name LIKE 'ccr-manager %-r0 %')
+                AND wait_event IS DISTINCT FROM 'SyncRep'
             """, cancel);
     }
+
+    /// <summary>The name of each session has its tag.</summary>
+    protected override string Pollers(NodeName node, string? shownTag) => $"""
+        SELECT right(application_name, 16),
+            CASE WHEN state = 'idle' THEN extract(epoch FROM clock_timestamp() - state_change)::bigint END
+        FROM pg_catalog.pg_stat_activity
+        WHERE datname = current_database() AND application_name LIKE 'ccr-manager {node} %'
+        """;
 
     private static string BytesOf(BatchWrite write) => $"pg_catalog.decode('{write.Hex}', 'hex')";
 
@@ -239,7 +231,7 @@ internal sealed class PostgreSqlStore : StoreSql
     {
         (string role, bool hasSchema, bool hasTables, bool mayCreate, bool mayUse, bool isPlain, bool hasKeys) =
             (await Sql.RowsAsync(
-                connection, Facts,
+                connection, CatalogQuery,
                 r => (r.Text(0), r.GetBoolean(1), r.GetBoolean(2), r.GetBoolean(3), r.GetBoolean(4), r.GetBoolean(5),
                     r.GetBoolean(6)),
                 cancel).ConfigureAwait(false))[0];

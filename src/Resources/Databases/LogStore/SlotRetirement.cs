@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Ccr.CcrManager;
 using Ccr.Protocol.Messages;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 

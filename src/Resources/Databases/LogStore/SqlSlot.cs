@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 

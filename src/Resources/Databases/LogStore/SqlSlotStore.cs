@@ -47,7 +47,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
             IsMySql = databases.StoreSql is MySqlStore,
         };
         Heartbeat = new SqlHeartbeat(databases, Table, Reports, time);
-        _watch = new(this, databases, logger) { Reports = Reports, Sweep = new FreeSlotSweep(this).RunAsync };
+        _watch = new(this, databases, logger) { Reports = Reports, Sweep = new FreeSlotCleanup(this).RunAsync };
         Heartbeat.Failover.Moved = _watch.ScanNow;
         (Retirement, Finished) = (new SlotRetirement(this, time), new FinishedSlots(time));
     }
@@ -120,7 +120,6 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     {
         (_isNeeded, Reports.IsOtherStore) = (isNeeded, true);
         Heartbeat.Start();
-        _watch.StartWithoutScans();
     }
 
     /// <summary>It reports what the heartbeat has seen, and sends no statement.</summary>

@@ -3,6 +3,7 @@ using Ccr.CcrManager;
 using Ccr.CcrManager.Links;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 

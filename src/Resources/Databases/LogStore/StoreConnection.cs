@@ -39,7 +39,10 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
     /// <summary>The store's <see cref="Fingerprint"/>, now.</summary>
     /// <inheritdoc cref="Run"/>
     public string ReadOrigin(CancellationToken cancel) => Route.Use(
-        session => session.OriginQuery, row => Fingerprint.Of(row.Text(0), row.Text(1), databases.StoreAddress),
+        session => session.OriginQuery,
+        row => databases.StoreSql.ReadOrigin(row) is var (identity, machine)
+            ? Fingerprint.Of(identity, machine, databases.StoreAddress)
+            : "",
         cancel)[0];
 
     public void Dispose()

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using BranchEnd = Ccr.Resources.Xa.BranchEnd;
@@ -28,49 +27,30 @@ internal sealed partial class StoreDatabases
                where claim is not null
                select (listed.Value, one.Branch, claim.Branch),
         ];
-        if (own.Length == 0)
-        {
-            return 0;
-        }
-
-        Guid[] actions = [.. own.Select(one => one.Prepared.DecidedAt?.Action).OfType<Guid>().Distinct()];
-        HashSet<Guid> decided = await ReadCommitsAsync(actions, cancel).ConfigureAwait(false);
+        DecisionLookup lookup = new(() => All.Select(one => new KnownDatabase(Catalog[one])), []);
+        (Dictionary<Guid, KnownDatabase> decided, _) =
+            await lookup.ReadCommitsAsync(own.Select(one => one.Prepared), Time, cancel).ConfigureAwait(false);
         HashSet<Branch> inLog =
             [.. logged.SelectMany(commit => commit.Servers.Select(one => new Branch(commit.Action, one.Branch)))];
-        ILookup<DatabaseDefinition, string> due = own
-            .Where(one => inLog.Contains(one.Branch)
-                || (one.Prepared.DecidedAt is { } at && decided.Contains(at.Action)))
-            .ToLookup(one => one.Database, one => one.Prepared.NativeName);
         int committed = 0;
-        await AskAllAsync(
-            async (database, kind, connection, late) =>
-            {
-                foreach (string name in due[database])
-                {
-                    EndResult end =
-                        await kind.Dialect.CommitPreparedAsync(connection, name, late).ConfigureAwait(false);
-                    Interlocked.Add(ref committed, end.End == BranchEnd.Done ? 1 : 0);
-                }
-            },
+        await Catalog.AskAllAsync(
+            (database, late) => BranchFinisher.FinishAsync(
+                database,
+                own.Where(one => one.Database.Name == database.Name).Select(one => new UnfinishedBranch(
+                    [one.Prepared.NativeName],
+                    stop => DecideAsync(one.Branch, one.Prepared.DecidedAt, stop),
+                    result => Interlocked.Add(ref committed, result.Ended))),
+                late),
             cancel).ConfigureAwait(false);
         return committed;
-    }
 
-    private async Task<HashSet<Guid>> ReadCommitsAsync(Guid[] actions, CancellationToken cancel)
-    {
-        ConcurrentQueue<Guid> decided = [];
-        await AskAllAsync(
-            async (_, kind, connection, late) =>
-            {
-                if (actions.Length > 0 && kind.Rows is { } table
-                    && await table.CommittedAsync(connection, actions, late).ConfigureAwait(false) is [_, ..] rows)
-                {
-                    // A row can be visible before a synchronous standby has it (ADR 0012).
-                    await kind.Dialect.AwaitStandbysAsync(connection, late).ConfigureAwait(false);
-                    rows.ToList().ForEach(decided.Enqueue);
-                }
-            },
-            cancel).ConfigureAwait(false);
-        return [.. decided];
+        async Task<(bool?, string)> DecideAsync(Branch branch, DecisionPlace? place, CancellationToken stop)
+        {
+            // A row can be visible before a synchronous standby has it, so it is confirmed (ADR 0012).
+            bool commits = inLog.Contains(branch)
+                || (place is not null && decided.GetValueOrDefault(place.Action)?.Database?.Decisions is { } decider
+                    && await decider.CommitsAsync(place.Action, stop).ConfigureAwait(false));
+            return (commits ? true : null, "");
+        }
     }
 }

@@ -20,7 +20,7 @@ internal sealed partial class StoreDatabases
 
     /// <summary>The <see cref="DatabaseNames"/> for a slot whose manager has these databases.</summary>
     public string NamesFor(IReadOnlyList<DatabaseDefinition>? listed) => DatabaseNames.Encode(
-        from one in _configured.Union(listed ?? [])
+        from one in Catalog.Configured.Union(listed ?? [])
         let name = AddressOf(one).Split('/')[^1]
         where name != one.Name
         select name);
@@ -48,19 +48,17 @@ internal sealed partial class StoreDatabases
     {
         ConcurrentQueue<string> empty = [], scanned = [];
         bool hasBranches = false;
-        await AskAllAsync(
-            async (database, kind, connection, late) =>
+        await Catalog.AskAllAsync(
+            async (sql, late) =>
             {
-                List<(string Identity, string Machine, string Name)> there = await Sql.RowsAsync(
-                    connection, kind.Store!.ServerPlaces, row => (row.Text(0), row.Text(1), row.Text(2)), late)
-                    .ConfigureAwait(false);
-                IEnumerable<(string Identity, string Machine, string Name)> dropped =
-                    from any in there.Take(1)
-                    from name in DatabaseNames.Of(slot).Except(there.Select(one => one.Name))
-                    select (kind.Store.IdentityBeside(any.Identity, name), any.Machine, name);
-                IEnumerable<string> places = there.Concat(dropped)
-                    .Select(one => Fingerprint.Of(one.Identity, one.Machine, AddressOf(database, one.Name)));
-                PreparedBranch[] own = [.. (await kind.Dialect.ScanAsync(connection, late).ConfigureAwait(false))
+                DatabaseDefinition database = sql.Definition;
+                List<ServerFacts> there =
+                    await sql.UseAsync(c => sql.Kind.Store!.Facts.ReadAllAsync(c, late), late).ConfigureAwait(false);
+                IEnumerable<ServerFacts> dropped = there.Take(1)
+                    .SelectMany(any => DatabaseNames.Of(slot).Except(there.Select(one => one.Name)).Select(any.Beside));
+                IEnumerable<string> places =
+                    there.Concat(dropped).Select(one => one.PlaceAt(AddressOf(database, one.Name)));
+                PreparedBranch[] own = [.. (await sql.ScanAsync(late).ConfigureAwait(false))
                     .Where(one => StoreBranches.EpochOf(one, slot.Log) is not null)];
                 scanned.Enqueue(PlaceOf(database));
                 if (own.Length == 0)

@@ -6,13 +6,10 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>The program's databases, as the store uses them. One of them holds the store.</summary>
-internal sealed partial class StoreDatabases : IAsyncDisposable
+internal sealed partial class StoreDatabases
 {
-    private static readonly NodeName SessionName = NodeName.Parse(StoreSql.SessionName);
 
     private readonly DatabasesOptions _options;
-    private readonly DatabaseDrivers _drivers;
-    private readonly DatabaseDefinition[] _configured;
     private readonly DatabaseDefinition _store;
     private readonly ConcurrentDictionary<DatabaseDefinition, string> _places = [];
     private int _waiting;
@@ -21,15 +18,15 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
     /// <param name="store">The name of the one that holds the store.</param>
     public StoreDatabases(DatabasesOptions options, string store)
     {
-        _options = options;
-        _drivers = new DatabaseDrivers(options, options.Time);
-        _configured = options.Definitions;
-        _store = _configured.Single(one => one.Name == store);
+        (_options, Tag) = (options, options.SessionTag!);
+        _store = Catalog.Configured.Single(one => one.Name == store);
         StoreAddress = AddressOf(_store);
     }
 
-    /// <summary>Sixteen hexadecimal digits that mark all sessions of this process.</summary>
-    public string Tag => _options.SessionTag!;
+    /// <summary>Sixteen hexadecimal digits that mark the sessions of a slot's owner.</summary>
+    public string Tag { get; init; }
+
+    public DatabaseCatalog Catalog => _options.Catalog;
 
     public TimeProvider Time => _options.Time;
 
@@ -49,7 +46,7 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
 
     public TenantDirectory? Tenants => _options.Tenants;
 
-    private IEnumerable<DatabaseDefinition> All => _configured.Concat(_options.Added.All);
+    private IEnumerable<DatabaseDefinition> All => Catalog.Definitions;
 
     /// <summary>The places for a slot's row: those of the program's databases, and of the slot's own tenants.</summary>
     /// <param name="row">Of a database that was not reached yet, the earlier owner knew more.</param>
@@ -100,22 +97,18 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
     public void Recall(SlotRow slot) =>
         _options.Added.Recall([.. slot.Resources.Keys.Where(name => !_options.Databases.ContainsKey(name))]);
 
-    /// <summary>All databases by name, for recovery's statements. The caller disposes of them.</summary>
-    public Dictionary<string, IDatabase> OpenAll() =>
-        All.ToDictionary(one => one.Name, one => _drivers.Open(one, SessionName));
-
     public Task<DbConnection> ConnectToStoreAsync(CancellationToken cancel) =>
-        _drivers.ConnectAsync(_store, SessionName, null, cancel);
+        Catalog.Drivers.ConnectAsync(_store, DatabaseDrivers.SessionNameOf(StoreSql.SessionName, Tag), null, cancel);
 
     /// <summary>The prepared branches of Ccr in all databases that answer.</summary>
     public async Task<IReadOnlyList<(string Database, PreparedBranch Branch)>> ScanAsync(CancellationToken cancel)
     {
         await ForgetUnusedTenantsAsync().ConfigureAwait(false);
         ConcurrentQueue<(string, PreparedBranch)> found = [];
-        await AskAllAsync(
-            async (database, kind, connection, late) =>
+        await Catalog.AskAllAsync(
+            async (database, late) =>
             {
-                foreach (PreparedBranch one in await ScanAsync(database, kind, connection, late).ConfigureAwait(false))
+                foreach (PreparedBranch one in await ScanAsync(database, late).ConfigureAwait(false))
                 {
                     found.Enqueue((database.Name, one));
                 }
@@ -129,12 +122,13 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
     {
         ManagerIdentity next = new(NodeName.Parse(slot.Node), slot.Log, slot.Epoch + 1);
         bool isFound = false;
-        await AskAllAsync(
-            async (database, kind, connection, late) =>
+        await Catalog.AskAllAsync(
+            async (database, late) =>
             {
-                PreparedBranch[] shown = await ScanAsync(database, kind, connection, late).ConfigureAwait(false);
+                PreparedBranch[] shown = await ScanAsync(database, late).ConfigureAwait(false);
                 if (shown.Any(one => one.MayBeEnded && StoreBranches.EpochOf(one, slot.Log) > slot.Epoch)
-                    || await kind.Rows!.HasEpochAsync(connection, next, late).ConfigureAwait(false))
+                    || await database.UseAsync(c => database.Kind.Rows!.HasEpochAsync(c, next, late), late)
+                        .ConfigureAwait(false))
                 {
                     isFound = true;
                 }
@@ -143,71 +137,27 @@ internal sealed partial class StoreDatabases : IAsyncDisposable
         return isFound && slot.Epoch > 0;
     }
 
-    /// <summary>Ends the open transactions of other processes. Returns the errors.</summary>
-    public Task<string[]> EndSessionsAsync(IReadOnlyList<string> tags, CancellationToken cancel) =>
-        AskAllAsync((_, kind, connection, late) => kind.Store!.EndSessionsAsync(connection, tags, late), cancel);
-
-    public ValueTask DisposeAsync() => _drivers.DisposeAsync();
-
     private Task ForgetUnusedTenantsAsync()
     {
         HashSet<DatabaseDefinition> used = [.. All];
         bool IsUnused(DatabaseDefinition one) => _options.IsTenant(one.Name) && !used.Contains(one);
         _places.Keys.Where(IsUnused).ToList().ForEach(one => _places.TryRemove(one, out _));
         _seenAt.Keys.Where(one => IsUnused(one.Database)).ToList().ForEach(one => _seenAt.TryRemove(one, out _));
-        return _drivers.ForgetTenantsAsync(IsUnused);
+        return Catalog.ForgetTenantsAsync(IsUnused);
     }
 
-    private async Task<PreparedBranch[]> ScanAsync(
-        DatabaseDefinition database, DatabaseKind kind, DbConnection connection, CancellationToken cancel)
+    private async Task<PreparedBranch[]> ScanAsync(SqlDatabase database, CancellationToken cancel)
     {
-        string place = _places[database] = (await Sql.RowsAsync(
-            connection, kind.Store!.DatabasePlace, row => Fingerprint.Of(row.Text(0), row.Text(1), AddressOf(database)),
-            cancel).ConfigureAwait(false))[0];
-        _seenAt[(database, place)] = true;
-        IReadOnlyList<PreparedBranch> shown = await kind.Dialect.ScanAsync(connection, cancel).ConfigureAwait(false);
-        _options.Standalone?.Saw(database.Name, shown);
+        ServerFacts facts =
+            await database.UseAsync(c => database.Kind.Store!.Facts.ReadAsync(c, cancel), cancel).ConfigureAwait(false);
+        _seenAt[(database.Definition, _places[database.Definition] = facts.PlaceAt(database.Address))] = true;
+        IReadOnlyList<PreparedBranch> shown = await database.ScanAsync(cancel).ConfigureAwait(false);
         return [.. shown.Where(one => one is { IsHere: true, IsForeign: false })];
-    }
-
-    /// <summary>In parallel. Returns the errors; recovery reports a database that is down.</summary>
-    private async Task<string[]> AskAllAsync(
-        Func<DatabaseDefinition, DatabaseKind, DbConnection, CancellationToken, Task> ask, CancellationToken cancel)
-    {
-        string?[] errors = await Task.WhenAll(All.Select(async database =>
-        {
-            try
-            {
-                return await _drivers.UseAsync<string?>(database, SessionName, AskAsync, cancel).ConfigureAwait(false);
-            }
-            catch (Exception e) when (!cancel.IsCancellationRequested)
-            {
-                return $"{database.Name}: {e.Message}";
-            }
-
-            async Task<string?> AskAsync(DatabaseKind kind, DbConnection connection, CancellationToken late)
-            {
-                await ask(database, kind, connection, late).ConfigureAwait(false);
-                return null;
-            }
-        })).ConfigureAwait(false);
-        return [.. errors.OfType<string>()];
     }
 
     private string PlaceOf(DatabaseDefinition database) =>
         _places.GetOrAdd(database, one => Fingerprint.Of("", "", AddressOf(one)));
 
-    /// <summary>That of the database, or of a neighbor on its server.</summary>
-    private string AddressOf(DatabaseDefinition database, string? neighbor = null)
-    {
-        try
-        {
-            string[] parts = ProgramDatabases.AddressOf(database, _options.Drivers[database.Kind]);
-            return string.Join('/', neighbor is null ? parts : [parts[0], parts[1], neighbor]);
-        }
-        catch (Exception e) when (e is ArgumentException or KeyNotFoundException)
-        {
-            return database.Name; // it was added with a driver of its own
-        }
-    }
+    private string AddressOf(DatabaseDefinition database, string? neighbor = null) =>
+        Catalog.Drivers.AddressOf(database, neighbor);
 }

@@ -104,13 +104,13 @@ internal sealed partial class StoreReports(string database, string table, ILogge
         };
     }
 
-    public void FailedOver(string? proof) => StoreNotice(
+    public void FailedOver(string? proof) => DatabasesLog.StoreNotice(
         logger, $"The log store in the database {database} has failed over, and has lost no write of this process. "
         + (proof is not null
             ? $"{proof}, so all slots are recovered as usual."
             : "It is not known to have all writes of the others, so the slot of a dead replica will be reported."));
 
-    public void CommittedDecided(string node, int branches) => StoreNotice(
+    public void CommittedDecided(string node, int branches) => DatabasesLog.StoreNotice(
         logger, $"Branches of the slot {node} had a commit decision from before the failover. Committed: {branches}.");
 
     public void Retired(string node) => SlotRetired(logger, node);
@@ -121,10 +121,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
 
     public void Up() => StoreReachable(logger, database);
 
-    public void Lost(string why) => StoreNotice(logger, why);
-
-    public static void SessionsStay(ILogger logger, string why) => StoreNotice(
-        logger, $"The sessions of a replica that was taken over cannot be ended, and may hold locks. {why}");
+    public void Lost(string why) => DatabasesLog.StoreNotice(logger, why);
 
     private StoreProblem? LogIfNew(StoreProblem? before, StoreProblem? now)
     {
@@ -144,9 +141,6 @@ internal sealed partial class StoreReports(string database, string table, ILogge
 
     [LoggerMessage(52, LogLevel.Information, "The log store in the database {Database} answers again.")]
     private static partial void StoreReachable(ILogger logger, string database);
-
-    [LoggerMessage(53, LogLevel.Warning, "{Text}")]
-    private static partial void StoreNotice(ILogger logger, string text);
 
     [LoggerMessage(1410, LogLevel.Information, "The slot {Node} has nothing unfinished, and is free again.")]
     private static partial void SlotRetired(ILogger logger, string node);

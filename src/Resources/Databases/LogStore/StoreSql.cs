@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -33,14 +34,7 @@ internal abstract class StoreSql
     /// <summary>An expression for a row of <see cref="Slots"/>: 1 when its owner has a store session, else 0.</summary>
     public abstract string HasSession { get; }
 
-    /// <summary>Queries the identity and the machine of a database of this kind (<see cref="Fingerprint"/>).</summary>
-    public abstract string DatabasePlace { get; }
-
-    /// <summary>The same for each database of the server, followed by its name.</summary>
-    public abstract string ServerPlaces { get; }
-
-    /// <summary>The identity that a database of this name would have on the server of another one.</summary>
-    public abstract string IdentityBeside(string identity, string name);
+    public abstract FactsQuery Facts { get; }
 
     /// <summary>An expression for <see cref="ServerState.Parse"/>; null where the server is not asked.</summary>
     public virtual string? ServerState => null;
@@ -74,9 +68,12 @@ internal abstract class StoreSql
     public abstract Task<StoreSession> OpenAsync(
         DbConnection connection, string tag, bool isHeartbeat, CancellationToken cancel);
 
-    /// <summary>Makes the query for the identity and the machine of two tables (<see cref="Fingerprint"/>).</summary>
+    /// <summary>Makes the query for the facts of two tables. <see cref="ReadOrigin"/> takes its row.</summary>
     public abstract Task<string> OriginQueryAsync(
         DbConnection connection, string first, string second, CancellationToken cancel);
+
+    public (string Identity, string Machine) ReadOrigin(DbDataReader row) =>
+        Facts.ReadWithValue(row) is var (facts, numbers) ? (facts.IdentityOfTables(numbers), facts.Machine) : default;
 
     /// <summary>Updates rows of <see cref="Slots"/> durably. It returns one row with their number.</summary>
     public abstract string Update(string set, string where);
@@ -97,6 +94,21 @@ internal abstract class StoreSql
 
     /// <summary>Ends the open transactions of processes, on the connection's server.</summary>
     public abstract Task EndSessionsAsync(DbConnection connection, IEnumerable<string> tags, CancellationToken cancel);
+
+    /// <summary>
+    /// Returns the process's tag and the idle time of each session that an application's recovery has here.
+    /// </summary>
+    /// <param name="connection">A session of this process's recovery.</param>
+    /// <param name="node">The name that the sessions of all replicas have.</param>
+    /// <param name="shownTag">If set, the session shows this tag to the other processes.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    public Task<List<(string Tag, long IdleSeconds)>> ReadPollersAsync(
+        DbConnection connection, NodeName node, string? shownTag, CancellationToken cancel) =>
+        Sql.RowsAsync(connection, Pollers(node, shownTag), row => (TagOf(row.Text(0)), row.Number(1)), cancel);
+
+    protected abstract string Pollers(NodeName node, string? shownTag);
+
+    protected virtual string TagOf(string shown) => shown;
 
     /// <summary>For a database that has the tables.</summary>
     protected async Task<SlotUse> SlotsOfAsync(DbConnection connection, string application, CancellationToken cancel)

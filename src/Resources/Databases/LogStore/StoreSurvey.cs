@@ -9,17 +9,14 @@ internal sealed record StoreAnswer(
     string Database, StoreFacts? Facts, bool IsMissing = false, string Error = "", bool IsUnreadable = false);
 
 /// <summary>Asks a program's databases whether they have its store, or could have it (ADR 0021).</summary>
-internal sealed class StoreSurvey(DatabasesOptions options, string application) : IAsyncDisposable
+internal sealed class StoreSurvey(DatabasesOptions options, string application)
 {
-    private static readonly NodeName SessionName = NodeName.Parse(StoreSql.SessionName);
-
-    private readonly DatabaseDrivers _drivers = new(options, options.Time);
+    private readonly DatabaseDrivers _drivers = options.Catalog.Drivers;
+    private readonly string _session = DatabaseDrivers.SessionNameOf(StoreSql.SessionName, options.SessionTag);
 
     /// <summary>A connection with recovery's settings. The caller disposes of it.</summary>
     public Task<DbConnection> ConnectAsync(string name, CancellationToken cancel) =>
-        _drivers.ConnectAsync(DefinitionOf(name), SessionName, null, cancel);
-
-    public ValueTask DisposeAsync() => _drivers.DisposeAsync();
+        _drivers.ConnectAsync(DefinitionOf(name), _session, null, cancel);
 
     /// <summary>Asks one database, on request after creating the tables in it.</summary>
     public async Task<StoreAnswer> AskAsync(string name, bool creates, CancellationToken cancel)
@@ -27,7 +24,7 @@ internal sealed class StoreSurvey(DatabasesOptions options, string application) 
         DatabaseKind kind = options.Kinds.Find(options.Databases[name].Kind)!;
         try
         {
-            return new StoreAnswer(name, await _drivers.UseAsync(DefinitionOf(name), SessionName, LookAsync, cancel)
+            return new StoreAnswer(name, await _drivers.UseAsync(DefinitionOf(name), _session, LookAsync, cancel)
                 .ConfigureAwait(false));
         }
         catch (StoreDeniedException e)
@@ -56,6 +53,5 @@ internal sealed class StoreSurvey(DatabasesOptions options, string application) 
         }
     }
 
-    private DatabaseDefinition DefinitionOf(string name) => new(
-        name, options.Kinds.Find(options.Databases[name].Kind)!.Name, options.Databases[name].Connection, "", "");
+    private DatabaseDefinition DefinitionOf(string name) => options.Catalog.Configured.First(one => one.Name == name);
 }

@@ -22,7 +22,7 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
         (string identity, string machine) = (await Sql.RowsAsync(
             connection,
             await store.OriginQueryAsync(connection, _sql.Outbox, _sql.Servers, cancel).ConfigureAwait(false),
-            row => (row.Text(0), row.Text(1)), cancel).ConfigureAwait(false))[0];
+            store.ReadOrigin, cancel).ConfigureAwait(false))[0];
         (string start, string directory) = (await Sql.RowsAsync(
             connection, _sql.ServerStart, row => (row.Text(0), row.Text(1)), cancel).ConfigureAwait(false))[0];
         bool isHere = machine.Length == 0 && address is [var host, ..] && ProgramDatabases.IsLocal(host);

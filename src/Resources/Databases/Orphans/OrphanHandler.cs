@@ -15,14 +15,14 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
 {
     private const int PollMs = 50;
 
-    private readonly Verdicts _verdicts = new(parts, questions, new Deciders(databases));
-    private readonly KnownCommits _commits = new(databases);
+    private readonly Verdicts _verdicts = new(parts, questions, databases.Decisions);
 
     /// <summary>All of them, of one database or of all; a long list the session sends in parts.</summary>
     public async Task<Orphans> ListAsync(AskOrphans ask, CancellationToken cancel)
     {
         IReadOnlyList<DatabaseServer> asked = ask.Database is null ? databases.All : [Of(ask.Database)];
-        Orphans found = await new OrphanList(parts, _verdicts, _commits).OfAsync(asked, cancel).ConfigureAwait(false);
+        Orphans found =
+            await new OrphanList(parts, _verdicts, databases.Decisions).OfAsync(asked, cancel).ConfigureAwait(false);
         string[] missing = ask.Database is null ? databases.NotServed : [];
         return new Orphans(ask.Reference, found.Items, [
             .. parts.Registry.ByHand.Where(one => ask.Database is null || one.Database == ask.Database)
@@ -53,18 +53,18 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
             OrphanDecision.Rollback => false,
             _ => null,
         };
-        (DatabaseServer? decider, DatabaseServer? silent) =
-            verdict.Fate == Fate.NotMine ? await _commits.FindAsync(found, cancel).ConfigureAwait(false) : default;
-        if (decider is not null)
+        (Dictionary<Guid, KnownDatabase> committed, KnownDatabase[] unread) = await databases.Decisions
+            .ReadCommitsAsync(verdict.Fate == Fate.NotMine ? [found] : [], parts.Time, cancel).ConfigureAwait(false);
+        if (committed.Values.FirstOrDefault() is { } decider)
         {
             return await AsDecidedAsync(server, found, decider, order, cancel).ConfigureAwait(false);
         }
 
-        if (silent is not null && wanted != true)
+        if (wanted != true && Array.Find(unread, one => one.MayDecide(found.DecidedAt!)) is { } silent)
         {
             throw Refused(RefusalCode.RetryLater,
-                $"The database {silent.Definition.Name} may have committed the transaction of {found.NativeName}, and "
-                + $"its decisions cannot be read now. {UnreachableAdvice.For(silent.Definition.Name)}");
+                $"The database {silent.Name} may have committed the transaction of {found.NativeName}, and "
+                + $"its decisions cannot be read now. {UnreachableAdvice.For(silent.Name)}");
         }
 
         return (verdict.Fate, wanted) switch
@@ -97,10 +97,10 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
 
     /// <summary>A commit decision is final, so it needs neither the branch's log nor a note.</summary>
     private async Task<string> AsDecidedAsync(
-        DatabaseServer server, PreparedBranch found, DatabaseServer decider, ResolveOrphan order,
+        DatabaseServer server, PreparedBranch found, KnownDatabase decider, ResolveOrphan order,
         CancellationToken cancel)
     {
-        string name = server.Definition.Name, decidedBy = decider.Definition.Name;
+        string name = server.Definition.Name, decidedBy = decider.Name;
         if (order.Decision == OrphanDecision.Rollback)
         {
             throw Refused(RefusalCode.WrongState,
@@ -109,7 +109,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
         }
 
         // Asked as recovery does, which makes the row durable before anything depends on it.
-        if (!await decider.Database.Decisions!.CommitsAsync(found.DecidedAt!.Action, cancel).ConfigureAwait(false))
+        if (!await decider.Database!.Decisions!.CommitsAsync(found.DecidedAt!.Action, cancel).ConfigureAwait(false))
         {
             throw Refused(RefusalCode.RetryLater, $"{decidedBy} no longer shows that decision: see 'ccrctl orphans'.");
         }

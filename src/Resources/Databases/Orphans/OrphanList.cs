@@ -9,7 +9,7 @@ namespace Ccr.Resources.Databases;
 /// same time, and the manager is asked many questions at a time: thousands of branches, or a database that does not
 /// answer, keep nobody waiting for long.
 /// </summary>
-internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownCommits commits)
+internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, DecisionLookup decisions)
 {
     /// <summary>What is not looked up by then is listed without it: who asks waits no longer than 10 s.</summary>
     private static readonly TimeSpan Enough = TimeSpan.FromSeconds(6);
@@ -82,9 +82,10 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
                 + server.Database.Explain(e));
         }
 
-        IReadOnlyDictionary<Guid, DatabaseServer> committed = await commits.FindAsync(
+        (Dictionary<Guid, KnownDatabase> committed, _) = await decisions.ReadCommitsAsync(
             here.Where(one => verdicts.OfName(one, Claim.Of(one, parts.Self, server.Definition.Name), nodes)
-                is { Fate: Fate.NotMine }), cancel).ConfigureAwait(false);
+                is { Fate: Fate.NotMine }),
+            parts.Time, cancel).ConfigureAwait(false);
         Orphan[] items = new Orphan[here.Length];
         ParallelOptions options = new()
         {
@@ -98,7 +99,7 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, KnownComm
                 ?? (parts.NowMs - since > Enough.TotalMilliseconds ? NotLookedUp
                 : await verdicts.OfBranchAsync(server, claim!.Branch, here[i], cancel).ConfigureAwait(false));
             if (verdict.Fate == Fate.NotMine && here[i].DecidedAt is { } place
-                && committed.TryGetValue(place.Action, out DatabaseServer? decider))
+                && committed.TryGetValue(place.Action, out KnownDatabase? decider))
             {
                 verdict = verdict.CommittedBy(decider);
             }

@@ -37,14 +37,14 @@ internal enum Fate
 internal sealed record Verdict(Fate Fate, string Text, BranchId? Subordinate = null)
 {
     /// <summary>The same about a branch of another log, whose commit decision was found in a database.</summary>
-    public Verdict CommittedBy(DatabaseServer decider) => this with
+    public Verdict CommittedBy(KnownDatabase decider) => this with
     {
-        Text = $"{Text}; the database {decider.Definition.Name} says committed: resolve-orphan commits it",
+        Text = $"{Text}; the database {decider.Name} says committed: resolve-orphan commits it",
     };
 }
 
 /// <summary>Asks the manager what its log says of branches; nothing is guessed.</summary>
-internal sealed class Verdicts(WorkerParts parts, ManagerQueries questions, Deciders deciders)
+internal sealed class Verdicts(WorkerParts parts, ManagerQueries questions, DecisionLookup decisions)
 {
     /// <summary>The other nodes that the manager knows.</summary>
     public async Task<KnownNodes> KnownNodesAsync(CancellationToken cancel)
@@ -104,7 +104,7 @@ internal sealed class Verdicts(WorkerParts parts, ManagerQueries questions, Deci
             return logged;
         }
 
-        (bool? commits, string whyNot) = await deciders.AskAsync(place, cancel).ConfigureAwait(false);
+        (bool? commits, string whyNot) = await decisions.AskAsync(place, cancel).ConfigureAwait(false);
         return commits switch
         {
             true => new Verdict(Fate.Commit, "commit"),

@@ -55,10 +55,11 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
     /// <summary>The same, and all of them are one-phase databases.</summary>
     public bool WaitsForOnePhase => WaitsForDecider && _orders.All.All(order => order.IsOnePhase);
 
-    /// <summary>True when it was dropped, for certain: then nothing is prepared there.</summary>
-    public async Task<bool> IsDroppedAsync(CancellationToken cancel) =>
-        _parts.Registry.IdentityOf(Definition.Name) is { } identity
-        && await Database.IsDroppedAsync(identity, cancel).ConfigureAwait(false);
+    public KnownDatabase Known =>
+        new(Definition.Name, Worker.Refused is null ? Database : null, _parts.Registry.IdentityOf(Definition.Name))
+        {
+            WhyNot = Worker.Refused ?? "",
+        };
 
     /// <summary>Begins to work.</summary>
     public void Start() => _running = Task.WhenAll(
@@ -97,7 +98,7 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
         _registered.TrySetCanceled(CancellationToken.None);
-        await Database.DisposeAsync().ConfigureAwait(false);
+        await Database.CloseIdleAsync().ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Tracks the age of Ccr's prepared branches in one database, and warns once of each branch of another log that stays
-/// prepared. A young one is normal: replicas and other nodes commit in the same database.
+/// Warns once of each branch of another log that stays prepared in one database. A young one is normal: replicas and
+/// other nodes commit in the same database.
 /// </summary>
 internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILogger logger)
 {
@@ -17,40 +17,22 @@ internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILog
 
     private const int LastingMs = 2_000;
 
-    private readonly Lock _lock = new();
-    private Dictionary<string, (long SinceMs, bool IsReported)> _seen = [];
+    private HashSet<string> _reported = [];
 
     /// <summary>The last scan showed a branch of Ccr that has been prepared for more than a moment.</summary>
     public bool HasLasting { get; private set; }
 
     /// <summary>Takes the result of a scan, and returns Ccr's branches in it.</summary>
-    public List<AgedBranch> Look(IReadOnlyList<PreparedBranch> shown, long nowMs)
+    public List<AgedBranch> Look(IReadOnlyList<PreparedBranch> shown)
     {
-        List<AgedBranch> all = [];
-        List<PreparedBranch> old = [];
-        lock (_lock)
-        {
-            Dictionary<string, (long SinceMs, bool IsReported)> seen = [];
-            foreach (PreparedBranch one in shown.Where(one => one.IsHere && (!one.IsForeign || one.IsOfNewerRelease)))
-            {
-                // MySQL and MariaDB do not tell the age of a branch.
-                (long sinceMs, bool isReported) = _seen.GetValueOrDefault(
-                    one.NativeName, (nowMs - (long)(one.Age?.TotalMilliseconds ?? 0), false));
-                bool isOld = nowMs - sinceMs >= OldMs, isOwn = IsOwn(one);
-                seen[one.NativeName] = (sinceMs, isOld);
-                all.Add(new AgedBranch(one, Math.Max(0, nowMs - sinceMs), isOwn));
-                if (isOld && !isReported && !isOwn)
-                {
-                    old.Add(one);
-                }
-            }
-
-            (_seen, HasLasting) = (seen, all.Exists(one => one.AgeMs >= LastingMs));
-        }
-
+        List<AgedBranch> all = [.. shown.Where(one => one.IsHere && (!one.IsForeign || one.IsOfNewerRelease))
+            .Select(one => new AgedBranch(one, Math.Max(0, (long)one.KnownAge.TotalMilliseconds), IsOwn(one)))];
+        HasLasting = all.Exists(one => one.AgeMs >= LastingMs);
+        List<string> old = [.. all.Where(one => !one.IsOwn && one.AgeMs >= OldMs).Select(one => one.Branch.NativeName)];
+        old.RemoveAll(Interlocked.Exchange(ref _reported, [.. old]).Contains);
         if (old.Count > 0)
         {
-            DatabasesLog.OldBranches(logger, database, old.Count, OldMs / 1000, Printable.Of(old[0].NativeName));
+            DatabasesLog.OldBranches(logger, database, old.Count, OldMs / 1000, Printable.Of(old[0]));
         }
 
         return all;

@@ -6,7 +6,6 @@ namespace Ccr.Resources.Databases;
 /// <summary>What the manager ordered of one branch, until it is answered.</summary>
 internal sealed class PendingOrder(Branch branch, bool commits, BranchNote note, IManagerLink link, long number)
 {
-    private int _endedNames;
 
     /// <summary>The branch.</summary>
     public Branch Branch { get; } = branch;
@@ -24,7 +23,7 @@ internal sealed class PendingOrder(Branch branch, bool commits, BranchNote note,
     public long Number { get; } = number;
 
     /// <summary>Prepared names of it that we ended.</summary>
-    public int EndedNames => Volatile.Read(ref _endedNames);
+    public int EndedNames { get; set; }
 
     /// <summary>Before the latest scan its owner's transaction was seen to be over: no PREPARE can follow.</summary>
     public bool IsOwnerOver { get; set; }
@@ -40,9 +39,6 @@ internal sealed class PendingOrder(Branch branch, bool commits, BranchNote note,
 
     /// <summary>How often it was put off.</summary>
     public int Deferrals { get; private set; }
-
-    /// <summary>One of its names is ended.</summary>
-    public void NameEnded() => Interlocked.Increment(ref _endedNames);
 
     /// <summary>It cannot be ended now: the next try comes later each time.</summary>
     public void Defer(long nowMs)

@@ -32,7 +32,7 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
     /// Asked before a branch is rolled back that another database may have decided about: the log knows nothing of
     /// those.
     /// </summary>
-    public Deciders? Deciders { get; set; }
+    public DecisionLookup? Decisions { get; set; }
 
     /// <summary>Sees the result of each scan before the manager does, and may stop the manager.</summary>
     public Func<IReadOnlyList<PreparedBranch>, CancellationToken, Task>? Inspect { get; set; }
@@ -195,7 +195,7 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
         IReadOnlyList<PreparedBranch> shown = await database.ScanAsync(cancel).ConfigureAwait(false);
         _scanMs = parts.NowMs - began;
         await (Inspect?.Invoke(shown, cancel) ?? Task.CompletedTask).ConfigureAwait(false);
-        Ages.Look(shown, parts.NowMs);
+        Ages.Look(shown);
         if (OwnAtLastScan < 0)
         {
             parts.Registry.AreUnused([name], areUnused: false); // any Client may work there
@@ -251,10 +251,9 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
         IReadOnlyList<TransactionFate> fates = notes.Length == 0
             ? []
             : await database.FatesAsync(notes, stop).ConfigureAwait(false);
-        if (part.Any(p => p.Order.Commits))
-        {
-            await database.AwaitStandbysAsync(stop).ConfigureAwait(false); // the log forgets what is answered
-        }
+        // The log forgets a commit that is answered, so a failover must not bring its branch back.
+        BranchScan? durable = !part.Any(p => p.Order.Commits) ? null
+            : new(await database.ScanDurablyAsync(stop).ConfigureAwait(false), parts.Self, name, orders.NextNumber());
 
         int next = 0;
         foreach ((PendingOrder order, ManualResolution? byHand) in part)
@@ -265,8 +264,8 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
                 fate = await ResolveDoubtAsync(order, stop).ConfigureAwait(false);
             }
 
-            Ending? found = database is GoneDatabase
-                ? GoneDatabase.EndingOf(order)
+            Ending? found = durable?.Lists(order) == true ? null
+                : database is GoneDatabase ? GoneDatabase.EndingOf(order)
                 : OrderEnding.OfAbsent(order, database.Product, byHand, fate);
             if (found is { } ending)
             {

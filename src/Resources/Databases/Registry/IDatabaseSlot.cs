@@ -28,14 +28,14 @@ internal interface IDatabaseSlot
     /// <exception cref="IOException">The list cannot be read.</exception>
     DatabaseRegistry OpenRegistry(DatabasesOptions options);
 
-    LogGuard GuardOf(WorkerParts parts, DatabaseDrivers drivers, ManagerSurroundings manager) => new(manager);
+    LogGuard GuardOf(WorkerParts parts, ManagerSurroundings manager) => new(manager);
 
     private sealed class InDirectory(ManagerSurroundings node) : IDatabaseSlot
     {
         public DatabaseRegistry OpenRegistry(DatabasesOptions options) =>
             DatabaseRegistry.Open(node.Layout.DatabasesFile);
 
-        public LogGuard GuardOf(WorkerParts parts, DatabaseDrivers drivers, ManagerSurroundings manager) =>
-            manager.Log is null ? new LogGuard(null) : new CopyGuard(parts, drivers, manager);
+        public LogGuard GuardOf(WorkerParts parts, ManagerSurroundings manager) =>
+            manager.Log is null ? new LogGuard(null) : new CopyGuard(parts, manager);
     }
 }

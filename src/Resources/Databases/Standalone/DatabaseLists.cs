@@ -17,11 +17,11 @@ internal sealed record DatabaseList(ulong LogHash, ServerOrigin[]? Places, bool 
 /// format's version, the application and the decider's origin, 48 bits of the identity, and the row's position in its
 /// list. A failover can lose the last rows of a list, so the lists of another origin are not found.
 /// </summary>
-internal sealed class DatabaseLists(StandaloneDatabase decider, NodeName application, ServerOrigin origin)
+internal sealed class DatabaseLists(StandaloneDecisions decider, NodeName application, ServerOrigin origin)
 {
     private const int RowsMax = 10_000;
 
-    private readonly StandaloneSql _sql = decider.Kind.Standalone!;
+    private readonly StandaloneSql _sql = decider.Database.Kind.Standalone!;
     private readonly ulong _prefix =
         StableHash.Of64(Encoding.UTF8.GetBytes($"databases/1/{origin.Identity}/{application}")) << 16;
 
@@ -31,14 +31,16 @@ internal sealed class DatabaseLists(StandaloneDatabase decider, NodeName applica
             string.Format(CultureInfo.InvariantCulture, _sql.Insert, KeyOf(logHash, (uint)position), (long)place.Bits),
             cancel);
 
-    public async Task<DatabaseList[]> ReadAsync(CancellationToken cancel)
+    /// <summary>Reads the list of one identity, or those of all.</summary>
+    public async Task<DatabaseList[]> ReadAsync(ulong? logHash, CancellationToken cancel)
     {
         List<(ulong LogHash, uint Position, ServerOrigin Place, bool IsExpired)> rows = await decider.Database.UseAsync(
             connection => Sql.RowsAsync(
                 connection,
                 $"SELECT concat(action, ''), {_sql.Value}, CASE WHEN {_sql.IsExpired} THEN 1 ELSE 0 END "
-                + $"FROM {_sql.Table} WHERE action BETWEEN '{KeyOf(0, 0)}' "
-                + $"AND '{KeyOf(ulong.MaxValue >> 16, uint.MaxValue)}' ORDER BY action LIMIT {RowsMax}",
+                + $"FROM {_sql.Table} WHERE action BETWEEN '{KeyOf(logHash ?? 0, 0)}' "
+                + $"AND '{KeyOf(logHash ?? (ulong.MaxValue >> 16), uint.MaxValue)}' "
+                    + $"ORDER BY action LIMIT {RowsMax}",
                 row =>
                 {
                     byte[] key = Guid.Parse(row.Text(0)).ToByteArray(bigEndian: true);
@@ -62,13 +64,7 @@ internal sealed class DatabaseLists(StandaloneDatabase decider, NodeName applica
     /// <summary>Deletes the rows that were read, unless a commit decision still needs them.</summary>
     public async Task DeleteIfUnusedAsync(DatabaseList list, CancellationToken cancel)
     {
-        (Guid first, Guid last) = AssistedName.RangeOf(list.LogHash);
-        if (await decider.Database.UseAsync(
-            connection => Sql.ScalarAsync(
-                connection,
-                $"SELECT 1 FROM {_sql.Table} WHERE action BETWEEN '{first}' AND '{last}' AND committed LIMIT 1",
-                cancel),
-            cancel).ConfigureAwait(false) is null)
+        if (!await decider.Database.Decisions!.HasCommitsAsync(list.LogHash, cancel).ConfigureAwait(false))
         {
             await decider.WriteAsync(
                 $"DELETE FROM {_sql.Table} WHERE action BETWEEN '{KeyOf(list.LogHash, 0)}' "

@@ -16,7 +16,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1), OriginLasts = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, Deciding> _deciders = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<StandaloneDatabase, bool> _ofOnePhase = [];
+    private readonly ConcurrentDictionary<SqlDatabase, bool> _ofOnePhase = [];
     private readonly long _since = recovery.Time.GetTimestamp();
     private volatile bool _hasOldOrigin;
 
@@ -51,7 +51,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
             return 0;
         }
 
-        (StandaloneDatabase deciding, StandaloneDatabase listed) = (recovery.Add(decider), recovery.Add(database));
+        (SqlDatabase deciding, SqlDatabase listed) = (recovery.Add(decider), recovery.Add(database));
         Deciding state = _deciders.GetOrAdd(
             decider.Name, static (_, one) => new(one.deciding, one.Time.GetTimestamp()), (deciding, recovery.Time));
         if (!state.Listed.ContainsKey(listed) || state.Number != number)
@@ -72,31 +72,23 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     {
         Deciding state = _deciders[decider];
         using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
-        return await state.Database.SettleAsync(Identity.Log, action, state.Origin, late.Token).ConfigureAwait(false);
+        return await state.Table.SettleAsync(Identity.Log, action, state.Origin, late.Token).ConfigureAwait(false);
     }
 
     /// <summary>Deletes its old decisions from one-phase databases.</summary>
-    public async Task SweepOnePhaseAsync(CancellationToken stop)
-    {
-        OnePhaseSweep sweep = new(recovery.OnePhase(), Identity.Log);
-        HashSet<Guid> prepared = [];
-        foreach (StandaloneDatabase one in await sweep.ReadAsync(stop).ConfigureAwait(false) ? _ofOnePhase.Keys : [])
-        {
-            IReadOnlyList<PreparedBranch> shown = await one.Database.ScanAsync(stop).ConfigureAwait(false);
-            await one.Database.AwaitStandbysAsync(stop).ConfigureAwait(false);
-            prepared.UnionWith(shown.Select(branch => branch.DecidedAt?.Action).OfType<Guid>());
-        }
+    public Task CleanUpOnePhaseAsync(IEnumerable<OutcomeTable> tables, CancellationToken stop) => new DecisionCleanup(
+        AssistedName.HashOf(Identity.Log), [], tables,
+        _ => Task.FromResult<KnownDatabase[]?>([.. _ofOnePhase.Keys.Select(one => new KnownDatabase(one))]))
+        .RunAsync(stop);
 
-        await sweep.DeleteAsync(prepared, stop).ConfigureAwait(false);
-    }
-
-    private async Task AddAsync(Deciding state, ulong number, StandaloneDatabase database)
+    private async Task AddAsync(Deciding state, ulong number, SqlDatabase database)
     {
         using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
         bool isReached = false;
         try
         {
-            ServerOrigin place = (await database.ReadOriginAsync(late.Token).ConfigureAwait(false)).Place;
+            (ServerOrigin place, _) =
+                await new StandaloneDecisions(database).ReadOriginAsync(late.Token).ConfigureAwait(false);
             isReached = true;
             await state.Adding.WaitAsync(late.Token).ConfigureAwait(false);
             try
@@ -124,9 +116,10 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
 
     private async Task AddInTurnAsync(Deciding state, ulong number, ServerOrigin place, CancellationToken cancel)
     {
-        if (state.Number == 0 && await state.Database.ReadNumberAsync(cancel).ConfigureAwait(false) == number)
+        if (state.Number == 0
+            && await state.Database.Decisions!.IdAsync(state.Database.Name, cancel).ConfigureAwait(false) == number)
         {
-            state.Origin = (await state.Database.ReadOriginAsync(cancel).ConfigureAwait(false)).Origin;
+            state.Origin = (await state.Table.ReadOriginAsync(cancel).ConfigureAwait(false)).Origin;
             state.Number = number;
         }
 
@@ -138,7 +131,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
 
         // A write that has failed may have been committed. So its position is kept, and it is repeated first.
         state.Places.AddRange(state.Places.Contains(place) ? [] : [place]);
-        DatabaseLists lists = new(state.Database, recovery.Node, state.Origin);
+        DatabaseLists lists = new(state.Table, recovery.Node, state.Origin);
         for (; state.Written < state.Places.Count; state.Written++)
         {
             await lists.AddAsync(AssistedName.HashOf(Identity.Log), state.Written, state.Places[state.Written], cancel)
@@ -148,7 +141,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         // After the list, because the sweep finds the proof through it.
         if (state.Listed.IsEmpty)
         {
-            await state.Database.WriteProofAsync(Identity.Log, state.Origin, cancel).ConfigureAwait(false);
+            await state.Table.WriteProofAsync(Identity.Log, state.Origin, cancel).ConfigureAwait(false);
         }
     }
 
@@ -158,7 +151,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         try
         {
             using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
-            if (!(await state.Database.ReadOriginAsync(late.Token).ConfigureAwait(false)).Origin.IsSameAs(state.Origin))
+            if (!(await state.Table.ReadOriginAsync(late.Token).ConfigureAwait(false)).Origin.IsSameAs(state.Origin))
             {
                 _hasOldOrigin = true;
             }
@@ -169,16 +162,18 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         }
     }
 
-    private sealed class Deciding(StandaloneDatabase database, long checkedAt)
+    private sealed class Deciding(SqlDatabase database, long checkedAt)
     {
         public long CheckedAt = checkedAt;
 
-        public StandaloneDatabase Database => database;
+        public SqlDatabase Database => database;
+
+        public StandaloneDecisions Table { get; } = new(database);
 
         public SemaphoreSlim Adding { get; } = new(1);
 
         /// <summary>The databases whose rows are written.</summary>
-        public ConcurrentDictionary<StandaloneDatabase, bool> Listed { get; } = [];
+        public ConcurrentDictionary<SqlDatabase, bool> Listed { get; } = [];
 
         public List<ServerOrigin> Places { get; } = [];
 

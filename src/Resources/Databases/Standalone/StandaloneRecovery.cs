@@ -12,19 +12,13 @@ namespace Ccr.Resources.Databases;
 /// those that any replica has left, and deletes their decisions. It needs neither a slot nor a manager. Without an
 /// outage it looks once for old decisions, and then only at the scans of others.
 /// </summary>
-internal sealed class StandaloneRecovery(DatabasesOptions options, string application, ILogger logger)
-    : IAsyncDisposable
+internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger)
 {
-    /// <summary>A field, because the generated configuration binder follows every property.</summary>
-    public readonly TimeProvider Time = options.Time;
-
     private readonly PeriodicJob _job =
-        new("the recovery without the log store", TimeSpan.FromSeconds(1), options.Time, logger);
+        new("the recovery without the log store", TimeSpan.FromSeconds(1), catalog.Time, logger);
 
-    private readonly DatabaseDrivers _drivers = new(options, options.Time);
-    private readonly DatabaseDefinition[] _configured = options.Definitions;
-    private readonly ConcurrentDictionary<DatabaseDefinition, Lazy<StandaloneWatch>> _watches = [];
-    private readonly ConcurrentDictionary<CcrDatabase, StandaloneDatabase> _used = [];
+    private readonly ConcurrentDictionary<SqlDatabase, StandaloneWatch> _watches = [];
+    private readonly ConcurrentDictionary<CcrDatabase, SqlDatabase> _used = [];
     private readonly ConcurrentDictionary<AtomicActionId, bool> _active = [];
     private readonly ConcurrentDictionary<StandaloneIdentity, bool> _unswept = [];
     private readonly CancellationTokenSource _stopping = new();
@@ -37,28 +31,31 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     private volatile bool _hasOutage, _isSweepDue = true;
     private Task _running = Task.CompletedTask, _sweeping = Task.CompletedTask;
 
-    /// <summary>The owner of the application's standalone transactions. Slots are numbered from 1.</summary>
-    public NodeName Node { get; } = NodeName.Parse($"{SlotNames.SharedNameOf(application)}-r0");
+    public TimeProvider Time => catalog.Time;
+
+    /// <summary>The owner of the application's standalone transactions.</summary>
+    public NodeName Node { get; } = catalog.Node!.Value;
 
     public bool HasOutage => _hasOutage;
 
-    /// <inheritdoc cref="DatabasesOptions.OnePhase"/>
-    public IReadOnlyList<OutcomeTable> OnePhase() => options.OnePhase;
+    public DecisionLookup Decisions => field ??= new(() => All.Select(one => new KnownDatabase(one)), Options.OnePhase);
+
+    public SessionTerminator Sessions => field ??= new(catalog, logger, _stopping.Token);
 
     /// <summary>Returns the manager of this process, while it has one.</summary>
     public Func<ManagerIdentity?>? OwnManager { get; init; }
 
-    public StandaloneDatabase[] All => [.. Known.Select(one => WatchOf(one).Database).Union(_used.Values)];
+    private DatabasesOptions Options => catalog.Options;
 
-    /// <summary>No database decides for a tenant's, and a program's branches use the usual drivers.</summary>
-    private IEnumerable<DatabaseDefinition> Known => _configured.Concat(options.Added.All)
-        .Where(one => one.Driver.Length == 0 && !options.IsTenant(one.Name));
+    private SqlDatabase[] All =>
+        [.. catalog.Definitions.Where(MayHaveBranches).Select(one => catalog[one]).Union(_used.Values)];
 
-    private IEnumerable<StandaloneWatch> Watches =>
-        _watches.Values.Where(one => one.IsValueCreated).Select(one => one.Value);
+    /// <summary>Slots are numbered from 1, so no slot has this name.</summary>
+    public static NodeName NodeOf(string application) => NodeName.Parse($"{SlotNames.SharedNameOf(application)}-r0");
 
     public void Start(Func<bool> hasOutage)
     {
+        catalog.Scanned = Saw;
         _job.Wake();
         _running = _job.RunAsync(stop => TickAsync(hasOutage(), stop), _stopping.Token);
     }
@@ -67,7 +64,7 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     public IStandaloneIdentity CurrentIdentity()
     {
         _isSweepDue = true;
-        return _identity is { IsExpired: false } current ? current : _identity = new(this, options.SessionTag!);
+        return _identity is { IsExpired: false } current ? current : _identity = new(this, Options.SessionTag!);
     }
 
     public AtomicActionId Begin()
@@ -78,10 +75,10 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
         return action;
     }
 
-    public void End(AtomicActionId action, IEnumerable<StandaloneDatabase> mayHaveBranches)
+    public void End(AtomicActionId action, IEnumerable<SqlDatabase> mayHaveBranches)
     {
         _active.TryRemove(action, out _);
-        foreach (StandaloneWatch watch in mayHaveBranches.Select(one => WatchOf(one.Definition)))
+        foreach (StandaloneWatch watch in mayHaveBranches.Select(WatchOf))
         {
             watch.HasOwn = true;
             watch.Watch();
@@ -90,72 +87,35 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
 
     public bool IsActive(AtomicActionId action) => _active.ContainsKey(action);
 
-    public bool IsOwn(XaName name) => StandaloneIdentity.TagOf(name) == options.SessionTag;
+    public bool IsOwn(XaName name) => StandaloneIdentity.TagOf(name) == Options.SessionTag;
 
-    /// <summary>
-    /// No log decides the branch of a one-phase database either. Its slot's owner may lack that database.
-    /// </summary>
+    /// <summary>No log decides the branch of a one-phase database either. Its slot's owner may lack it.</summary>
     public bool IsOfApplication(PreparedBranch branch) => branch is { IsHere: true, Managed: { } name }
         && (name.DeciderOrigin is not null ? name.Manager.Node == Node
-            : options.OnePhase.Count > 0 && OutcomeTable.MayDecide(branch.DecidedAt)
+            : Options.OnePhase.Count > 0 && OutcomeTable.MayDecide(branch.DecidedAt)
                 && SlotNames.AreOfOneApplication(name.Manager.Node, Node)
                 && (_hasOutage || name.Manager != OwnManager?.Invoke()));
 
     /// <summary>The identity has decisions in one-phase databases.</summary>
     public void SweepLater(StandaloneIdentity identity) => _unswept.TryAdd(identity, true);
 
-    /// <summary>Takes the result of another scan.</summary>
-    public void Saw(string database, IReadOnlyList<PreparedBranch> shown)
-    {
-        if (shown.Any(IsOfApplication) && Known.FirstOrDefault(one => one.Name == database) is { } definition)
-        {
-            _isSweepDue = true;
-            WatchOf(definition).Watch();
-        }
-    }
-
     /// <summary>A database in which a transaction begins a branch. It may not be registered anywhere yet.</summary>
     /// <exception cref="IOException">Recovery would look into another database.</exception>
-    public StandaloneDatabase Add(CcrDatabase database) => _used.GetOrAdd(database, static (one, recovery) =>
-        recovery.WatchOf(recovery.DefinitionOf(one)).Database, this);
-
-    /// <summary>The database that a branch's name refers to, or null.</summary>
-    public async Task<StandaloneDatabase?> FindDeciderAsync(DecisionPlace place, CancellationToken cancel)
-    {
-        StandaloneDatabase[] all = All;
-        StandaloneDatabase? found = Array.Find(all, one => place.MayBe(one.Number));
-        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        await Parallel.ForEachAsync(
-            found is null ? all : [], new ParallelOptions { MaxDegreeOfParallelism = DatabaseLimits.QuestionsAtOnce },
-            async (database, _) =>
-            {
-                Task<ulong> asking = database.ReadNumberAsync(enough.Token);
-                await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (asking.IsCompletedSuccessfully && place.MayBe(await asking.ConfigureAwait(false)))
-                {
-                    found = database;
-                    await enough.CancelAsync().ConfigureAwait(false); // the store's database may never answer
-                }
-            }).ConfigureAwait(false);
-        return found;
-    }
+    public SqlDatabase Add(CcrDatabase database) =>
+        _used.GetOrAdd(database, static (one, recovery) => recovery.Find(one), this);
 
     /// <summary>Deletes old decisions. After a failure the next sweep tries again.</summary>
     public async Task SweepAsync()
     {
-        Task<bool> sweep = new StandaloneSweep(this, _stopping.Token).RunAsync();
-        await ((Task)sweep).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        bool isMoreToDo = await new StandaloneCleanup(All, Node, Time).RunAsync(_stopping.Token).ConfigureAwait(false);
         foreach (StandaloneIdentity identity in _unswept.Keys)
         {
-            Task onePhase = identity.SweepOnePhaseAsync(_stopping.Token);
+            Task onePhase = identity.CleanUpOnePhaseAsync(Options.OnePhase, _stopping.Token);
             await onePhase.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _ = onePhase.IsCompletedSuccessfully && identity.IsOver && _unswept.TryRemove(identity, out _);
         }
 
-        if (!_unswept.IsEmpty || !sweep.IsCompletedSuccessfully || await sweep.ConfigureAwait(false))
-        {
-            _isSweepDue = true;
-        }
+        _ = (isMoreToDo || !_unswept.IsEmpty) && (_isSweepDue = true);
     }
 
     /// <summary>Waits until the branches that are prepared now are finished, or are known to stay.</summary>
@@ -165,52 +125,39 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     public Task FinishAsync(bool hasOutage, string? store, CancellationToken enough)
     {
         NoteOutage(hasOutage);
-        return Task.WhenAll(Watches.Where(one => !hasOutage || one.Database.Name != store)
+        return Task.WhenAll(_watches.Values.Where(one => !hasOutage || one.Database.Name != store)
             .Select(one => one.FinishAsync(_stopping.Token, enough)));
-    }
-
-    /// <summary>Ends the open transactions of a process in all databases, as the takeover of a slot does.</summary>
-    public void EndSessions(string tag)
-    {
-        foreach (StandaloneDatabase database in All)
-        {
-            WatchOf(database.Definition).EndSessions(tag);
-        }
     }
 
     /// <summary>Finishes what this process has left, because there may be no other replica.</summary>
     public async Task StopAsync(CancellationToken hurry)
     {
-        await EndAsync().ConfigureAwait(false);
-        await Task.WhenAll(Watches.Where(one => one.HasOwn).Select(one => one.TurnAsync(isLast: true, hurry)))
-            .ConfigureAwait(false);
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await EndAsync().ConfigureAwait(false);
-        await Task.WhenAll(Watches.Select(one => one.Database.Database.DisposeAsync().AsTask())).ConfigureAwait(false);
-        await _drivers.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private async Task EndAsync()
-    {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.WhenAll([_sweeping, .. Watches.Select(one => one.Turn)])
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_watches.Values.Where(one => one.HasOwn).Select(async one =>
+        {
+            await one.Turn.ConfigureAwait(false);
+            await one.TurnAsync(isLast: true, hurry).ConfigureAwait(false);
+        })).ConfigureAwait(false);
     }
 
-    /// <summary>Starts the scans and the sweep that are due. It waits for none of them.</summary>
+    /// <summary>No database decides for a tenant's, and a program's branches use the usual drivers.</summary>
+    private bool MayHaveBranches(DatabaseDefinition one) => one.Driver.Length == 0 && !Options.IsTenant(one.Name);
+
+    private void Saw(SqlDatabase database, IReadOnlyList<PreparedBranch> shown)
+    {
+        if (shown.Any(IsOfApplication) && All.Contains(database))
+        {
+            _isSweepDue = true;
+            WatchOf(database).Watch();
+        }
+    }
+
+    /// <summary>Starts the scans and the sweep that are due. It waits for none, so none delays another.</summary>
     private Task TickAsync(bool hasOutage, CancellationToken stop)
     {
         NoteOutage(hasOutage);
-
-        foreach (StandaloneWatch watch in Watches)
-        {
-            _ = watch.TickAsync(stop);
-        }
-
+        _watches.Values.ToList().ForEach(watch => watch.TickAsync(stop));
         if (_isSweepDue && _sweeping.IsCompleted && Time.NowMs() >= _sweepAtMs)
         {
             (_isSweepDue, _sweepAtMs) = (false, Time.NowMs() + DatabaseLimits.SweepMs);
@@ -223,32 +170,23 @@ internal sealed class StandaloneRecovery(DatabasesOptions options, string applic
     private void NoteOutage(bool hasOutage)
     {
         _hasOutage = hasOutage;
-        foreach (DatabaseDefinition database in hasOutage ? Known.Intersect(_configured) : [])
+        foreach (DatabaseDefinition database in hasOutage ? catalog.Configured.Where(MayHaveBranches) : [])
         {
             _isSweepDue = true;
-            WatchOf(database).Watch();
+            WatchOf(catalog[database]).Watch();
         }
     }
 
-    private DatabaseDefinition DefinitionOf(CcrDatabase database)
+    private SqlDatabase Find(CcrDatabase database)
     {
         DatabaseDefinition asked =
-            new(database.Name, options.Kinds.Find(database.Kind)!.Name, database.Connection, "", "");
-        return Known.FirstOrDefault(one => one.Name == asked.Name) is not { } known ? asked
-            : known.Kind == asked.Kind && ProgramDatabases.HaveOneAddress(known, asked, options.Drivers[known.Kind])
-                ? known
+            new(database.Name, Options.Kinds.Find(database.Kind)!.Name, database.Connection, "", "");
+        DatabaseDefinition known =
+            catalog.Definitions.FirstOrDefault(one => one.Name == asked.Name && MayHaveBranches(one)) ?? asked;
+        return known.Kind == asked.Kind && ProgramDatabases.HaveOneAddress(known, asked, Options.Drivers[known.Kind])
+            ? catalog[known]
             : throw new IOException($"The program has another database named {asked.Name}.");
     }
 
-    private StandaloneWatch WatchOf(DatabaseDefinition database) => _watches.GetOrAdd(
-        database, one => new(() => new(this, Open(one), logger))).Value;
-
-    private StandaloneDatabase Open(DatabaseDefinition database)
-    {
-        DatabaseKind kind = options.Kinds.Find(database.Kind)!;
-        return new StandaloneDatabase(
-            database, kind, (SqlDatabase)_drivers.Open(database, Node),
-            kind.Dialect.DecisionsOf(_drivers.Connector(database, Node, null))!,
-            string.Join('/', ProgramDatabases.AddressOf(database, options.Drivers[database.Kind])));
-    }
+    private StandaloneWatch WatchOf(SqlDatabase database) => _watches.GetOrAdd(database, one => new(this, one, logger));
 }

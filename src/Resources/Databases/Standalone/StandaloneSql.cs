@@ -3,21 +3,17 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>What differs between the kinds of databases for standalone transactions (ADR 0031).</summary>
-/// <param name="Origin">Selects the database's identity, its machine, and the identity of its decision table.</param>
+/// <param name="TableIdentity">Selects what tells the decision table from a restored one.</param>
 /// <param name="Table">The decision table.</param>
 /// <param name="Value">The column that holds the value of a list's row.</param>
 /// <param name="Insert">Durably inserts such a row with the key {0} and the value {1}, unless it is there.</param>
 /// <param name="IsExpired">True for a row that is older than every decision that its list may be needed for.</param>
-internal sealed record StandaloneSql(string Origin, string Table, string Value, string Insert, string IsExpired)
+internal sealed record StandaloneSql(
+    string TableIdentity, string Table, string Value, string Insert, string IsExpired)
 {
     public static StandaloneSql PostgreSql { get; } = new(
-        """
-        SELECT concat_ws('/', system_identifier, d.oid, current_setting('port')),
-            nullif(nullif(host(inet_server_addr()), '127.0.0.1'), '::1'),
-            (SELECT c.oid::text FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-             WHERE n.nspname = 'ccr' AND c.relname = 'decisions')
-        FROM pg_control_system(), pg_database d WHERE datname = current_database()
-        """,
+        "SELECT c.oid::text FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
+        + "WHERE n.nspname = 'ccr' AND c.relname = 'decisions'",
         "ccr.decisions", "forced",
         "INSERT INTO ccr.decisions (action, committed, forced) SELECT '{0}', false, '{1}' "
         + $"WHERE ({PostgreSqlStandbys.Forced}) IS NOT NULL ON CONFLICT DO NOTHING",
@@ -27,23 +23,15 @@ internal sealed record StandaloneSql(string Origin, string Table, string Value, 
         Commit = "; COMMIT",
     };
 
-    /// <summary>Only MySQL has a server_uuid, and MariaDB skips a comment for versions from 5.7 on.</summary>
     public static StandaloneSql MySql { get; } = new(
-        """
-        SELECT CONCAT_WS('/', @@server_id, /*!50700 @@server_uuid, */ @@port, HEX(DATABASE())), @@hostname,
-            (SELECT TO_SECONDS(CONVERT_TZ(create_time, @@time_zone, '+00:00')) FROM information_schema.tables
-             WHERE table_schema = DATABASE() AND table_name = 'ccr_decisions') LIMIT 1
-        """,
+        MySqlStore.CreationTimeOf("ccr_decisions"),
         "ccr_decisions", "asked",
         "INSERT INTO ccr_decisions (action, committed, at, asked) VALUES ('{0}', false, UTC_TIMESTAMP(6), {1}) "
         + "ON DUPLICATE KEY UPDATE asked = asked",
         "at < UTC_TIMESTAMP(6) - INTERVAL 5 MINUTE")
     {
-        TableNumber = """
-            SELECT CONCAT_WS('/', @@server_id, @@port, HEX(DATABASE()), table_id)
-            FROM information_schema.innodb_sys_tables WHERE HEX(name) = HEX(CONCAT(DATABASE(), '/ccr_decisions'))
-            LIMIT 1
-            """,
+        TableNumber = "SELECT table_id FROM information_schema.innodb_sys_tables "
+            + "WHERE HEX(name) = HEX(CONCAT(DATABASE(), '/ccr_decisions'))",
     };
 
     /// <summary>The query of a <see cref="TableNumberProof"/>, or null.</summary>

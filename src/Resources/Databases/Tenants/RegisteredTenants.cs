@@ -212,7 +212,6 @@ internal sealed class RegisteredTenants(
                 }
             }
 
-            await server.Database.AwaitStandbysAsync(late.Token).ConfigureAwait(false);
             if (!IsOnlyDecidedByLog(name))
             {
                 await new Dependents(databases, parts).RequireNoneAsync(server, null, late.Token).ConfigureAwait(false);
@@ -229,7 +228,7 @@ internal sealed class RegisteredTenants(
 
     private async Task<string[]> OwnBranchesAsync(DatabaseServer server, CancellationToken cancel) =>
     [
-        .. (await server.Database.ScanAsync(cancel).ConfigureAwait(false))
+        .. (await server.Database.ScanDurablyAsync(cancel).ConfigureAwait(false))
             .Where(one => one.IsHere && StoreBranches.EpochOf(one, parts.Self.Log) is not null)
             .Select(one => one.NativeName),
     ];

@@ -24,13 +24,6 @@ public static class DecisionTable
 
     private const string IsThere = "SELECT to_regclass('ccr.decisions') IS NOT NULL";
 
-    // The cluster's identifier is made when the cluster is, and its copies have it too: a copy that takes over decides
-    // on.
-    private const string Identity = """
-        SELECT (SELECT system_identifier FROM pg_control_system())::text || '/' || oid::text
-        FROM pg_database WHERE datname = current_database()
-        """;
-
     private const string Forced = PostgreSqlStandbys.Forced;
 
     // The text reads back as the same instant with every DateStyle and time zone.
@@ -71,8 +64,8 @@ public static class DecisionTable
     public static async Task<ulong> IdentityAsync(
         DbConnection connection, string database, CancellationToken cancel = default)
     {
-        object? identity = await Sql.ScalarAsync(connection, Identity, cancel).ConfigureAwait(false);
-        return Math.Max(1, StableHash.Of64(Encoding.UTF8.GetBytes($"{database}/{identity}")));
+        ServerFacts facts = await PostgreSqlFacts.Query.ReadAsync(connection, cancel).ConfigureAwait(false);
+        return ServerFacts.DeciderNumber(database, ServerFacts.WithoutPort(facts.Identity)!);
     }
 
     /// <summary>

@@ -54,10 +54,6 @@ internal interface IDecisionStore
     Task<string?> ClockAsync(DbConnection connection, CancellationToken cancel);
 
     Task<int> SweepAsync(
-        DbConnection connection, LogIdentity log, string before, IEnumerable<Guid> prepared, string own,
-        CancellationToken cancel) => SweepAsync(connection, AssistedName.HashOf(log), before, prepared, own, cancel);
-
-    Task<int> SweepAsync(
         DbConnection connection, ulong logHash, string before, IEnumerable<Guid> prepared, string own,
         CancellationToken cancel);
 }

@@ -80,7 +80,7 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
 
     public async Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel) =>
         await CommentAsync(connection, cancel).ConfigureAwait(false) is [_, ..] comment
-            ? Math.Max(1, StableHash.Of64(Encoding.UTF8.GetBytes($"{name}/{comment}")))
+            ? ServerFacts.DeciderNumber(name, comment)
             : 0;
 
     public async Task<OnePhaseResult> DecideAsync(

@@ -23,14 +23,6 @@ public sealed partial class PostgreSqlDialect
 
     private const string NoStatement = "26000"; // prepared in this session
 
-    // The cluster's identifier is made when the cluster is; a database's number is never used again in it. A cluster
-    // that is a copy of another one's files has the same identifier and numbers: beside it, it has another port.
-    private const string Identity = """
-        SELECT (SELECT system_identifier FROM pg_control_system())::text || '/' || oid::text
-            || '/' || current_setting('port')
-        FROM pg_database WHERE datname = current_database()
-        """;
-
     /// <inheritdoc/>
     public override bool CanDecide => true;
 
@@ -69,18 +61,17 @@ public sealed partial class PostgreSqlDialect
 
     /// <inheritdoc/>
     public override async Task<string?> IdentityAsync(DbConnection connection, CancellationToken cancel = default) =>
-        await Sql.ScalarAsync(connection, Identity, cancel).ConfigureAwait(false) as string;
+        (await PostgreSqlFacts.Query.ReadAsync(connection, cancel).ConfigureAwait(false)).Identity;
 
     /// <inheritdoc/>
     public override async Task<bool> IsDroppedAsync(
         DbConnection neighbour, string identity, CancellationToken cancel = default) =>
-        identity.Split('/') is [{ } cluster, { } number, ..] && await Sql.ScalarAsync(
+        identity.Split('/') is [{ } cluster, { } number, ..] && await PostgreSqlFacts.Query.ReadAsync(
             neighbour,
-            $"""
-            SELECT NOT pg_is_in_recovery()
-                AND {SqlText.Literal(cluster)} = (SELECT system_identifier FROM pg_control_system())::text
-                AND NOT EXISTS (SELECT FROM pg_database WHERE oid::text = {SqlText.Literal(number)})
-            """, cancel).ConfigureAwait(false) is true;
+            "(NOT pg_is_in_recovery() AND NOT EXISTS "
+            + $"(SELECT FROM pg_database WHERE oid::text = {SqlText.Literal(number)}))::text",
+            cancel).ConfigureAwait(false) is ({ } facts, "true")
+        && facts.Server == cluster;
 
     /// <inheritdoc/>
     /// <remarks>Npgsql sends a level with every BEGIN, READ COMMITTED where none is given.</remarks>

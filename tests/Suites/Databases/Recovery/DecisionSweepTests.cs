@@ -25,12 +25,11 @@ public sealed class DecisionSweepTests
             registry.Put(orders with { Name = "stock", Kind = "mysql" }); // its driver cannot be loaded
         }
 
-        DatabaseDrivers drivers = new(new DatabasesOptions(), TimeProvider.System);
-        await using (DatabaseSet databases = new(parts, drivers, Path.Combine(folder, "nobody.sock")))
+        await using (DatabaseSet databases = new(parts, Path.Combine(folder, "nobody.sock")))
         {
             await databases.ServeAsync(orders, new FakeDatabase { Decisions = decisions }, 1);
             Exception? why = await Record.ExceptionAsync(
-                () => new DecisionSweep(databases, parts).SweepAsync(CancellationToken.None));
+                () => new ManagerCleanup(databases, parts).SweepAsync(CancellationToken.None));
             Assert.Equal(isOneMissing, why?.Message.Contains("remove stock --gone", StringComparison.Ordinal) ?? false);
         }
 
@@ -48,7 +47,7 @@ public sealed class DecisionSweepTests
         {
             (stock.IsDown, stock.IsDropped) = (true, isDropped);
             Exception? why = await Record.ExceptionAsync(
-                () => new DecisionSweep(databases, parts).SweepAsync(CancellationToken.None));
+                () => new ManagerCleanup(databases, parts).SweepAsync(CancellationToken.None));
             Assert.Equal(isDropped, why is null);
         });
         Assert.Equal(sweeps, decisions.Sweeps);
@@ -64,10 +63,10 @@ public sealed class DecisionSweepTests
         FakeDatabase stock = new() { Identity = "7/9/5432", Decisions = dead };
         await WithTwoAsync(orders, stock, async (databases, _, _) =>
         {
-            ulong number = databases.NumberOf("stock")!.Value;
+            ulong number = databases.Find("stock")!.Known.Number!.Value;
             orders.Number = mayBeIt ? number : number + 1;
             DecisionPlace place = new(Guid.NewGuid(), AssistedName.ShortOf(orders.Number), IsShort: true);
-            (bool? commits, string whyNot) = await new Deciders(databases).AskAsync(place, CancellationToken.None);
+            (bool? commits, string whyNot) = await databases.Decisions.AskAsync(place, CancellationToken.None);
             Assert.Equal(mayBeIt ? null : false, commits);
             Assert.Equal(mayBeIt, whyNot.Contains("stock", StringComparison.Ordinal));
         });
@@ -79,8 +78,7 @@ public sealed class DecisionSweepTests
         string folder = Directory.CreateTempSubdirectory("ccr-sweep").FullName;
         DatabaseRegistry registry = DatabaseRegistry.Open(Path.Combine(folder, "databases.json"));
         WorkerParts parts = new(Self, registry, new DatabasesOptions(), TimeProvider.System, NullLogger.Instance);
-        DatabaseDrivers drivers = new(new DatabasesOptions(), TimeProvider.System);
-        await using (DatabaseSet databases = new(parts, drivers, Path.Combine(folder, "nobody.sock")))
+        await using (DatabaseSet databases = new(parts, Path.Combine(folder, "nobody.sock")))
         {
             DatabaseDefinition definition = new("orders", "postgresql", "", "", "");
             await databases.ServeAsync(definition, new FakeDatabase { Decisions = decisions }, 1);
@@ -107,7 +105,7 @@ public sealed class DecisionSweepTests
         public Task<string?> ClockAsync(CancellationToken cancel) => Task.FromResult<string?>("now");
 
         public Task<int> SweepAsync(
-            LogIdentity log, string before, IEnumerable<Guid> prepared, CancellationToken cancel) =>
+            ulong log, string before, IEnumerable<Guid> prepared, CancellationToken cancel) =>
             Task.FromResult(++Sweeps);
     }
 }

@@ -20,15 +20,18 @@ public sealed class OtherLogTests(Clusters clusters) : IClassFixture<Clusters>
         ManagerIdentity self = new(NodeName.Parse("shop-1"), new LogIdentity(1), 1);
         using LogRecorder recorder = new(LogLevel.Warning);
         OldBranchWatch watch = new("stock", self, recorder.CreateLogger(""));
+        BranchAges ages = new();
 
-        watch.Look([Branch(1, Other), Branch(2, Other), Branch(3, self.Log)], 0);
+        Look(0, Branch(1, Other), Branch(2, Other), Branch(3, self.Log));
         Assert.Empty(recorder.Records);
-        watch.Look([Branch(2, Other), Branch(3, self.Log), Branch(4, Other)], OldBranchWatch.OldMs);
-        watch.Look([Branch(2, Other), Branch(3, self.Log)], 2 * OldBranchWatch.OldMs);
+        Look(OldBranchWatch.OldMs, Branch(2, Other), Branch(3, self.Log), Branch(4, Other));
+        Look(2 * OldBranchWatch.OldMs, Branch(2, Other), Branch(3, self.Log));
 
         Assert.Contains(
             $"for example {Branch(2, Other).NativeName}", Assert.Single(recorder.Records).Message,
             StringComparison.Ordinal);
+
+        void Look(long nowMs, params PreparedBranch[] shown) => watch.Look(ages.Add(shown, nowMs));
 
         PreparedBranch Branch(ulong number, LogIdentity log)
         {

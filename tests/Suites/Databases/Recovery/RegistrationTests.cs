@@ -145,15 +145,13 @@ public sealed class RegistrationTests(Clusters clusters) : IAsyncLifetime
         WorkerParts parts = new(
             _node.Identity, registry, options, TimeProvider.System,
             Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
-        DatabaseDrivers drivers = new(options, TimeProvider.System);
-        await using (DatabaseSet databases = new(parts, drivers, Path.Combine(folder, "nobody.sock")))
+        await using (DatabaseSet databases = new(parts, Path.Combine(folder, "nobody.sock")))
         {
             DatabaseDefinition definition =
                 new("orders", "postgresql", clusters.Cluster.ConnectionString("orders"), "", "");
-            await using IDatabase orders = databases.Open(definition);
-            registry.Reached("orders", (await orders.IdentityAsync(CancellationToken.None))!);
-            Assert.Equal(
-                await orders.Decisions!.IdAsync("orders", CancellationToken.None), databases.NumberOf("orders"));
+            IDatabase orders = databases.Open(definition);
+            KnownDatabase silent = new("orders", null, await orders.IdentityAsync(CancellationToken.None));
+            Assert.Equal(await orders.Decisions!.IdAsync("orders", CancellationToken.None), silent.Number);
         }
 
         Directory.Delete(folder, recursive: true);

@@ -81,7 +81,7 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
         await AssertEndedAsync(1, isThere: true, orders, stock);
         await AssertEndedAsync(2, isThere: true, orders, stock);
         Ask(Cart, "UPDATE ccr_outcomes SET created = 0");
-        await ccr.Setup.Recovery.Standalone!.SweepAsync();
+        await ccr.Parts.Manager!.StandaloneRecovery!.SweepAsync();
         Assert.Equal("1", Ask(Cart, "SELECT count(*) FROM ccr_outcomes")); // that of the killed process
     }
 

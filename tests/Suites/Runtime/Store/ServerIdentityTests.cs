@@ -1,4 +1,4 @@
-using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Runtime.Tests;
 

@@ -175,7 +175,7 @@ public sealed class SqlStoreTests(Servers servers, ITestOutputHelper output) : S
         await Until.TrueAsync(
             async () =>
             {
-                await new FreeSlotSweep(store).RunAsync(Wait.Token());
+                await new FreeSlotCleanup(store).RunAsync(Wait.Token());
                 return await NumberAsync(orders, "SELECT count(*) FROM ccr.decisions WHERE committed") < 3;
             },
             "a decision is deleted", 60_000);

@@ -167,7 +167,7 @@ public sealed class StandaloneRecoveryTests(Servers servers, ITestOutputHelper o
 
     private async Task SweepAsync(string[] settings)
     {
-        StandaloneRecovery recovery = CcrOf(await StartReplicaAsync(settings)).Setup.Recovery.Standalone!;
+        StandaloneRecovery recovery = CcrOf(await StartReplicaAsync(settings)).Parts.Manager!.StandaloneRecovery!;
         await recovery.SweepAsync();
         await StopReplicasAsync();
     }

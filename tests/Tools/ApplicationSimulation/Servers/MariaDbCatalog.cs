@@ -31,8 +31,12 @@ internal static class MariaDbCatalog
             Tables(server, one => [server.Database, one.Name, "BASE TABLE", "InnoDB", one.Comment, one.Created])),
         "information_schema.innodb_sys_tables" =>
             Relation.Of("name table_id", Tables(server, one => [$"{server.Database}/{one.Name}", one.Number])),
-        "information_schema.processlist" => Relation.Of("id command state info", server.Sessions.Select(
-            one => new object?[] { (long)one.Id, one.Running is null ? "Sleep" : "Query", "", null })),
+        "information_schema.processlist" => Relation.Of("id command state info time", server.Sessions.Select(
+            one => new object?[]
+            {
+                (long)one.Id, one.Running is null ? "Sleep" : "Query", "", null,
+                (long)(server.Clock.Now - one.LastUsed).TotalSeconds,
+            })),
         "information_schema.innodb_trx" => Relation.Of(
             "trx_mysql_thread_id",
             server.Sessions.Where(one => one.HasTransaction).Select(one => new object?[] { (long)one.Id })),

@@ -25,7 +25,7 @@ internal static class PostgreSqlCatalog
         "client_min_messages" => "notice",
         "server_version_num" => "150000",
         "max_prepared_transactions" => "100",
-        "port" => "5432",
+        "port" => $"{server.Port}",
         "lock_timeout" or "idle_in_transaction_session_timeout" => "0",
         _ => throw new NotSupportedException($"There is no setting {name}."),
     };

@@ -32,6 +32,8 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
 
     public string Machine { get; private set; } = $"{host}-1";
 
+    public int Port { get; private init; } = 5432;
+
     public int Timeline { get; private set; } = 1;
 
     public DateTime Started { get; private set; } = clock.Now.AddHours(-1);
@@ -112,11 +114,12 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
     }
 
     /// <summary>Starts a copy of its files on another machine.</summary>
-    public Server Clone(string address) => new(address, database, isPostgreSql, clock)
+    public Server Clone(string address, int port = 5432) => new(address, database, isPostgreSql, clock)
     {
         Storage = Storage.Copy(),
         SystemId = SystemId,
         Timeline = Timeline,
+        Port = port,
         Started = clock.Now,
         Recovered = clock.Now,
         _lastObject = _lastObject,

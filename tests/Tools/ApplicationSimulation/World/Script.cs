@@ -105,7 +105,9 @@ internal sealed class Script(Deployment world)
             case Scenario.Clone:
                 await PauseAsync(Random.Seconds(1, 20));
                 Server original = world.ServerOf(Random.Pick(Plan.Databases));
-                world.Servers.Add(original.Clone("staging"));
+
+                // With the original store, a copy of PostgreSQL on the same port counts as its promoted standby.
+                world.Servers.Add(original.Clone("staging", original == world.Servers[0] ? 5432 : 5433));
                 world.ChangesHistory(original, "clone");
                 await PauseAsync(Random.Seconds(0, 5));
                 world.Start(world.Servers[^1]);

@@ -2,7 +2,6 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Simulation.Store;
@@ -10,7 +9,6 @@ namespace Ccr.Simulation.Store;
 /// <summary>Answers the product's statements in the application's databases at once, as MariaDB would.</summary>
 internal sealed class SimDriver(StoreWorld world, SimReplica replica) : DbProviderFactory
 {
-    private static readonly MySqlStore s_sql = new();
 
     internal static DataTableReader ReaderOf(List<object[]> rows)
     {
@@ -65,12 +63,12 @@ internal sealed class SimDriver(StoreWorld world, SimReplica replica) : DbProvid
             return [];
         }
 
-        if (query == s_sql.DatabasePlace || query == s_sql.ServerPlaces)
+        if (query.Contains(MySqlFacts.Query.Columns, StringComparison.Ordinal))
         {
             return
             [
-                .. server.Databases.Where(one => one == database || query == s_sql.ServerPlaces)
-                    .Select(one => new object[] { server.IdentityOf(one), server.Machine, one }),
+                .. server.Databases.Where(one => one == database || query != MySqlFacts.Query.With())
+                    .Select(one => new object[] { "1", "", server.IdentityOf(one), one, "3306", server.Machine, "" }),
             ];
         }
 
@@ -80,7 +78,8 @@ internal sealed class SimDriver(StoreWorld world, SimReplica replica) : DbProvid
         }
 
         // No database decides, so none has that table. The product would take an exception for an outage.
-        if (!query.Contains("information_schema.tables", StringComparison.Ordinal))
+        if (!query.Contains("information_schema.tables", StringComparison.Ordinal)
+            && !query.StartsWith("SET SESSION", StringComparison.Ordinal))
         {
             world.Fail($"Exception: The simulated database does not know this statement: {query}");
         }

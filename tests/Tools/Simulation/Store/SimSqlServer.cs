@@ -1,4 +1,5 @@
 using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Simulation.Store;
 

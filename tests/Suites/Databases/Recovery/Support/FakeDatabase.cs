@@ -79,6 +79,12 @@ internal sealed class FakeDatabase : IDatabase
         ThrowIfDown();
         Interlocked.Increment(ref _scans);
         BeforeScan?.Invoke();
+        return ScanDurablyAsync(cancel);
+    }
+
+    public Task<IReadOnlyList<PreparedBranch>> ScanDurablyAsync(CancellationToken cancel)
+    {
+        ThrowIfDown();
         lock (_lock)
         {
             return Task.FromResult<IReadOnlyList<PreparedBranch>>([.. _prepared]);
@@ -128,24 +134,10 @@ internal sealed class FakeDatabase : IDatabase
         return Task.FromResult<IReadOnlyList<TransactionFate>>([.. notes.Select(_ => FateOfAll)]);
     }
 
-    public Task<IReadOnlyList<OrphanDetails>> OrphansAsync(CancellationToken cancel) =>
-        Task.FromResult<IReadOnlyList<OrphanDetails>>([]);
-
-    public Task<IReadOnlyList<RegistrationFinding>> CheckAsync(int branches, CancellationToken cancel) =>
-        Task.FromResult<IReadOnlyList<RegistrationFinding>>([]);
-
     public Task<string?> IdentityAsync(CancellationToken cancel) => Task.FromResult<string?>(Identity);
 
     public Task<bool> IsDroppedAsync(string identity, CancellationToken cancel) =>
         Task.FromResult(IsDropped && identity == Identity);
-
-    public string Quoted(string name) => SqlText.Literal(name);
-
-    public string EndingByHand(PreparedBranch branch) => ".";
-
-    public string Explain(Exception failure) => failure.Message;
-
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private void ThrowIfDown()
     {

@@ -3,13 +3,12 @@ using System.Data.Common;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Protocol.Messages;
-using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>Opens databases by what their registration says: kind, driver, connection string.</summary>
-internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider time) : IAsyncDisposable
+/// <summary>Creates the connections of recovery from what a registration says: kind, driver and settings.</summary>
+internal sealed class DatabaseDrivers(DatabasesOptions options)
 {
     /// <summary>
     /// How long Npgsql tries each of several hosts, and remembers its role. With its defaults, a host that is switched
@@ -17,112 +16,96 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
     /// </summary>
     private const int HostSeconds = 2;
 
-    private readonly ConcurrentDictionary<(DatabaseDefinition, string?), Lazy<Func<DbConnection>>> _connectors = [];
+    private readonly ConcurrentDictionary<(DatabaseDefinition Of, string, string?), Lazy<Func<DbConnection>>>
+        _connectors = [];
+
     private readonly ConcurrentDictionary<(string Driver, string Path), DbProviderFactory> _loaded = [];
     private readonly ConcurrentDictionary<DbDataSource, DatabaseDefinition> _sources = [];
 
-    /// <summary>A database that is not connected to yet.</summary>
-    /// <exception cref="DriverException">There is no such kind or driver; the message says what to do.</exception>
-    public IDatabase Open(DatabaseDefinition definition, NodeName node)
-    {
-        XaDialect dialect = KindOf(definition).Dialect;
-        ServerGate? gate = GateOf(definition);
-        Func<DbConnection> connector = Connector(definition, node, null);
-
-        // A tenant's data source is disposed of when the tenant is forgotten, which may happen just now.
-        return new SqlDatabase(
-            dialect, gate is null ? connector : () => Connector(definition, node, null)(), ProgramOf(node), time,
-            dialect.Neighbour is { } other ? () => Connector(definition, node, other)() : null, gate)
-        {
-            IsNeverPrepared = options.NeverPrepared.Contains(definition.OwnName ?? definition.Name),
-        };
-    }
+    public static string SessionNameOf(string user, string? tag) => $"ccr-manager {user} {tag}".TrimEnd();
 
     /// <summary>Makes connections that are not open.</summary>
     /// <param name="definition">What was registered.</param>
-    /// <param name="node">The manager's node.</param>
+    /// <param name="session">The name of their sessions.</param>
     /// <param name="database">Another database of the same server; null: the registered one.</param>
     /// <exception cref="DriverException">There is no such kind or driver; the message says what to do.</exception>
-    public Func<DbConnection> Connector(DatabaseDefinition definition, NodeName node, string? database)
+    public Func<DbConnection> Connector(DatabaseDefinition definition, string session, string? database)
     {
         try
         {
             return _connectors
-                .GetOrAdd((definition, database), _ => new(() => NewConnector(definition, node, database))).Value;
+                .GetOrAdd((definition, session, database), _ => new(() => NewConnector(definition, session, database)))
+                .Value;
         }
         catch (DriverException)
         {
-            _connectors.TryRemove((definition, database), out _); // the driver's file may be there next time
+            _connectors.TryRemove((definition, session, database), out _); // the driver's file may be there next time
             throw;
         }
     }
 
     /// <summary>An open connection outside the pool of recovery; the caller disposes of it.</summary>
     public async Task<DbConnection> ConnectAsync(
-        DatabaseDefinition definition, NodeName node, string? database, CancellationToken cancel)
+        DatabaseDefinition definition, string session, string? database, CancellationToken cancel)
     {
-        using Deadline late = new(DatabaseLimits.ConnectTimeout, time, cancel);
+        using Deadline late = new(DatabaseLimits.ConnectTimeout, options.Time, cancel);
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        return await ConnectWait.OpenAsync(Connector(definition, node, database)(), late.Token).ConfigureAwait(false);
+        return await ConnectWait.OpenAsync(Connector(definition, session, database)(), late.Token)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Asks a short question on such a connection.</summary>
     public async Task<T> UseAsync<T>(
-        DatabaseDefinition definition, NodeName node,
+        DatabaseDefinition definition, string session,
         Func<DatabaseKind, DbConnection, CancellationToken, Task<T>> ask, CancellationToken cancel)
     {
         using IDisposable? entry =
             GateOf(definition) is { } gate ? await gate.EnterAsync(cancel).ConfigureAwait(false) : null;
-        using Deadline late = new(DatabaseLimits.ConnectTimeout, time, cancel);
-        DbConnection connection = await ConnectAsync(definition, node, null, late.Token).ConfigureAwait(false);
+        using Deadline late = new(DatabaseLimits.ConnectTimeout, options.Time, cancel);
+        DbConnection connection = await ConnectAsync(definition, session, null, late.Token).ConfigureAwait(false);
         await using (connection.ConfigureAwait(false))
         {
             return await ask(KindOf(definition), connection, late.Token).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Disposes of the data sources of these tenants. They are made again when they are needed.</summary>
-    public Task ForgetTenantsAsync(Func<DatabaseDefinition, bool> isUnused)
+    /// <summary>The address of the database, or that of another one on its server.</summary>
+    public string AddressOf(DatabaseDefinition database, string? neighbor = null)
     {
-        bool IsForgotten(DatabaseDefinition one) => options.IsTenant(one.Name) && isUnused(one);
-        DbDataSource[] sources = [.. _sources.Where(one => IsForgotten(one.Value)).Select(one => one.Key)];
-        _connectors.Keys.Where(key => IsForgotten(key.Item1)).ToList()
-            .ForEach(key => _connectors.TryRemove(key, out _));
-        return DisposeOfAsync(sources);
+        try
+        {
+            string[] parts = ProgramDatabases.AddressOf(database, options.Drivers[database.Kind]);
+            return string.Join('/', neighbor is null ? parts : [parts[0], parts[1], neighbor]);
+        }
+        catch (Exception e) when (e is ArgumentException or KeyNotFoundException)
+        {
+            return database.Name; // it was added with a driver of its own
+        }
     }
 
-    /// <inheritdoc/>
-    public ValueTask DisposeAsync() => new(DisposeOfAsync(_sources.Keys));
-
-    private async Task DisposeOfAsync(IEnumerable<DbDataSource> sources)
+    /// <summary>Disposes of the data sources of these databases. They are created again when needed.</summary>
+    public async Task ForgetAsync(Func<DatabaseDefinition, bool> isUnused)
     {
+        DbDataSource[] sources = [.. _sources.Where(one => isUnused(one.Value)).Select(one => one.Key)];
+        _connectors.Keys.Where(key => isUnused(key.Of)).ToList().ForEach(key => _connectors.TryRemove(key, out _));
         foreach (DbDataSource source in sources.Where(one => _sources.TryRemove(one, out _)))
         {
             await source.DisposeAsync().ConfigureAwait(false);
         }
     }
 
-    private ServerGate? GateOf(DatabaseDefinition definition)
-    {
-        try
-        {
-            return !options.IsTenant(definition.OwnName ?? definition.Name) ? null : options.Tenants!.GateOf(
-                string.Join('/', ProgramDatabases.AddressOf(definition, options.Drivers[definition.Kind])[..2]));
-        }
-        catch (Exception e) when (e is ArgumentException or KeyNotFoundException)
-        {
-            return null; // opening it says what is wrong
-        }
-    }
+    public ServerGate? GateOf(DatabaseDefinition definition) => options.IsTenant(definition.OwnName ?? definition.Name)
+        ? options.Tenants!.GateOf(AddressOf(definition, neighbor: ""))
+        : null;
 
-    private DatabaseKind KindOf(DatabaseDefinition definition) =>
+    public DatabaseKind KindOf(DatabaseDefinition definition) =>
         options.Kinds.Find(definition.Kind) ?? throw new DriverException(options.Kinds.NoSuchKind(definition.Kind));
 
-    private Func<DbConnection> NewConnector(DatabaseDefinition definition, NodeName node, string? database)
+    private Func<DbConnection> NewConnector(DatabaseDefinition definition, string session, string? database)
     {
         DatabaseKind kind = KindOf(definition);
         DbProviderFactory factory = FactoryOf(definition, kind);
-        string connection = Tuned(factory, definition, node, database);
+        string connection = Tuned(factory, definition, session, database);
         string name = definition.OwnName ?? definition.Name;
         if ((options.Sources.GetValueOrDefault(name) ?? options.Tenants?.SourceOf(name)) is { } maker
             && maker.Kind == kind.Name)
@@ -130,7 +113,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
             try
             {
                 string text = ConnectionUrl.ToConnectionString(definition.Connection, definition.Kind);
-                DbDataSource source = maker.Make(text, settings => Tune(settings, node, database));
+                DbDataSource source = maker.Make(text, settings => Tune(settings, session, database));
                 _sources[source] = definition;
                 return source.CreateConnection;
             }
@@ -162,7 +145,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
     }
 
     private string Tuned(
-        DbProviderFactory factory, DatabaseDefinition definition, NodeName node, string? database)
+        DbProviderFactory factory, DatabaseDefinition definition, string session, string? database)
     {
         try
         {
@@ -172,7 +155,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
             }
 
             builder.ConnectionString = ConnectionUrl.ToConnectionString(definition.Connection, definition.Kind);
-            Tune(builder, node, database);
+            Tune(builder, session, database);
             return builder.ConnectionString;
         }
         catch (ArgumentException e)
@@ -182,12 +165,12 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
     }
 
     /// <summary>The manager keeps its connections itself, and takes part in no System.Transactions scope.</summary>
-    private void Tune(DbConnectionStringBuilder builder, NodeName node, string? database)
+    private void Tune(DbConnectionStringBuilder builder, string session, string? database)
     {
         TrySet(builder, "Pooling", false);
         TrySet(builder, "Enlist", false);
         TrySet(builder, "Auto Enlist", false);
-        TrySet(builder, "Application Name", ProgramOf(node));
+        TrySet(builder, "Application Name", session);
         if (builder.TryGetValue("Host", out object? hosts) && $"{hosts}".Contains(',', StringComparison.Ordinal)
             && TrySet(builder, "Host Recheck Seconds", HostSeconds))
         {
@@ -199,8 +182,6 @@ internal sealed class DatabaseDrivers(DatabasesOptions options, TimeProvider tim
             TrySet(builder, "Database", database);
         }
     }
-
-    private string ProgramOf(NodeName node) => $"ccr-manager {node} {options.SessionTag}".TrimEnd();
 
     /// <summary>False where the driver knows no such word.</summary>
     private static bool TrySet(DbConnectionStringBuilder builder, string word, object value)

@@ -76,6 +76,21 @@ internal sealed class ConnectionPool : IAsyncDisposable
         }
     }
 
+    /// <summary>Runs statements that can be repeated. They are if a connection that rested turns out broken.</summary>
+    public async Task<T> RepeatAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel)
+    {
+        bool hasRested = !_resting.IsEmpty;
+        try
+        {
+            return await UseAsync(use, null, cancel).ConfigureAwait(false);
+        }
+        catch (Exception e) when (hasRested && XaDialect.IsOfDriver(e) && !DatabaseErrors.IsRejection(e)
+            && !TransientErrors.CausesOf(e).OfType<TimeoutException>().Any())
+        {
+            return await UseAsync(use, null, cancel).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Uses a connection of its own, whatever server it leads to.</summary>
     public async Task<T> UseAnyAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel)
     {
@@ -128,7 +143,7 @@ internal sealed class ConnectionPool : IAsyncDisposable
         }
     }
 
-    private async Task CloseRestingAsync()
+    public async Task CloseRestingAsync()
     {
         while (_resting.TryTake(out DbConnection? connection))
         {

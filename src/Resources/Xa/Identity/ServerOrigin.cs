@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Ccr.Resources.Databases;
+namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// A <see cref="Fingerprint"/> that fits into a branch's name: 24 bits of a hash of the identity, 20 of the machine

@@ -1,7 +1,7 @@
 using System.Text;
 using Ccr.Protocol.Names;
 
-namespace Ccr.Resources.Databases;
+namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// Tells a database from its copies, as the text "IDENTITY-MACHINE-ADDRESS". Each part is a hash, or empty where it is

@@ -1,5 +1,3 @@
-using Ccr.Protocol.Names;
-
 namespace Ccr.Resources.Databases;
 
 /// <summary>The decisions that one database keeps about branches of others (ADR 0012).</summary>
@@ -8,23 +6,22 @@ internal interface IDecisions
     /// <summary>False where no scope in assisted mode can mean it.</summary>
     bool DecidesAssisted => true;
 
-    /// <summary>What names of branches call it, when it is registered under this name.</summary>
+    /// <summary>What branch names call it, when it is registered under this name.</summary>
     Task<ulong> IdAsync(string name, CancellationToken cancel);
 
     /// <summary>What they have called it so far, also before an upgrade or a restore.</summary>
     Task<IReadOnlyList<ulong>> RecordedIdsAsync(string name, CancellationToken cancel) =>
         Task.FromResult<IReadOnlyList<ulong>>([]);
 
-    /// <summary>Deletes what a slot has recorded, if <paramref name="isFree"/> holds.</summary>
-    Task DeleteRecordedIdsAsync(string name, LogIdentity slot, Func<bool> isFree, CancellationToken cancel) =>
-        Task.CompletedTask;
-
-    /// <summary>What it decided about an action; where nothing, it is rolled back from now on.</summary>
+    /// <summary>Returns the decision about an action. If there is none, it writes a fence: a rollback.</summary>
     Task<bool> CommitsAsync(Guid action, CancellationToken cancel);
 
     /// <summary>Its clock; null where it keeps no decisions.</summary>
     Task<string?> ClockAsync(CancellationToken cancel);
 
-    /// <summary>Forgets a log's decisions that are older than that, but those about prepared actions.</summary>
-    Task<int> SweepAsync(LogIdentity log, string before, IEnumerable<Guid> prepared, CancellationToken cancel);
+    /// <summary>True if a log has a commit decision here, of any age.</summary>
+    Task<bool> HasCommitsAsync(ulong logHash, CancellationToken cancel) => Task.FromResult(true);
+
+    /// <summary>Deletes a log's decisions that are older than that, except those of prepared actions.</summary>
+    Task<int> SweepAsync(ulong logHash, string before, IEnumerable<Guid> prepared, CancellationToken cancel);
 }

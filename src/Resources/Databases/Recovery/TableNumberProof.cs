@@ -50,9 +50,9 @@ internal sealed class TableNumberProof(StandaloneSql sql, ulong logHash)
         {
             return sql.TableNumber is { } query
                 && connection.ServerVersion.Contains("MariaDB", StringComparison.OrdinalIgnoreCase)
-                && await Sql.RowsAsync(connection, query, row => row.Text(0), cancel).ConfigureAwait(false)
-                    is [string text]
-                    ? (long)StableHash.Of64(Encoding.UTF8.GetBytes($"{origin.Identity}/{text}"))
+                && await MySqlFacts.Query.ReadAsync(connection, $"({query})", cancel).ConfigureAwait(false)
+                    is ({ } facts, [_, ..] number)
+                ? (long)StableHash.Of64(Encoding.UTF8.GetBytes($"{origin.Identity}/{facts.IdentityOfTables(number)}"))
                     : null;
         }
         catch (DbException e) when (XaDialect.IsAnswer(e, connection) && !e.IsTransient)

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol;
@@ -16,23 +15,17 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
 {
     private const int FastForMs = 10_000;
 
-    /// <summary>Statements that were on their way can begin more transactions, so sessions are ended again.</summary>
-    private const int Rounds = 3, AttemptsMax = 60;
-
     private static readonly TimeSpan Slow = TimeSpan.FromSeconds(20), Fast = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan EndSessionsPause = TimeSpan.FromSeconds(1);
 
     /// <summary>A younger branch may be of a slot that the last heartbeat did not show yet.</summary>
     private static readonly TimeSpan UnknownAfter = TimeSpan.FromSeconds(5);
 
-    private readonly ConcurrentDictionary<string, (int Rounds, int Attempts)> _toEnd = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly PeriodicJob _end = new("ending the sessions of dead replicas", Slow, databases.Time, logger);
     private readonly PeriodicJob _scan = new("the scan for branches without an owner", Slow, databases.Time, logger);
     private readonly PeriodicJob _sweep = new("the deletion of old decisions", Slow, databases.Time, logger);
     private volatile HashSet<ManagerIdentity> _withBranches = [];
     private volatile PreparedBranch[] _unknown = [];
-    private Dictionary<string, long> _unknownSince = [];
+    private bool _hasUnknown;
     private Task _running = Task.CompletedTask;
     private long _fastUntilMs, _claimedAtMs;
 
@@ -50,19 +43,18 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
     /// <summary>The branches whose log was not in the store at the last scan.</summary>
     public IReadOnlyList<PreparedBranch> Unknown => _unknown;
 
-    private bool HasTakenOver =>
-        store.Seen.Count(one => one.Status == SlotStatus.Taken && one.Tag == databases.Tag) > 1;
+    private SessionTerminator Sessions => field ??= new(databases.Catalog, logger, _stopping.Token)
+    {
+        IsAlive = tag => store.Seen.Any(one => one.Tag == tag && one.Status == SlotStatus.Taken),
+    };
 
     public void Start()
     {
-        databases.Tenants?.IsEndingSessions = () => !_toEnd.IsEmpty;
+        databases.Tenants?.IsEndingSessions = () => Sessions.IsBusy;
         _running = Task.WhenAll(
-            _end.RunAsync(EndSessionsAsync, _stopping.Token), _scan.RunAsync(ScanAsync, _stopping.Token),
+            _scan.RunAsync(ScanAsync, _stopping.Token),
             Sweep is null ? Task.CompletedTask : _sweep.RunAsync(Sweep, _stopping.Token));
     }
-
-    /// <summary>For a store that is not the process's own. The watch of that one does the scans.</summary>
-    public void StartWithoutScans() => _running = _end.RunAsync(EndSessionsAsync, _stopping.Token);
 
     /// <summary>True when the last scan showed a branch of this free slot.</summary>
     public bool HasBranches(ManagerIdentity slot) => _withBranches.Contains(slot);
@@ -78,48 +70,13 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
     public void ScanNow() => _scan.Wake();
 
     /// <summary>Ends the open transactions of these processes, unless they have a slot again.</summary>
-    public void EndSessions(IEnumerable<string> tags)
-    {
-        foreach (string tag in tags.Where(tag => tag.Length == 16 && tag.All(char.IsAsciiHexDigit)))
-        {
-            _toEnd[tag] = (0, 0);
-        }
+    public void EndSessions(IEnumerable<string> tags) => Sessions.End(tags);
 
-        _end.Wake();
-    }
-
-    /// <summary>It also disposes of the databases.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await databases.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private async Task EndSessionsAsync(CancellationToken stop)
-    {
-        string[] tags = [.. _toEnd.Keys];
-        string[] gone = [.. tags.Where(tag => tag != databases.Tag && !IsAlive(tag))];
-        string[] errors =
-            gone.Length == 0 ? [] : await databases.EndSessionsAsync(gone, stop).ConfigureAwait(false);
-        bool isFirstAttempt = false;
-        foreach (string tag in tags)
-        {
-            (int rounds, int attempts) = _toEnd[tag];
-            isFirstAttempt |= attempts == 0;
-            _toEnd[tag] = (rounds += errors.Length == 0 ? 1 : 0, ++attempts);
-            if (rounds == Rounds || (attempts >= AttemptsMax && !HasTakenOver))
-            {
-                _toEnd.TryRemove(new KeyValuePair<string, (int, int)>(tag, (rounds, attempts)));
-            }
-        }
-
-        if (isFirstAttempt && errors.Length > 0)
-        {
-            StoreReports.SessionsStay(logger, string.Join(' ', errors));
-        }
-
-        _end.Interval = _toEnd.IsEmpty ? Slow : EndSessionsPause;
+        await databases.Catalog.CloseIdleAsync().ConfigureAwait(false);
     }
 
     private async Task ScanAsync(CancellationToken stop)
@@ -142,11 +99,11 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
 
         long now = databases.Time.NowMs();
         bool isFast = now < Volatile.Read(ref _fastUntilMs) || Reports?.Unknown is not null
-            || (now < Volatile.Read(ref _claimedAtMs) + FastForMs && (rows.Length == 0 || _unknownSince.Count > 0));
+            || (now < Volatile.Read(ref _claimedAtMs) + FastForMs && (rows.Length == 0 || _hasUnknown));
         _scan.Interval = isFast ? Fast : Slow;
+        await databases.Catalog.AskAllAsync((one, late) => Sessions.EndSilentAsync(one, isPolling: false, late), stop)
+            .ConfigureAwait(false);
     }
-
-    private bool IsAlive(string tag) => store.Seen.Any(one => one.Tag == tag && one.Status == SlotStatus.Taken);
 
     private static bool IsOf(PreparedBranch branch, SlotEntry slot) =>
         StoreBranches.EpochOf(branch, slot.Identity.Log) is not null;
@@ -157,13 +114,9 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
 
     private void ReportUnknown((string Database, PreparedBranch Branch)[] unknown)
     {
-        long now = databases.Time.GetTimestamp();
-        _unknownSince = unknown.Select(one => one.Branch.NativeName).Distinct()
-            .ToDictionary(name => name, name => _unknownSince.GetValueOrDefault(name, now));
-        (string Database, PreparedBranch Branch)[] old = Array.FindAll(
-            unknown,
-            one => (one.Branch.Age ?? databases.Time.GetElapsedTime(_unknownSince[one.Branch.NativeName]))
-                >= UnknownAfter);
+        _hasUnknown = unknown.Length > 0;
+        (string Database, PreparedBranch Branch)[] old =
+            Array.FindAll(unknown, one => one.Branch.KnownAge >= UnknownAfter);
         _unknown = [.. old.Select(one => one.Branch)];
 
         // The databases answer in any order, and each other example would be logged again.

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -6,8 +7,13 @@ namespace Ccr.Resources.Databases;
 /// <summary>Notices that a database has another timeline: a standby was promoted, or a backup was restored.</summary>
 internal sealed class TimelineWatch(XaDialect dialect)
 {
+    private static readonly ConditionalWeakTable<DbConnection, object> Starts = [];
+
     private ServerLife? _known;
     private string? _warning;
+
+    /// <summary>The start time of the server to which a connection led when it was opened.</summary>
+    public static long Of(DbConnection connection) => Starts.TryGetValue(connection, out object? at) ? (long)at : 0;
 
     /// <summary>What was noticed since the last call, or null.</summary>
     public string? TakeWarning() => Interlocked.Exchange(ref _warning, null);
@@ -16,6 +22,7 @@ internal sealed class TimelineWatch(XaDialect dialect)
     public async Task LookAsync(DbConnection connection, CancellationToken cancel)
     {
         long started = await dialect.StartedAsync(connection, cancel).ConfigureAwait(false);
+        Starts.AddOrUpdate(connection, started);
         if (started == 0 || started == Volatile.Read(ref _known)?.Started)
         {
             return;

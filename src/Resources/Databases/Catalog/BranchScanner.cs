@@ -1,0 +1,57 @@
+using Ccr.Client;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// Lists the prepared branches of one database, and tracks their ages. Callers share a scan only while it waits for
+/// its connection. So each gets a scan that has begun after its request, on which the deletion of decisions and the
+/// outbox rely. A scan that hangs delays no later one.
+/// </summary>
+internal sealed class BranchScanner(ConnectionPool pool, XaDialect dialect, TimeProvider time)
+{
+    private TaskCompletionSource<IReadOnlyList<PreparedBranch>>? _notBegun;
+    private readonly BranchAges _ages = new();
+
+    public async Task<IReadOnlyList<PreparedBranch>> ScanAsync(CancellationToken cancel)
+    {
+        TaskCompletionSource<IReadOnlyList<PreparedBranch>> own =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
+        while (Interlocked.CompareExchange(ref _notBegun, own, null) is { } shared)
+        {
+            await ((Task)shared.Task.WaitAsync(cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancel.ThrowIfCancellationRequested();
+            if (!shared.Task.IsCanceled) // otherwise its first caller has given up
+            {
+                return await shared.Task.ConfigureAwait(false);
+            }
+        }
+
+        Task<IReadOnlyList<PreparedBranch>> scan = pool.RepeatAsync(
+            async connection =>
+            {
+                _ = Interlocked.CompareExchange(ref _notBegun, null, own);
+                return _ages.Add(await dialect.ScanAsync(connection, cancel).ConfigureAwait(false), time.NowMs());
+            },
+            cancel);
+        await ((Task)scan).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _ = Interlocked.CompareExchange(ref _notBegun, null, own);
+        own.SetFromTask(scan);
+        return await own.Task.ConfigureAwait(false);
+    }
+}
+
+/// <summary>Remembers when each branch was first shown, because MySQL and MariaDB do not tell its age.</summary>
+internal sealed class BranchAges
+{
+    private volatile Dictionary<string, long> _firstSeenMs = [];
+
+    public IReadOnlyList<PreparedBranch> Add(IReadOnlyList<PreparedBranch> shown, long nowMs)
+    {
+        Dictionary<string, long> before = _firstSeenMs;
+        Dictionary<string, long> since = _firstSeenMs = shown.Select(one => one.NativeName).Distinct()
+            .ToDictionary(name => name, name => before.GetValueOrDefault(name, nowMs));
+        return [.. shown.Select(
+            one => one with { KnownAge = TimeSpan.FromMilliseconds(nowMs - since[one.NativeName]) })];
+    }
+}

@@ -1,0 +1,77 @@
+using System.Collections.Concurrent;
+using Ccr.Client;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// The databases of a process. It outlives the process's managers, and has one pool and one scanner for each database.
+/// The log, the heartbeat and the outbox keep connections of their own, because they hold them for long.
+/// </summary>
+internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposable
+{
+    private readonly ConcurrentDictionary<DatabaseDefinition, SqlDatabase> _all = [];
+
+    public DatabasesOptions Options => options;
+
+    public TimeProvider Time => options.Time;
+
+    public DatabaseDrivers Drivers { get; } = new(options);
+
+    /// <summary>Names the sessions. Its first user sets it.</summary>
+    public NodeName? Node { get; set; }
+
+    public string SessionName => field ??= DatabaseDrivers.SessionNameOf(Node?.Value ?? "recovery", options.SessionTag);
+
+    /// <summary>Gets the result of every scan.</summary>
+    public Action<SqlDatabase, IReadOnlyList<PreparedBranch>>? Scanned { get; set; }
+
+    /// <summary>Those of the program's setup, those that it has added, and the tenants in use.</summary>
+    public IEnumerable<DatabaseDefinition> Definitions => Configured.Concat(options.Added.All);
+
+    public DatabaseDefinition[] Configured => field ??= options.Definitions;
+
+    /// <exception cref="DriverException">There is no such kind or driver. The message says what to do.</exception>
+    public SqlDatabase this[DatabaseDefinition definition] => _all.GetOrAdd(
+        definition with { Name = definition.OwnName ?? definition.Name, OwnName = null },
+        static (own, catalog) => new(catalog, own),
+        this);
+
+    /// <summary>Asks all in parallel, each for a limited time. Returns the errors of those that fail.</summary>
+    public async Task<string[]> AskAllAsync(Func<SqlDatabase, CancellationToken, Task> ask, CancellationToken cancel)
+    {
+        string?[] errors = await Task.WhenAll(Definitions.Select(async one =>
+        {
+            // A tenant's connection may first have to wait for those of other tenants.
+            using Deadline late = new(
+                options.IsTenant(one.Name) ? 2 * DatabaseLimits.Patience : DatabaseLimits.ConnectTimeout, Time, cancel);
+            try
+            {
+                await ask(this[one], late.Token).WaitAsync(late.Token).ConfigureAwait(false);
+                return null;
+            }
+            catch (Exception e) when (!cancel.IsCancellationRequested)
+            {
+                return $"{one.Name}: {e.Message}";
+            }
+        })).ConfigureAwait(false);
+        return [.. errors.OfType<string>()];
+    }
+
+    /// <summary>Frees what it keeps for these tenants. That is created again when it is needed.</summary>
+    public Task ForgetTenantsAsync(Func<DatabaseDefinition, bool> isUnused)
+    {
+        bool IsForgotten(DatabaseDefinition one) => options.IsTenant(one.Name) && isUnused(one);
+        _all.Keys.Where(IsForgotten).ToList().ForEach(one => _all.TryRemove(one, out _));
+        return Drivers.ForgetAsync(IsForgotten);
+    }
+
+    public Task CloseIdleAsync() => Task.WhenAll(_all.Values.Select(one => one.CloseIdleAsync()));
+
+    public async ValueTask DisposeAsync()
+    {
+        await CloseIdleAsync().ConfigureAwait(false);
+        await Drivers.ForgetAsync(static _ => true).ConfigureAwait(false);
+    }
+}

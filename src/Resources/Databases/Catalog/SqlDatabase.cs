@@ -1,0 +1,167 @@
+using System.Data.Common;
+using Ccr.Client;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>A database of the <see cref="DatabaseCatalog"/>. All recovery in the process shares its pool.</summary>
+internal sealed class SqlDatabase : IDatabase
+{
+    private readonly XaDialect _dialect;
+    private readonly DatabaseCatalog _catalog;
+    private readonly ConnectionPool _pool;
+    private readonly BranchScanner _scanner;
+    private readonly TimelineWatch _timeline;
+
+    /// <exception cref="DriverException">There is no such kind or driver. The message says what to do.</exception>
+    public SqlDatabase(DatabaseCatalog catalog, DatabaseDefinition definition)
+    {
+        (_catalog, Definition, Kind) = (catalog, definition, catalog.Drivers.KindOf(definition));
+        (_dialect, _timeline) = (Kind.Dialect, new TimelineWatch(Kind.Dialect));
+        _ = catalog.Drivers.Connector(definition, catalog.SessionName, null);
+        _pool = new ConnectionPool(() => Connect(null), AdmitAsync, catalog.Time)
+        {
+            Gate = catalog.Drivers.GateOf(definition),
+        };
+        _scanner = new BranchScanner(_pool, _dialect, catalog.Time);
+        Store = _dialect.DecisionsOf(() => Connect(null));
+        Decisions = Store is null ? null : new SqlDecisions(this, Store, catalog.SessionName);
+    }
+
+    public DatabaseDefinition Definition { get; }
+
+    public string Name => Definition.Name;
+
+    public DatabaseKind Kind { get; }
+
+    /// <summary>The host, the port and the database of its connection string.</summary>
+    public string Address => field ??= _catalog.Drivers.AddressOf(Definition);
+
+    public string Product => _dialect.Product;
+
+    public bool EndsOwnersFirst => _dialect.EndsOwnersFirst;
+
+    public IDecisionStore? Store { get; }
+
+    public IDecisions? Decisions { get; }
+
+    public async Task<IReadOnlyList<PreparedBranch>> ScanAsync(CancellationToken cancel)
+    {
+        IReadOnlyList<PreparedBranch> shown = await _scanner.ScanAsync(cancel).ConfigureAwait(false);
+        _catalog.Scanned?.Invoke(this, shown);
+        return shown;
+    }
+
+    public async Task<EndResult> EndAsync(string name, bool commit, CancellationToken cancel)
+    {
+        try
+        {
+            return await _pool.UseAsync(
+                c => commit
+                    ? _dialect.CommitPreparedAsync(c, name, cancel)
+                    : _dialect.RollbackPreparedAsync(c, name, cancel),
+                static end => end.End == Xa.BranchEnd.Unknown
+                    && end.Exception is not DbException { SqlState.Length: 5 },
+                cancel).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not OperationCanceledException || !cancel.IsCancellationRequested)
+        {
+            return new EndResult(Xa.BranchEnd.Unknown, _dialect.Translate(e), e); // no connection could be opened
+        }
+    }
+
+    public Task<BackendState> StateOfBackendAsync(int backend, CancellationToken cancel) =>
+        UseAsync(c => _dialect.StateOfBackendAsync(c, backend, cancel), cancel);
+
+    public Task<bool> EndBackendAsync(int backend, CancellationToken cancel) =>
+        UseAsync(c => _dialect.EndBackendAsync(c, backend, cancel), cancel);
+
+    public Task<IReadOnlyList<TransactionFate>> FatesAsync(IReadOnlyList<BranchNote> notes, CancellationToken cancel) =>
+        UseAsync(c => _dialect.FatesAsync(c, notes, cancel), cancel);
+
+    /// <summary>
+    /// The wait says nothing about a scan of the server before a failover. So both use one connection, and the start
+    /// time is compared, because a pooler can change the server between two statements.
+    /// </summary>
+    public Task<IReadOnlyList<PreparedBranch>> ScanDurablyAsync(CancellationToken cancel) => UseAsync(
+        async connection =>
+        {
+            IReadOnlyList<PreparedBranch> shown = await _dialect.ScanAsync(connection, cancel).ConfigureAwait(false);
+            await _dialect.AwaitStandbysAsync(connection, cancel).ConfigureAwait(false);
+            return await _dialect.StartedAsync(connection, cancel).ConfigureAwait(false) == TimelineWatch.Of(connection)
+                ? shown
+                : throw new IOException("The server has changed during the scan.");
+        },
+        cancel);
+
+    /// <inheritdoc cref="ConnectionPool.RepeatAsync"/>
+    public Task<T> UseAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel) =>
+        _pool.RepeatAsync(use, cancel);
+
+    /// <inheritdoc cref="ConnectionPool.RepeatAsync"/>
+    public Task RunAsync(Func<DbConnection, Task> use, CancellationToken cancel) => UseAsync(
+        async connection =>
+        {
+            await use(connection).ConfigureAwait(false);
+            return true;
+        },
+        cancel);
+
+    public string? TakeWarning() => _timeline.TakeWarning();
+
+    public Task<IReadOnlyList<OrphanDetails>> OrphansAsync(CancellationToken cancel) =>
+        UseAsync(c => _dialect.OrphansAsync(c, cancel), cancel);
+
+    public async Task<IReadOnlyList<RegistrationFinding>> CheckAsync(int branches, CancellationToken cancel) =>
+    [
+        .. (await _pool.UseAnyAsync(c => _dialect.CheckAtRegistrationAsync(c, branches, cancel), cancel)
+            .ConfigureAwait(false)).Where(one => !(one.IsOfPrepare && _catalog.Options.NeverPrepared.Contains(Name))),
+    ];
+
+    public Task<string?> IdentityAsync(CancellationToken cancel) => _dialect.HasIdentity
+        ? UseAsync(c => _dialect.IdentityAsync(c, cancel), cancel)
+        : Task.FromResult<string?>(null);
+
+    public async Task<bool> IsDroppedAsync(string identity, CancellationToken cancel)
+    {
+        if (_dialect.Neighbour is not { } neighbour)
+        {
+            return false;
+        }
+
+        try
+        {
+            using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
+            DbConnection connection = await ConnectWait.OpenAsync(Connect(neighbour), cancel).ConfigureAwait(false);
+            await using (connection.ConfigureAwait(false))
+            {
+                return await _dialect.IsDroppedAsync(connection, identity, cancel).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e))
+        {
+            return false;
+        }
+    }
+
+    public string Quoted(string name) => _dialect.Quoted(name);
+
+    public string EndingByHand(PreparedBranch branch) => _dialect.EndingByHand(branch);
+
+    public string Explain(Exception failure) => failure is TimeoutException
+        ? $"{_dialect.Product} does not answer: {failure.Message}"
+        : _dialect.Translate(failure).Text;
+
+    public Task CloseIdleAsync() => _pool.CloseRestingAsync();
+
+    /// <summary>The connector is looked up each time, because that of a forgotten tenant is disposed of.</summary>
+    private DbConnection Connect(string? database) =>
+        _catalog.Drivers.Connector(Definition, _catalog.SessionName, database)();
+
+    private async Task AdmitAsync(DbConnection connection, CancellationToken cancel)
+    {
+        await _dialect.SetUpOwnSessionAsync(connection, cancel).ConfigureAwait(false);
+        await Primary.RequireAsync(_dialect, connection, cancel).ConfigureAwait(false);
+        await _timeline.LookAsync(connection, cancel).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,109 @@
+using Ccr.CcrManager;
+using Ccr.Client;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// Runs the <see cref="DecisionCleanup"/> for the log of a running manager. When a Client leaves, it also has all
+/// databases scanned, because the log knows nothing of the branches that a database decides (ADR 0012).
+/// </summary>
+internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
+{
+    private readonly PeriodicJob _job = new(
+        "the deletion of old decisions", TimeSpan.FromMilliseconds(DatabaseLimits.SweepMs), parts.Time, parts.Logger);
+
+    private readonly FailureLog _failures = new(why => DatabasesLog.DecisionsNotDeleted(parts.Logger, why));
+    private volatile bool _hasOneLeft;
+    private long _dueMs = DatabaseLimits.SweepMs, _emptyUntilMs;
+
+    private IEnumerable<KnownDatabase> Participants =>
+        databases.Known.Where(one => databases.Tenants?.IsOnlyDecidedByLog(one.Name) != true);
+
+    private IEnumerable<KnownDatabase> Deciders => Participants.Where(one => !parts.Registry.IsUnused(one.Name));
+
+    public void ClientLeft()
+    {
+        _hasOneLeft = true;
+        _job.Wake();
+    }
+
+    public Task RunAsync(CancellationToken stop) => _job.RunAsync(RunOnceAsync, stop);
+
+    /// <summary>Returns false if the log has no commit decision in any database.</summary>
+    public async Task<bool> SweepAsync(CancellationToken stop)
+    {
+        (IReadOnlyList<string> seen, ulong log) = (databases.Seen.All, AssistedName.HashOf(parts.Self.Log));
+        DecisionCleanup cleanup = new(log, Deciders, parts.Options.OnePhase, ParticipantsAsync);
+        if (await cleanup.RunAsync(stop).ConfigureAwait(false) is { } shown)
+        {
+            databases.Seen.Forget(seen, shown.Select(one => one.DecidedAt?.Action).OfType<Guid>().ToHashSet());
+        }
+
+        Task<bool[]> hasCommits = Task.WhenAll(cleanup.Tables.Select(one => one.HasCommitsAsync(log, stop)));
+        return (await hasCommits.ConfigureAwait(false)).Contains(true) || parts.Options.OnePhase.Count > 0;
+    }
+
+    private async Task<KnownDatabase[]?> ParticipantsAsync(CancellationToken cancel)
+    {
+        if (databases.IsOfOtherNode)
+        {
+            return null;
+        }
+
+        if (Participants.Select(one => one.Name).Intersect(databases.NotServed).FirstOrDefault() is { } missing)
+        {
+            throw new IOException($"{missing} is not served, so its prepared branches cannot be listed. "
+                + UnreachableAdvice.For(missing));
+        }
+
+        await databases.Guard.ConfirmOwnerAsync(cancel).ConfigureAwait(false);
+        return [.. Participants.Where(one => one.Database is not null)]; // the others are known by a second name
+    }
+
+    private async Task RunOnceAsync(CancellationToken stop)
+    {
+        try
+        {
+            if (_hasOneLeft)
+            {
+                _hasOneLeft = false;
+                await ScanAllAsync(stop).ConfigureAwait(false);
+            }
+
+            if (parts.NowMs >= _dueMs)
+            {
+                _dueMs = parts.NowMs + DatabaseLimits.SweepMs;
+                await databases.Dropped.ForgetAllAsync(stop).ConfigureAwait(false);
+
+                // A decision that is written from now on has to be kept for that long anyway.
+                if (parts.NowMs >= _emptyUntilMs && !await SweepAsync(stop).ConfigureAwait(false))
+                {
+                    _emptyUntilMs = parts.NowMs + (long)DecisionTable.Kept.TotalMilliseconds;
+                }
+
+                _failures.IsWell();
+            }
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            _failures.Say(e.Message);
+        }
+
+        _job.Interval = TimeSpan.FromMilliseconds(Math.Max(1, _dueMs - parts.NowMs));
+    }
+
+    /// <summary>It is skipped only if all databases say that they have no table of decisions.</summary>
+    private async Task ScanAllAsync(CancellationToken stop)
+    {
+        Task<string?[]> clocks = Task.WhenAll(
+            Deciders.Select(one => one.Database?.Decisions?.ClockAsync(stop) ?? Task.FromResult<string?>(null)));
+        await ((Task)clocks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        bool decides = parts.Options.OnePhase.Count > 0 || !clocks.IsCompletedSuccessfully
+            || (await clocks.ConfigureAwait(false)).Any(clock => clock is not null);
+        foreach (DatabaseServer server in decides ? databases.All : [])
+        {
+            server.Worker.LookSoon();
+        }
+    }
+}

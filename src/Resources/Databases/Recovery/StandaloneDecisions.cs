@@ -1,0 +1,90 @@
+using System.Data.Common;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// A database's decisions about standalone transactions (ADR 0031). No log says whether a missing decision was lost, so
+/// it counts as a rollback only while the database has the origin that the branch's name has.
+/// </summary>
+internal sealed class StandaloneDecisions(SqlDatabase sql)
+{
+    private readonly StandaloneSql _statements = sql.Kind.Standalone!;
+
+    public SqlDatabase Database => sql;
+
+    /// <summary>Returns where its prepared branches are, and where its decisions are.</summary>
+    public Task<(ServerOrigin Place, ServerOrigin Origin)> ReadOriginAsync(CancellationToken cancel) =>
+        sql.UseAsync(connection => OriginAsync(connection, cancel), cancel);
+
+    /// <summary>Asks a decider. Null: it has no commit, and may be a copy that has lost one.</summary>
+    /// <param name="log">The standalone identity of the transaction.</param>
+    /// <param name="action">The key of the decision.</param>
+    /// <param name="origin">That of the decider when the transaction began.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    public Task<bool?> SettleAsync(LogIdentity log, Guid action, ServerOrigin origin, CancellationToken cancel)
+    {
+        return sql.UseAsync(AskAsync, cancel);
+
+        async Task<bool?> AskAsync(DbConnection connection)
+        {
+            // A commit is true in every copy. But a clone, at another address, must not end its original's branches.
+            ServerOrigin now = (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin;
+            if (!await IsOriginalAsync(connection, now).ConfigureAwait(false) && (!now.HasAddressOf(origin)
+                || await sql.Store!.ReadAsync(connection, action).ConfigureAwait(false) != true))
+            {
+                return null;
+            }
+
+            if (await sql.Store!.SettleAsync(connection, action, cancel).ConfigureAwait(false))
+            {
+                return true;
+            }
+
+            // Behind a pooler the server can change between two statements.
+            now = (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin;
+            return await IsOriginalAsync(connection, now).ConfigureAwait(false) ? false : null;
+        }
+
+        async Task<bool> IsOriginalAsync(DbConnection connection, ServerOrigin now) => now.IsSameAs(origin)
+            || (now.HasAddressOf(origin) && await new TableNumberProof(_statements, AssistedName.HashOf(log))
+                .HoldsAsync(connection, origin, cancel).ConfigureAwait(false));
+    }
+
+    /// <summary>Records a <see cref="TableNumberProof"/>, where the server needs one and allows it.</summary>
+    public async Task WriteProofAsync(LogIdentity log, ServerOrigin origin, CancellationToken cancel)
+    {
+        TableNumberProof proof = new(_statements, AssistedName.HashOf(log));
+        if (await sql.UseAsync(InsertOfAsync, cancel).ConfigureAwait(false) is { } insert)
+        {
+            await WriteAsync(insert, cancel).ConfigureAwait(false);
+        }
+
+        // The table may have been replaced since its origin was read.
+        async Task<string?> InsertOfAsync(DbConnection connection) =>
+            await proof.InsertOfAsync(connection, origin, cancel).ConfigureAwait(false) is { } text
+            && (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin.IsSameAs(origin) ? text : null;
+    }
+
+    public Task WriteAsync(string statement, CancellationToken cancel) => sql.RunAsync(
+        connection => Sql.CommitAsync(connection, _statements.Begin + statement + _statements.Commit, cancel), cancel);
+
+    private async Task<(ServerOrigin Place, ServerOrigin Origin)> OriginAsync(
+        DbConnection connection, CancellationToken cancel)
+    {
+        (ServerFacts facts, string table) = await sql.Kind.Store!.Facts
+            .ReadAsync(connection, $"({_statements.TableIdentity})", cancel).ConfigureAwait(false);
+        int? timeline = null;
+        try
+        {
+            timeline = (await sql.Kind.Dialect.LifeAsync(connection, cancel).ConfigureAwait(false))?.Timeline;
+        }
+        catch (DbException e) when (XaDialect.IsAnswer(e, connection) && !e.IsTransient)
+        {
+            // Some cloud databases reject the WAL functions.
+        }
+
+        return (facts.BranchOrigin(sql.Address), facts.DecisionOrigin(table, timeline, sql.Address));
+    }
+}
