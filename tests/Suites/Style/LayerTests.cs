@@ -1,13 +1,12 @@
-using System.Reflection;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
-namespace Ccr.Artemis.Tests;
+namespace Ccr.Style.Tests;
 
 /// <summary>
-/// The directories of src/Artemis are layers: code may use the types of its own layer and of earlier ones. All share
-/// one namespace, so the compiler tells which type a name means.
+/// The directories of these projects are layers: code may use the types of its own layer and of earlier ones. A
+/// project's layers share one namespace, so the compiler tells which type a name means.
 /// </summary>
 [Trait("Category", "Integration")]
 public sealed class LayerTests
@@ -16,19 +15,21 @@ public sealed class LayerTests
         + "global using System.IO; global using System.Linq; global using System.Threading; "
         + "global using System.Threading.Tasks;";
 
-    private static readonly string[] Layers =
-        ["Storage", "Checkpoints", "Doors", "Replication", "MultiNode", "Hosting"];
+    public static TheoryData<string, string> Projects => new()
+    {
+        { "src/Artemis", "Storage Checkpoints Doors Replication MultiNode Hosting" },
+        { "src/Resources/Databases", "Common Engines Catalog Recovery Cleanup LogStore Messages Hosting" },
+    };
 
-    private static readonly string Root = typeof(LayerTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
-        .Single(one => one.Key == "SourceFolder").Value!;
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void Every_file_is_in_a_layer_and_every_layer_has_files(string project, string layers) => Assert.Equal(
+        layers.Split(' ').Order(), Sources(project).Select(file => file.FilePath.Split('/')[0]).Distinct().Order());
 
-    [Fact]
-    public void Every_file_is_in_a_layer_and_every_layer_has_files() => Assert.Equal(
-        Layers.Order(), Files().Select(file => file.Split('/')[0]).Distinct().Order());
-
-    [Fact]
-    public void No_layer_uses_a_type_of_a_later_one() => Assert.Empty(
-        UpwardUses([.. Files().Select(file => Parse(file, File.ReadAllText(Path.Combine(Root, file))))]));
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void No_layer_uses_a_type_of_a_later_one(string project, string layers) =>
+        Assert.Empty(UpwardUses(Sources(project), layers.Split(' ')));
 
     [Fact]
     public void An_upward_use_is_found_and_a_member_of_the_same_name_is_not()
@@ -48,23 +49,24 @@ public sealed class LayerTests
                 "Storage/Low.cs uses High of Doors/High.cs", "Storage/Quiet.cs uses Shout of Doors/Loud.cs",
                 "Storage/Split.cs uses Split of Doors/High.cs",
             ],
-            UpwardUses(sources));
+            UpwardUses(sources, ["Storage", "Doors"]));
     }
 
-    private static IEnumerable<string> Files() => Directory.EnumerateFiles(Root, "*.cs", SearchOption.AllDirectories)
-        .Select(path => Path.GetRelativePath(Root, path).Replace('\\', '/'));
+    private static SyntaxTree[] Sources(string project) =>
+    [
+        .. Repository.CSharp.Where(file => file.IsIn(project))
+            .Select(file => Parse(file.Path[(project.Length + 1)..], string.Join('\n', file.Lines))),
+    ];
 
     private static SyntaxTree Parse(string path, string text) => CSharpSyntaxTree.ParseText(text, path: path);
 
     private static IEnumerable<MetadataReference> References() =>
         from path in ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-        where !Path.GetFileName(path).StartsWith("Ccr.Artemis", StringComparison.Ordinal)
+        where !Path.GetFileName(path).StartsWith("Ccr.", StringComparison.Ordinal)
         select MetadataReference.CreateFromFile(path);
 
-    private static int LayerOf(SyntaxTree file) => Array.IndexOf(Layers, file.FilePath.Split('/')[0]);
-
     /// <summary>Binding is slow, so it is done only for names that a later layer declares.</summary>
-    private static IEnumerable<string> UpwardUses(SyntaxTree[] sources)
+    private static IEnumerable<string> UpwardUses(SyntaxTree[] sources, string[] layers)
     {
         CSharpCompilation compilation = CSharpCompilation.Create(
             "layers", [.. sources, Parse("usings", Usings)], References());
@@ -80,6 +82,8 @@ public sealed class LayerTests
             from place in symbol.Locations
             where place.SourceTree is { } other && LayerOf(other) > LayerOf(file)
             select $"{file.FilePath} uses {token.Text} of {place.SourceTree!.FilePath}").Distinct();
+
+        int LayerOf(SyntaxTree file) => Array.IndexOf(layers, file.FilePath.Split('/')[0]);
     }
 
     /// <summary>Code reaches another layer by naming a type, or by calling an extension method.</summary>
