@@ -290,10 +290,11 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
         if (branch is { Local: not null })
         {
-            return await branch.BeforeStatementAsync(statement, owner, blocks, cancellation).ConfigureAwait(false);
+            return await branch.OnePhase!.BeforeStatementAsync(statement, owner, blocks, cancellation)
+                .ConfigureAwait(false);
         }
 
-        branch?.CheckForEnd(statement);
+        branch?.TwoPhase?.CheckForEnd(statement);
         if (branch is null && owner is not null && statement is IDriverStatement outside)
         {
             await owner.BeforeOutsideAsync(outside, effects, blocks).ConfigureAwait(false);
@@ -326,7 +327,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         (_reader, _readerOf) = (result as DbDataReader, by);
         if (_reader is not null || _openReaders is not null)
         {
-            branch?.OpenedReader();
+            branch?.OnePhase?.OpenedReader();
         }
 
         return result;

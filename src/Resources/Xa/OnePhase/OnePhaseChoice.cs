@@ -108,7 +108,8 @@ internal sealed class OnePhaseChoice(AtomicAction action, XaDatabase database) :
             {
                 if (other.Where.Dialect.NamesAtPrepare && !_branch!.DecidesFor(other))
                 {
-                    other.Rename(await NameAsync(other.Name, other.Where, cancellation).ConfigureAwait(false));
+                    other.TwoPhase!.SetName(
+                        await NameAsync(other.Name, other.Where, cancellation).ConfigureAwait(false));
                 }
             }
 
@@ -185,7 +186,7 @@ internal sealed class OnePhaseChoice(AtomicAction action, XaDatabase database) :
     private async ValueTask<ulong> NumberForAsync(string other, CancellationToken cancellation)
     {
         DeciderState state =
-            _branch!.LocalDecider ?? await database.Decider.RequireAsync(cancellation).ConfigureAwait(false);
+            _branch!.OnePhase?.Decider ?? await database.Decider.RequireAsync(cancellation).ConfigureAwait(false);
         return state.Number != 0 ? state.Number : throw Reject(
             state.IsTransient ? RefusalCode.RetryLater : RefusalCode.WrongState,
             new(other, $"It cannot store the decision. {state.WhyNot}"));

@@ -44,7 +44,7 @@ inline End(d, how) {
   fi
 }
 
-/* StandaloneDatabase.SettleAsync. Only the decider that the name means gets a fence. */
+/* StandaloneDecisions.SettleAsync. Only the decider that the name means gets a fence. */
 inline Settle(answer, ignoresOrigin) {
   d_step {
     if
@@ -128,7 +128,7 @@ end:
   fi
 }
 
-/* StandaloneSweep. It reads the clock first, so the row is older than the list and the scans. */
+/* StandaloneCleanup. It reads the clock first, so the row is older than the list and the scans. */
 proctype Sweep(bool hasSecond; bool hasCopyOfSecond) {
   bool first, second, seen;
 end:

@@ -3,27 +3,19 @@ using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
-/// <content>What became of a branch whose end was not answered.</content>
-public sealed partial class XaBranch : IObservableBranch
+/// <content>Finds the outcome of a branch whose end was not answered.</content>
+internal sealed partial class TwoPhaseBranch
 {
-    private bool _mayBePrepared;
-
-    bool IObservableBranch.MayBePrepared => _mayBePrepared;
-
-    Task<bool> IObservableBranch.IsFinishedAsync() => PreparedCheck.IsGoneAsync(
-        _database,
-        found => _promised.Action.Equals(found.Managed?.Action) && Branch.Equals(found.Managed?.Branch));
-
     private async ValueTask<AloneEnd> EndAloneAsync(OnePhaseResult result, long sent, CancellationToken cancellation)
     {
-        _note = result.Note;
-        _database.SawLossOf(result.Exception);
-        await ReleaseAsync(isClean: result.Outcome != OnePhaseOutcome.Unknown).ConfigureAwait(false);
+        Branch.ServerIds = result.Note;
+        Database.SawLossOf(result.Exception);
+        await Branch.ReleaseAsync(isClean: result.Outcome != OnePhaseOutcome.Unknown).ConfigureAwait(false);
         return result.Outcome switch
         {
             OnePhaseOutcome.Committed => AloneEnd.Done,
             OnePhaseOutcome.RolledBack => new AloneEnd(false, Of(result.Refusal)),
-            _ => new AloneEnd(await SettleAsync(sent, result.Life, cancellation).ConfigureAwait(false) switch
+            _ => new AloneEnd(await LostCommitAsync(sent, result.Life, cancellation).ConfigureAwait(false) switch
             {
                 TransactionFate.Committed => true,
                 TransactionFate.RolledBack => false,
@@ -37,14 +29,14 @@ public sealed partial class XaBranch : IObservableBranch
     /// </summary>
     private async ValueTask<TransactionFate> FateAsync(CancellationToken cancellation)
     {
-        if (_note.Xid == 0)
+        if (Branch.ServerIds.Xid == 0)
         {
             return TransactionFate.Unknown;
         }
 
         try
         {
-            return (await Dialect.FatesAsync(_inner, [_note], cancellation).ConfigureAwait(false))[0];
+            return (await Dialect.FatesAsync(Inner, [Branch.ServerIds], cancellation).ConfigureAwait(false))[0];
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
         {
@@ -57,7 +49,7 @@ public sealed partial class XaBranch : IObservableBranch
     {
         try
         {
-            await Dialect.AwaitStandbysAsync(_inner, cancellation).ConfigureAwait(false);
+            await Dialect.AwaitStandbysAsync(Inner, cancellation).ConfigureAwait(false);
             return Client.BranchEnd.Committed;
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
@@ -69,18 +61,18 @@ public sealed partial class XaBranch : IObservableBranch
     /// <summary>
     /// A lost answer to COMMIT is settled by another connection, while the database can be reached (SEM-5).
     /// </summary>
-    private async ValueTask<TransactionFate> SettleAsync(
+    private async ValueTask<TransactionFate> LostCommitAsync(
         long sent, long life, CancellationToken cancellation)
     {
-        for (int tries = 0; _note.Xid != 0 && tries < SettleTries; tries++)
+        for (int tries = 0; Branch.ServerIds.Xid != 0 && tries < SettleTries; tries++)
         {
             try
             {
-                DbConnection other = await _database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
+                DbConnection other = await Database.Source.OpenConnectionAsync(cancellation).ConfigureAwait(false);
                 await using (other.ConfigureAwait(false))
                 {
                     TransactionFate fate =
-                        await Dialect.SettleAsync(other, _note.Xid, cancellation).ConfigureAwait(false);
+                        await Dialect.SettleAsync(other, Branch.ServerIds.Xid, cancellation).ConfigureAwait(false);
                     if (fate == TransactionFate.Committed)
                     {
                         await Dialect.AwaitStandbysAsync(other, cancellation).ConfigureAwait(false);
@@ -92,11 +84,11 @@ public sealed partial class XaBranch : IObservableBranch
                     }
                 }
 
-                await Task.Delay(SettlePause, _database.Time, cancellation).ConfigureAwait(false);
+                await Task.Delay(SettlePause, Database.Time, cancellation).ConfigureAwait(false);
             }
             catch (Exception e) when (XaDialect.IsOfDriver(e))
             {
-                await Task.Delay(SettlePause, _database.Time, CancellationToken.None).ConfigureAwait(false);
+                await Task.Delay(SettlePause, Database.Time, CancellationToken.None).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
@@ -115,7 +107,7 @@ public sealed partial class XaBranch : IObservableBranch
     private async ValueTask<TransactionFate> CertainAsync(
         DbConnection other, TransactionFate fate, long sent, long life, CancellationToken cancellation)
     {
-        TimeSpan since = _database.Time.GetElapsedTime(sent);
+        TimeSpan since = Database.Time.GetElapsedTime(sent);
         return fate switch
         {
             TransactionFate.Committed => await Dialect.IsSameLifeAsync(other, life, since, cancellation)

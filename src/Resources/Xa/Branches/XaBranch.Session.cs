@@ -1,19 +1,23 @@
 using System.Data;
 using System.Data.Common;
-using System.Net.Sockets;
 using Ccr.Client;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
 
-/// <content>The session that the branch is worked in: who may use it, and when it is given back.</content>
+/// <content>The branch's session: its errors, who may use it, and when it returns to the pool.</content>
 public sealed partial class XaBranch
 {
     private static readonly TimeSpan LastStatement = TimeSpan.FromSeconds(1); // hears that its connection is ended
-    private static readonly Refusal LostBefore = new(RefusalCode.AssociationLost,
-        "The connection was lost or closed before the branch was prepared or committed, so nothing was committed: "
-        + "retry as a new transaction.");
+
+    private bool _isConnectionEnded, _hasLostConnection;
+    private volatile bool _isEnding;
+
+    /// <summary>Why the branch was undone while the application worked in it, or null.</summary>
+    internal string? EndedBecause { get; set; }
+
+    internal bool IsActive => Stage == BranchStage.Active && !_isEnding;
 
     internal TransactionWatch? Watch => Action?.State.Watch;
 
@@ -31,11 +35,7 @@ public sealed partial class XaBranch
     /// <summary>What is thrown in the place of a statement's error; null: that error.</summary>
     internal XaSessionEndedException? Explain(Exception error)
     {
-        if (Local is not null && _localState == LocalState.Active)
-        {
-            (Local.HasFailed, _lastError) = (true, error);
-        }
-
+        OnePhase?.NoteError(error);
         Watch?.Note(Database, error);
         Action?.HadConflict |= TransientErrors.IsConflict(error);
         NoteError(error);
@@ -46,13 +46,15 @@ public sealed partial class XaBranch
         }
 
         return DeadlockError() ?? (!XaDialect.IsOfDriver(error) ? null
-            : _stage == Stage.Active && !IsConnected && error is not DbException { IsTransient: true }
+            : Stage == BranchStage.Active && !IsConnected && error is not DbException { IsTransient: true }
                 && Fenced(error) is { } fenced ? fenced
             : EndedBecause is { } why ? new XaSessionEndedException(why, error)
-            : Local is { HasRefusedCommit: true } && error is not XaSessionEndedException
-                ? new XaSessionEndedException(Of(WhyEnded).Text, error)
-            : null);
+            : OnePhase?.Explain(error));
     }
+
+    /// <summary>True if this error of a rollback to a savepoint shows that all work is rolled back already.</summary>
+    internal bool IsRolledBackBy(Exception error) => Stage == BranchStage.Active
+        && (_hasLostConnection || error is XaSessionEndedException { SqlState: not BranchKind.CompletionUnknown });
 
     internal void ThrowUnlessActive()
     {
@@ -89,38 +91,44 @@ public sealed partial class XaBranch
     /// <summary>The level of a part of the branch, which cannot have another one than the whole.</summary>
     internal IsolationLevel LevelOfPart(IsolationLevel asked) =>
         asked is IsolationLevel.Unspecified or IsolationLevel.ReadUncommitted or IsolationLevel.ReadCommitted
-        || asked == _level || _level == IsolationLevel.Serializable || _database.Local is { HasOneWriter: true }
-        || (asked, _level) is (IsolationLevel.Snapshot, IsolationLevel.RepeatableRead)
+        || asked == Level || Level == IsolationLevel.Serializable || Where.Local is { HasOneWriter: true }
+        || (asked, Level) is (IsolationLevel.Snapshot, IsolationLevel.RepeatableRead)
             or (IsolationLevel.RepeatableRead, IsolationLevel.Snapshot)
-            ? _level
+            ? Level
             : throw new InvalidOperationException(
-                $"The branch at {Database} was begun with the isolation level {_level}, and a nested transaction "
+                $"The branch at {Database} was begun with the isolation level {Level}, and a nested transaction "
                 + $"cannot use {asked}: set that level on the TransactionScope, or in XaOpenOptions.");
 
     /// <summary>Null unless another replica may have ended the session (ADR 0021).</summary>
     private XaSessionEndedException? Fenced(Exception? error) =>
-        _database.Host?.WhyFenced(_promised.Manager) is { } why
+        Where.Host?.WhyFenced(Name.Manager) is { } why
             ? new XaSessionEndedException($"The session at {Database} has ended. {why}", error!) { MayRetry = true }
             : null;
 
+    /// <summary>Drivers report a lost connection in many ways, so the state of the session decides.</summary>
+    private void NoteError(Exception error)
+    {
+        if (Stage == BranchStage.Active && EndedBecause is null && !_isTerminated
+            && (!IsConnected || TransientErrors.CausesOf(error).Any(DriverTraits.IsFatal)))
+        {
+            _hasLostConnection |= DatabaseErrors.MayHaveEndedSession(error);
+            if (_hasLostConnection && TransientErrors.CausesOf(error).FirstOrDefault(XaDialect.IsOfDriver) is { } cause)
+            {
+                TransientErrors.Mark(cause);
+            }
+        }
+    }
+
     private bool NeedsSerializationAdvice => Action is { IsOfScope: true, Isolation: IsolationLevel.Serializable };
 
-    private bool IsConnected => (_inner.State & ConnectionState.Open) != 0;
+    internal bool IsConnected => (Inner.State & ConnectionState.Open) != 0;
 
     /// <summary>False when the session is gone before an end was asked for: the database has undone it.</summary>
-    private async ValueTask<bool> IsReadyToEndAsync()
+    internal async ValueTask<bool> IsReadyToEndAsync()
     {
         await StopWorkAsync(cancels: false).ConfigureAwait(false);
         return IsConnected;
     }
-
-    /// <summary>
-    /// MySQL and MariaDB keep no outcome of a one-phase commit, so a session that is known to be closed must not get
-    /// one.
-    /// </summary>
-    private async ValueTask<bool> IsReadyToCommitAloneAsync() => await IsReadyToEndAsync().ConfigureAwait(false)
-        && !(Dialect.IsSilentWhileIdle && DriverTraits.SocketOf(_inner) is { SafeHandle.IsClosed: false } socket
-            && socket.Poll(0, SelectMode.SelectRead));
 
     /// <summary>If the statement fails, the branch is rolled back, and the result says why.</summary>
     private async ValueTask<Refusal?> RunFinalStatementAsync(CancellationToken cancellation)
@@ -132,7 +140,7 @@ public sealed partial class XaBranch
 
         try
         {
-            using DbCommand command = XaConnection.CreateCommandOn(_inner);
+            using DbCommand command = XaConnection.CreateCommandOn(Inner);
             (command.CommandText, command.Transaction) = (text, Local?.Transaction);
             await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
             return null;
@@ -147,13 +155,13 @@ public sealed partial class XaBranch
     /// <summary>An error on a lent connection, or while rows are read, has not passed through Ccr.</summary>
     private void NoteFailedSession()
     {
-        if (Watch is { } watch && DriverTraits.HasFailed(_inner))
+        if (Watch is { } watch && DriverTraits.HasFailed(Inner))
         {
             watch.NoteFailedSession(Database);
         }
     }
 
-    private ValueTask StopWorkAsync(bool cancels)
+    internal ValueTask StopWorkAsync(bool cancels)
     {
         _isEnding = true;
         Interlocked.MemoryBarrier();
@@ -162,24 +170,18 @@ public sealed partial class XaBranch
     }
 
     /// <inheritdoc cref="PoolTicket.ReturnAsync"/>
-    private async ValueTask ReleaseAsync(bool isClean)
+    internal async ValueTask ReleaseAsync(bool isClean)
     {
-        if (_stage != Stage.Over)
+        if (Stage != BranchStage.Over)
         {
-            _stage = Stage.Over;
+            Stage = BranchStage.Over;
             await DisposeInnerAsync(isClean).ConfigureAwait(false);
         }
     }
 
-    private async ValueTask<AloneEnd> LostAsync()
-    {
-        await ReleaseAsync(isClean: false).ConfigureAwait(false);
-        return new AloneEnd(false, Of(LostBefore));
-    }
-
     private async Task ReleaseLaterAsync()
     {
-        await Task.Delay(LastStatement, _database.Time, CancellationToken.None).ConfigureAwait(false);
+        await Task.Delay(LastStatement, Where.Time, CancellationToken.None).ConfigureAwait(false);
         await DisposeInnerAsync(isClean: false).ConfigureAwait(false);
     }
 
@@ -187,12 +189,12 @@ public sealed partial class XaBranch
     {
         Connection.OnEnding();
         await EndInterruptionsAsync().ConfigureAwait(false);
-        if (isClean && !_database.Sessions.Pins) // a pooler has given the session away
+        if (isClean && !Where.Sessions.Pins) // a pooler has given the session away
         {
             await Connection.OnReleasingAsync().ConfigureAwait(false);
         }
 
-        isClean &= Local is null || await EndLocalAsync().ConfigureAwait(false);
-        await Ticket.ReturnAsync(_inner, isClean).ConfigureAwait(false);
+        isClean &= OnePhase is not { } local || await local.EndAsync().ConfigureAwait(false);
+        await Ticket.ReturnAsync(Inner, isClean).ConfigureAwait(false);
     }
 }

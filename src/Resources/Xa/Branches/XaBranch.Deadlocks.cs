@@ -14,20 +14,20 @@ public sealed partial class XaBranch
 
     /// <summary>False if the server's views cannot be matched with it. A pooler hides the backend's number.</summary>
     internal bool IsVisible =>
-        _stage != Stage.Over && !_isTerminated && _note.Backend != 0 && !_database.Sessions.Pins;
+        Stage != BranchStage.Over && !_isTerminated && ServerIds.Backend != 0 && !Where.Sessions.Pins;
 
     /// <summary>A number that changes with each statement, or 0 while the session is idle.</summary>
-    internal int RunningStatement => _stage != Stage.Active ? 0
+    internal int RunningStatement => Stage != BranchStage.Active ? 0
         : _isEnding ? Committing
-        : Connection.Statements.IsBusy || (DriverTraits.IsExecuting(_inner) ?? _database.UseDriverCommands)
+        : Connection.Statements.IsBusy || (DriverTraits.IsExecuting(Inner) ?? Where.UseDriverCommands)
             ? Connection.Statements.Count + 1
         : 0;
 
     /// <summary>Its names in a <see cref="LockWait"/>. PostgreSQL's prepared transactions have no backend.</summary>
     internal string[] LockOwners =>
     [
-        _note.Backend.ToString(CultureInfo.InvariantCulture),
-        string.Create(CultureInfo.InvariantCulture, $"x{(uint)_note.Xid}"),
+        ServerIds.Backend.ToString(CultureInfo.InvariantCulture),
+        string.Create(CultureInfo.InvariantCulture, $"x{(uint)ServerIds.Xid}"),
     ];
 
     /// <summary>The <see cref="LockOwners"/> of its transaction's branches in another database.</summary>
@@ -49,7 +49,7 @@ public sealed partial class XaBranch
         {
             try
             {
-                await interrupt(_note.Backend).ConfigureAwait(false);
+                await interrupt(ServerIds.Backend).ConfigureAwait(false);
             }
             finally
             {
@@ -71,7 +71,7 @@ public sealed partial class XaBranch
         ? new XaSessionEndedException(why.Text, new CcrRefusedException(why))
         {
             MayRetry = true,
-            State = Engine.DeadlockState,
+            State = Where.Engine.DeadlockState,
         }
         : null;
 }

@@ -1,0 +1,64 @@
+using System.Data.Common;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using DoneEnd = Ccr.Client.BranchEnd;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>The part of an <see cref="XaBranch"/> that depends on whether its engine can prepare.</summary>
+internal abstract class BranchKind(XaBranch branch)
+{
+    /// <summary>The SQLSTATE "statement completion unknown", after which nothing is retried.</summary>
+    public const string CompletionUnknown = "40003";
+
+    protected const int SettleTries = 5;
+    protected static readonly TimeSpan SettlePause = TimeSpan.FromMilliseconds(200);
+
+    protected XaBranch Branch => branch;
+
+    protected XaDatabase Database => branch.Where;
+
+    protected DbConnection Inner => branch.Inner;
+
+    public abstract ValueTask BeginAsync(CancellationToken cancellation);
+
+    /// <summary>Commits it as the only branch that has changed anything.</summary>
+    public abstract ValueTask<AloneEnd> CommitAloneAsync(CancellationToken cancellation);
+
+    /// <summary>The same for a thread that waits anyway.</summary>
+    public virtual AloneEnd CommitAlone() => Blocking.Run(CommitAloneAsync(CancellationToken.None));
+
+    /// <summary>Commits it together with the decision about the other branches (ADR 0012).</summary>
+    public abstract ValueTask<AloneEnd> DecideAsync(Guid action, CancellationToken cancellation);
+
+    /// <summary>No statement of the application is running.</summary>
+    public abstract ValueTask<DoneEnd> RollbackAsync(CancellationToken cancellation);
+
+    protected static string TextOf(object? statement) => statement is DbBatch batch
+        ? string.Join(';', batch.BatchCommands.Select(one => one.CommandText))
+        : (statement as DbCommand)?.CommandText ?? "";
+
+    /// <summary>Reads the decision on another connection. If there is none, it writes a fence.</summary>
+    protected abstract Task<bool?> SettleAsync(Guid action);
+
+    /// <summary>The response to the deciding commit was lost, so the table of decisions is asked.</summary>
+    protected async ValueTask<AloneEnd> AskAsync(Guid action, Refusal? why)
+    {
+        for (int tries = 0; tries < SettleTries; tries++)
+        {
+            try
+            {
+                bool? isCommitted = await SettleAsync(action).ConfigureAwait(false);
+                return new AloneEnd(isCommitted, why) { IsPresumed = isCommitted == false };
+            }
+            catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
+            {
+                await Task.Delay(SettlePause, Database.Time, CancellationToken.None).ConfigureAwait(false);
+            }
+        }
+
+        return new AloneEnd(null, why);
+    }
+
+    protected Refusal Of(Refusal why) => branch.Of(why);
+}

@@ -1,0 +1,80 @@
+using System.Data.Common;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Resources.Xa;
+
+/// <content>The branch whose COMMIT is the decision about others (ADR 0012).</content>
+internal sealed partial class TwoPhaseBranch
+{
+    private IDecisionStore Store => Database.Decider.Store;
+
+    public override async ValueTask<AloneEnd> DecideAsync(Guid action, CancellationToken cancellation)
+    {
+        if (!await Branch.IsReadyToEndAsync().ConfigureAwait(false))
+        {
+            return await LostAsync().ConfigureAwait(false);
+        }
+
+        OnePhaseResult result =
+            await Store.DecideAsync(Inner, _name, action, _use, cancellation).ConfigureAwait(false);
+        Database.SawLossOf(result.Exception);
+        if (result.IsDeclined)
+        {
+            return new AloneEnd(false, Of(AfterRefusal(result))) { IsDeclined = true };
+        }
+
+        await Branch.ReleaseAsync(isClean: result.Outcome != OnePhaseOutcome.Unknown).ConfigureAwait(false);
+        switch (result.Outcome)
+        {
+            case OnePhaseOutcome.Committed:
+                return AloneEnd.Done;
+            case OnePhaseOutcome.RolledBack when result.IsDuplicate:
+                return new AloneEnd(false, Of(
+                    await TakenNames.OfDecisionAsync(Branch.Action, Database, action).ConfigureAwait(false)
+                    ?? result.Refusal));
+            case OnePhaseOutcome.RolledBack:
+                return new AloneEnd(false, Of(AfterRefusal(result)));
+            default:
+                return await AskAsync(action, Of(result.Refusal)).ConfigureAwait(false);
+        }
+    }
+
+    protected override async Task<bool?> SettleAsync(Guid action)
+    {
+        if (Branch.Action?.AtManager.Standalone is { } standalone)
+        {
+            return await standalone.SettleAsync(Database.Name, action).ConfigureAwait(false);
+        }
+
+        DbConnection other = await Database.Source.OpenConnectionAsync().ConfigureAwait(false);
+        await using (other.ConfigureAwait(false))
+        {
+            return await Store.SettleAsync(other, action, CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Where the table is the cause, the next action does without it, and so is worth trying.</summary>
+    private Refusal AfterRefusal(OnePhaseResult result)
+    {
+        TableFault fault = Store.FaultOf(result.Exception);
+        if (fault == TableFault.None)
+        {
+            return result.Refusal;
+        }
+
+        Database.Decider.Refused();
+        if (Database.IsOnePhase && fault == TableFault.Denied)
+        {
+            return result.Refusal;
+        }
+
+        if (Database.SharesDecisions && fault == TableFault.Denied)
+        {
+            // SET ROLE, for example, or SET TRANSACTION READ ONLY.
+            Database.Decider.GiveUp($"A transaction could not write its decision: {result.Exception!.Message}");
+        }
+
+        return Database.SharesDecisions ? new Refusal(RefusalCode.RetryLater, result.Refusal.Text) : result.Refusal;
+    }
+}

@@ -1,0 +1,164 @@
+using System.Data.Common;
+using System.Net.Sockets;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using DoneEnd = Ccr.Client.BranchEnd;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>A branch in an engine that can prepare. One that was added as one-phase is only never asked to.</summary>
+internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : BranchKind(branch)
+{
+    private static readonly Refusal LostBefore = new(RefusalCode.AssociationLost,
+        "The connection was lost or closed before the branch was prepared or committed, so nothing was committed: "
+        + "retry as a new transaction.");
+
+    private string _name = "";
+    private DriverUse _use = use;
+    private PreparedSession _session;
+
+    public bool MayBePrepared { get; private set; }
+
+    private XaDialect Dialect => Database.Dialect;
+
+    /// <summary>Only before it begins, or before it is prepared if <see cref="XaDialect.NamesAtPrepare"/>.</summary>
+    public void SetName(XaName name)
+    {
+        try
+        {
+            (_name, Branch.Name) = (Dialect.NativeName(name), name);
+        }
+        catch (XaNameException) when (name.DecidedBy != 0)
+        {
+            SetName(name with { DecidedBy = 0, DeciderOrigin = null }); // it has no room, so the manager decides
+        }
+    }
+
+    public override async ValueTask BeginAsync(CancellationToken cancellation)
+    {
+        string? tag = Database.Sessions.Pins ? null : Database.SessionTag;
+        DbTransaction? own = await Dialect.BeginTaggedAsync(Inner, _name, Branch.Level, Branch.Mode, tag, cancellation)
+            .ConfigureAwait(false);
+        _use = _use with { Transaction = own };
+        if (Dialect.MayLoseOnePhase(Inner))
+        {
+            Database.Decider.Refused(); // it may have been another server when its table was checked
+        }
+    }
+
+    public async ValueTask<ApplicationVote> PrepareAsync(CancellationToken cancellation)
+    {
+        if (!await Branch.IsReadyToEndAsync().ConfigureAwait(false))
+        {
+            return ApplicationVote.Refused((await LostAsync().ConfigureAwait(false)).Why!);
+        }
+
+        PrepareResult result = await Dialect
+            .PrepareOwnAsync(Inner, _name, Branch.Mode, Database.Sessions, cancellation).ConfigureAwait(false);
+        switch (result.Vote)
+        {
+            case BranchVote.Ready:
+                (Branch.Stage, _session, MayBePrepared) = (BranchStage.Prepared, result.Session, true);
+                Branch.ServerIds = result.Note with
+                {
+                    Timeline = await Database.TimelineAsync(Inner, result.Life, cancellation).ConfigureAwait(false),
+                };
+                return ApplicationVote.Ready(Branch.ServerIds.ToString());
+            case BranchVote.NoChange:
+                await Branch.ReleaseAsync(isClean: true).ConfigureAwait(false);
+                return ApplicationVote.NoChange;
+            case BranchVote.Refused:
+                Refusal why = await CopyShownByAsync(result.Exception).ConfigureAwait(false) ?? result.Refusal;
+                await Branch.ReleaseAsync(isClean: true).ConfigureAwait(false);
+                return ApplicationVote.Refused(Of(why));
+            default:
+                Branch.ServerIds = result.Note;
+                return ApplicationVote.Unknown(Of(result.Refusal));
+        }
+    }
+
+    public async ValueTask<DoneEnd> CommitAsync(CancellationToken cancellation)
+    {
+        EndResult result =
+            await Dialect.EndPreparedAsync(Inner, _name, commits: true, _session, cancellation).ConfigureAwait(false);
+        DoneEnd end = result.End switch
+        {
+            BranchEnd.Done => DoneEnd.Committed,
+            BranchEnd.Unknown => DoneEnd.HandedOver,
+            _ => await FateAsync(cancellation).ConfigureAwait(false) switch
+            {
+                TransactionFate.Committed => await CommittedByOtherAsync(cancellation).ConfigureAwait(false),
+                TransactionFate.RolledBack => new DoneEnd(DoneOutcome.RolledBack,
+                    $"the prepared branch {_name} was rolled back by somebody else before it was committed."),
+                _ when OutcomeTable.MayDecide(Branch.Name.DecidedBy) => DoneEnd.HandedOver, // any replica may commit it
+                _ => DoneEnd.Hazard(
+                    $"the prepared branch {_name} is missing, and Ccr did not finish it."),
+            },
+        };
+        MayBePrepared = end.Outcome == DoneOutcome.HandedOver;
+        await Branch.ReleaseAsync(isClean: result.End == BranchEnd.Done).ConfigureAwait(false);
+        return end;
+    }
+
+    public override async ValueTask<DoneEnd> RollbackAsync(CancellationToken cancellation)
+    {
+        EndResult result = Branch.Stage == BranchStage.Prepared
+            ? await Dialect.EndPreparedAsync(Inner, _name, commits: false, _session, cancellation)
+                .ConfigureAwait(false)
+            : await Dialect.RollbackAsync(Inner, _name, cancellation).ConfigureAwait(false);
+        DoneEnd end = result.End switch
+        {
+            BranchEnd.Done => DoneEnd.RolledBack,
+            // A transaction that was not prepared ends with its connection.
+            BranchEnd.Unknown => Branch.Stage == BranchStage.Prepared ? DoneEnd.HandedOver : DoneEnd.RolledBack,
+            _ when await FateAsync(cancellation).ConfigureAwait(false) == TransactionFate.Committed => new DoneEnd(
+                DoneOutcome.Committed, $"the prepared branch {_name} was committed by somebody else."),
+            _ => DoneEnd.RolledBack with { WasGone = true },
+        };
+        await Branch.ReleaseAsync(isClean: result.End == BranchEnd.Done).ConfigureAwait(false);
+        return end;
+    }
+
+    public override async ValueTask<AloneEnd> CommitAloneAsync(CancellationToken cancellation)
+    {
+        if (!await IsReadyToCommitAloneAsync().ConfigureAwait(false))
+        {
+            return await LostAsync().ConfigureAwait(false);
+        }
+
+        long sent = Database.Time.GetTimestamp();
+        OnePhaseResult result = await Dialect.CommitOnePhaseAsync(Inner, _name, Branch.Mode, _use, cancellation)
+            .ConfigureAwait(false);
+        return await EndAloneAsync(result, sent, cancellation).ConfigureAwait(false);
+    }
+
+    public override AloneEnd CommitAlone()
+    {
+        if (!Blocking.Run(IsReadyToCommitAloneAsync()))
+        {
+            return Blocking.Run(LostAsync());
+        }
+
+        long sent = Database.Time.GetTimestamp();
+        OnePhaseResult result = Blocking.Run(new ValueTask<OnePhaseResult>(
+            Dialect.CommitOnePhaseAsync(Inner, _name, Branch.Mode, _use with { Blocks = true })));
+        return Blocking.Run(EndAloneAsync(result, sent, CancellationToken.None));
+    }
+
+    public Task<Refusal?> CopyShownByAsync(Exception? error) =>
+        TakenNames.OfBranchAsync(Branch.Action, Database, Inner, _name, error);
+
+    /// <summary>
+    /// MySQL and MariaDB keep no outcome of a one-phase commit, so a session that is known to be closed must not get
+    /// one.
+    /// </summary>
+    private async ValueTask<bool> IsReadyToCommitAloneAsync() => await Branch.IsReadyToEndAsync().ConfigureAwait(false)
+        && !(Dialect.IsSilentWhileIdle && DriverTraits.SocketOf(Inner) is { SafeHandle.IsClosed: false } socket
+            && socket.Poll(0, SelectMode.SelectRead));
+
+    private async ValueTask<AloneEnd> LostAsync()
+    {
+        await Branch.ReleaseAsync(isClean: false).ConfigureAwait(false);
+        return new AloneEnd(false, Of(LostBefore));
+    }
+}

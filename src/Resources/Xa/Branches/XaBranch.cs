@@ -1,0 +1,234 @@
+using System.ComponentModel;
+using System.Data;
+using System.Data.Common;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+using DoneEnd = Ccr.Client.BranchEnd;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// A branch of an atomic action in a database, on a connection of the application (SEM-9). Its name has its whole
+/// identity. Each response of the database is checked, and no error of the second phase is hidden.
+/// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed partial class XaBranch
+    : IDecidingBranch, IBlockingBranch, IRegisteredBranch, IObservableBranch, ISessionBranch
+{
+    private readonly BranchKind _kind;
+
+    private XaBranch(
+        XaDatabase database, DbConnection inner, XaName name, BranchMode mode, IsolationLevel level, DriverUse use)
+    {
+        (Where, Inner, Name, Mode, Level, Branch) = (database, inner, name, mode, level, name.Branch);
+        _kind = database.Outcomes is { } table ? new OnePhaseBranch(this, table) : new TwoPhaseBranch(this, use);
+        TwoPhase?.SetName(name);
+        ServerIds = new BranchNote(DriverTraits.BackendOf(inner), 0);
+        Connection = XaConnection.Of(this, inner, database.Time);
+    }
+
+    /// <summary>The connection to work with.</summary>
+    public XaConnection Connection { get; }
+
+    /// <inheritdoc/>
+    public string Database => Where.Name;
+
+    /// <inheritdoc/>
+    public BranchId Branch { get; }
+
+    /// <inheritdoc/>
+    public string Note => new BranchNote(ServerIds.Backend, 0).ToString();
+
+    /// <inheritdoc/>
+    public bool IsReadOnly => Mode == BranchMode.ReadOnly;
+
+    /// <summary>
+    /// Where nothing was written, there may still be a notification, which is sent by COMMIT: not before the action is
+    /// sure to be committed. A serializable transaction may be refused by its COMMIT, and so goes before.
+    /// </summary>
+    public bool CommitsLast =>
+        Where.TwoPhase is { NotifiesAtCommit: true } && Level != IsolationLevel.Serializable;
+
+    /// <summary>A standalone branch has a decider only after its database was listed there.</summary>
+    bool IRegisteredBranch.IsRecovered =>
+        Action is { } action && (action.AtManager.Standalone is not null || Where.IsRecoveredFor(action));
+
+    bool IObservableBranch.MayBePrepared => TwoPhase is { MayBePrepared: true };
+
+    Refusal? ISessionBranch.EndedByApplication =>
+        TwoPhase is { IsEndedByApplication: true } ? Of(PostgreSqlDialect.OverBefore) : null;
+
+    internal XaDatabase Where { get; }
+
+    internal DbConnection Inner { get; }
+
+    internal XaName Name { get; set; }
+
+    internal BranchMode Mode { get; }
+
+    internal IsolationLevel Level { get; }
+
+    /// <summary>The server's numbers for its session and its transaction.</summary>
+    internal BranchNote ServerIds { get; set; }
+
+    internal BranchStage Stage { get; set; }
+
+    internal TwoPhaseBranch? TwoPhase => _kind as TwoPhaseBranch;
+
+    internal OnePhaseBranch? OnePhase => _kind as OnePhaseBranch;
+
+    internal LocalSession? Local => OnePhase?.Session;
+
+    /// <summary>The action, where it was opened in this process.</summary>
+    internal AtomicAction? Action { get; private init; }
+
+    /// <summary>The branch of a service's caller, where this one belongs to that.</summary>
+    private BranchContext? Context { get; init; }
+
+    private TwoPhaseBranch Preparable =>
+        TwoPhase ?? throw new NotSupportedException($"{Database} is a one-phase database, and cannot prepare.");
+
+    private PoolTicket Ticket { get; init; } = null!;
+
+    /// <summary>Opens a connection and begins a branch on it, for an action or for a service's branch.</summary>
+    internal static async ValueTask<XaBranch> BeginAsync(
+        XaDatabase database, XaName name, XaOpenOptions options, CancellationToken cancellation,
+        AtomicAction? action = null, BranchContext? context = null)
+    {
+        XaBranch? branch = null;
+        PoolQueue pool = options.Mode == BranchMode.ReadOnly ? database.ReadPool : database.Pool;
+        (DbConnection inner, PoolTicket ticket) =
+            await pool.OpenAsync(action ?? context ?? new object(), cancellation).ConfigureAwait(false);
+        try
+        {
+            IManagerHost? host = action?.AtManager.Standalone is null ? database.Host : null;
+            await (host?.BeforeUseAsync(database.Name, action, cancellation) ?? Task.CompletedTask)
+                .ConfigureAwait(false);
+            await (database.Registration?.RenewAsync(action, context, cancellation) ?? Task.CompletedTask)
+                .ConfigureAwait(false);
+            bool keeps = await database.KeepsStatementsInAsync(inner, cancellation).ConfigureAwait(false);
+            await database.LookForPoolerAsync(inner, cancellation).ConfigureAwait(false);
+            IsolationLevel level = await database.LevelAsync(inner, options, cancellation).ConfigureAwait(false);
+            branch = new(database, inner, name, options.Mode, level, new DriverUse(Blocks: false, keeps))
+            {
+                Action = action,
+                Context = context,
+                Ticket = ticket,
+            };
+            await branch._kind.BeginAsync(cancellation).ConfigureAwait(false);
+            return ticket.Branch = branch;
+        }
+        catch (Exception e)
+        {
+            Refusal? copy = branch?.TwoPhase is { } named
+                ? await named.CopyShownByAsync(e).ConfigureAwait(false)
+                : null;
+            if ((inner.State != ConnectionState.Open || DriverTraits.IsFatal(e))
+                && DatabaseErrors.MayHaveEndedSession(e))
+            {
+                TransientErrors.Mark(e);
+            }
+
+            XaSessionEndedException? ended = branch?.Explain(e);
+            await (branch?.OnePhase?.EndAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+            await ticket.ReturnAsync(inner, isClean: branch is null).ConfigureAwait(false);
+            if (copy is not null || ended is not null)
+            {
+                throw copy is not null ? new CcrRefusedException(copy, e) : ended!;
+            }
+
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<bool> HasChangedAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return TwoPhase is null || await Where.Dialect.HasChangedAsync(Inner, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
+        {
+            return true; // what is wrong, PREPARE says
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<ApplicationVote> PrepareAsync(CancellationToken cancellation)
+    {
+        if (Stage == BranchStage.Prepared)
+        {
+            return ApplicationVote.Ready(ServerIds.ToString()); // the decider has declined, so the log decides
+        }
+
+        return await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
+            ? ApplicationVote.Refused(failed)
+            : await Preparable.PrepareAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<DoneEnd> CommitAsync(CancellationToken cancellation) => Preparable.CommitAsync(cancellation);
+
+    /// <inheritdoc/>
+    public async ValueTask<DoneEnd> RollbackAsync(CancellationToken cancellation)
+    {
+        if (Stage == BranchStage.Over)
+        {
+            return DoneEnd.RolledBack;
+        }
+
+        DoneEnd? damage = TwoPhase?.Damage;
+        if (_isConnectionEnded && Stage != BranchStage.Prepared)
+        {
+            Stage = BranchStage.Over;
+            _ = ReleaseLaterAsync();
+            return damage ?? DoneEnd.RolledBack;
+        }
+
+        NoteFailedSession();
+        await EndInterruptionsAsync().ConfigureAwait(false);
+        await StopWorkAsync(cancels: true).ConfigureAwait(false);
+        DoneEnd end = await _kind.RollbackAsync(cancellation).ConfigureAwait(false);
+        return end.Outcome == DoneOutcome.RolledBack ? damage ?? end : end;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<AloneEnd> CommitAloneAsync(CancellationToken cancellation) => _kind.CommitAloneAsync(cancellation);
+
+    /// <inheritdoc/>
+    public AloneEnd CommitAlone() => _kind.CommitAlone();
+
+    /// <inheritdoc/>
+    public bool DecidesFor(IApplicationBranch other) => other is XaBranch { Name.DecidedBy: not 0 } its
+        && its.Name.DecidedBy == Where.Decider.InNames(OnePhase?.Decider?.Number ?? Where.Decider.KnownId)
+        && Where.TwoPhase?.MayLoseOnePhase(Inner) != true;
+
+    /// <inheritdoc/>
+    public async ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation) =>
+        await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
+            ? new AloneEnd(false, failed)
+            : await _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation).ConfigureAwait(false);
+
+    Task<bool> IObservableBranch.IsFinishedAsync() => PreparedCheck.IsGoneAsync(
+        Where, found => Name.Action.Equals(found.Managed?.Action) && Branch.Equals(found.Managed?.Branch));
+
+    void ISessionBranch.NoteError(Exception error) => NoteError(error);
+
+    internal Refusal Of(Refusal why) => new(why.Code, $"{Database}: {why.Text}"
+        + (why.Code == RefusalCode.Deadlock && NeedsSerializationAdvice ? $" {SerializationAdvice.Text}" : ""));
+
+    internal static XaName NameOf(AtomicAction action, BranchId branch, XaDatabase? decider) =>
+        new(action.Id, branch, action.Manager) { DecidedBy = decider?.Decider.Id ?? 0 };
+
+    internal static XaName NameOf(BranchContext context, BranchId branch) =>
+        new(context.Action, branch, context.Manager);
+}
+
+internal enum BranchStage
+{
+    Active,
+    Prepared,
+    Over,
+}
