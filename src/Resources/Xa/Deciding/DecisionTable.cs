@@ -33,6 +33,12 @@ public static class DecisionTable
     /// <summary>Stands before the row, so that a transaction which may not write it can still be prepared.</summary>
     internal const string Savepoint = "decided_by_ccr";
 
+    /// <summary>
+    /// Begins each of Ccr's own writes. The server ends the session of a process that stops in one, so that no decision
+    /// stays locked.
+    /// </summary>
+    internal const string BeginOwn = "SET TRANSACTION READ WRITE; SET LOCAL idle_in_transaction_session_timeout = '5s'";
+
     internal static Refusal Fenced => new(RefusalCode.Timeout,
         "Recovery rolled the transaction back before it could commit, for example while this program was paused or cut "
         + "off from its manager: try again.");
@@ -174,7 +180,7 @@ public static class DecisionTable
             await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancel).ConfigureAwait(false);
         await using (transaction.ConfigureAwait(false))
         {
-            await Sql.ExecuteAsync(connection, "SET TRANSACTION READ WRITE", cancel).ConfigureAwait(false);
+            await Sql.ExecuteAsync(connection, BeginOwn, cancel).ConfigureAwait(false);
             T result = await work().ConfigureAwait(false);
             await Sql.CommitAsync(connection, "COMMIT", cancel).ConfigureAwait(false);
             return result;

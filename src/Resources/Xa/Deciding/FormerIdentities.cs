@@ -51,7 +51,7 @@ internal static class FormerIdentities
         await using (transaction.ConfigureAwait(false))
         {
             string delete = $"DELETE FROM ccr.decisions WHERE {Rows(database, PartOf(slot), PartOf(slot))}";
-            await Sql.ExecuteAsync(connection, "SET TRANSACTION READ WRITE", cancel).ConfigureAwait(false);
+            await Sql.ExecuteAsync(connection, DecisionTable.BeginOwn, cancel).ConfigureAwait(false);
             if (await Sql.ExecuteAsync(connection, delete, cancel).ConfigureAwait(false) > 0 && isFree())
             {
                 await Sql.CommitAsync(connection, "COMMIT", cancel).ConfigureAwait(false);

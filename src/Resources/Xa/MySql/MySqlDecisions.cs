@@ -177,15 +177,17 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
         return deleted;
     }
 
+    /// <summary>The server ends the session of a process that stops in it, so that no decision stays locked.</summary>
     private static async Task<List<long>> InTransactionAsync(
         DbConnection connection, string statements, string end, CancellationToken cancel)
     {
-        const string AsBefore = "SET SESSION innodb_lock_wait_timeout = DEFAULT";
+        const string Limits = "SET SESSION innodb_lock_wait_timeout = 2, wait_timeout = 5";
+        const string AsBefore = "SET SESSION innodb_lock_wait_timeout = DEFAULT, wait_timeout = DEFAULT";
         try
         {
             List<long> rows = await Sql.RowsAsync(
-                connection, $"SET SESSION innodb_lock_wait_timeout = 2; START TRANSACTION READ WRITE; {statements}",
-                r => r.Number(0), cancel).ConfigureAwait(false);
+                connection, $"{Limits}; START TRANSACTION READ WRITE; {statements}", r => r.Number(0), cancel)
+                .ConfigureAwait(false);
             await Sql.CommitAsync(connection, $"{end}; {AsBefore}", cancel).ConfigureAwait(false);
             return rows;
         }
