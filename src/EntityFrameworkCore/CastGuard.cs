@@ -1,7 +1,6 @@
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 
@@ -36,11 +35,8 @@ internal class CastGuard : DispatchProxy
             return _context.CallWithDriver(joining, driver => _application.ConnectionCreated(With(driver), driver));
 
             ConnectionCreatedEventData With(DbConnection driver) => new(
-                DefinitionOf(created), (_, _) => created.ToString(), driver, created.Context, created.ConnectionId,
-                created.StartTime, created.Duration);
+                EfCorePrivateApi.DefinitionOf(created), (_, _) => created.ToString(), driver, created.Context,
+                created.ConnectionId, created.StartTime, created.Duration);
         }
     }
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_eventDefinition")]
-    private static extern ref EventDefinitionBase DefinitionOf(EventData data);
 }

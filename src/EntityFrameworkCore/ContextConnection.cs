@@ -1,7 +1,7 @@
 using System.Data;
 using System.Data.Common;
-using System.Reflection;
 using System.Transactions;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -18,11 +18,6 @@ namespace Ccr.EntityFrameworkCore;
 internal sealed class ContextConnection(IServiceProvider context, IDbContextOptions options)
     : DbConnectionInterceptor, IResettableService
 {
-    private const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
-
-    private static readonly FieldInfo? OpenedCount = typeof(RelationalConnection).GetField("_openedCount", Private);
-    private static readonly FieldInfo? IsOpenedByContext =
-        typeof(RelationalConnection).GetField("_openedInternally", Private);
 
     private readonly CcrOptionsExtension _ccr = options.FindExtension<CcrOptionsExtension>()!;
     private readonly RelationalOptionsExtension _provider = RelationalOptionsExtension.Extract(options);
@@ -47,6 +42,12 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     public IRelationalConnection Attach(IRelationalConnection connection)
     {
         _connection = connection;
+        if (_ccr.IsFirst(nameof(EfCorePrivateApi)))
+        {
+            LineLog log = new(null, context.GetRequiredService<ILoggerFactory>(), "Ccr.EntityFrameworkCore");
+            PrivateUse.Report(EfCorePrivateApi.Table, log.Warn, log.InformOnce);
+        }
+
         if (DatabaseHost.Of(Home.Database)?.Databases.Contains(Home.Database) != true)
         {
             options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider?.GetService<DatabaseHost>()
@@ -176,7 +177,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     {
         _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OpensUnmanaged, IsKeptOpen);
         _joining.OtherUser = _withOtherUser is null ? null : (_withOtherUser, JoinsWithoutUser);
-        _joining.Initialize = Home.Database.Outcomes is null ? null : OnePhaseProviders.InitializerOf(_connection!);
+        _joining.Initialize = Home.Database.Outcomes is null ? null : EfCorePrivateApi.InitializerOf(_connection!);
         return _joining;
     }
 
@@ -188,9 +189,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         }
     }
 
-    /// <summary>EF Core has no event for CloseConnection on a connection that its transaction has closed.</summary>
-    private bool IsKeptOpen() => _connection is RelationalConnection
-        && IsOpenedByContext?.GetValue(_connection) is true && OpenedCount?.GetValue(_connection) is > 0;
+    private bool IsKeptOpen() => EfCorePrivateApi.IsKeptOpen(_connection);
 
     private bool IsDrivers(DbConnection connection) => connection.GetType().Assembly == Home.Driver.GetType().Assembly;
 

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Reflection;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
@@ -148,8 +147,9 @@ internal sealed class DriverDatabaseCreator(
 
         // The provider for PostgreSQL clears only the pools that it knows, and Ccr's is not among them.
         pool ??= ccr.Source.Find(Dependencies.Connection.DbConnection.ConnectionString)?.Database.Source;
-        pool?.GetType()
-            .GetMethod("Clear", BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic, Type.EmptyTypes)
-            ?.Invoke(pool, null);
+        if (pool is not null)
+        {
+            DriverInternals.Clear(pool);
+        }
     }
 }

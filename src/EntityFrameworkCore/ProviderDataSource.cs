@@ -25,7 +25,7 @@ internal static class ProviderDataSource
         configure.GetType().GetMethod(nameof(Action.Invoke))!
             .Invoke(configure, BindingFlags.DoNotWrapExceptions, null, [builder], null);
         if (source.Find((string?)DriverTraits.Property(builder, "ConnectionString")) != source
-            || (ConnectionTarget.HasInitializer(builder) && !ConnectionTarget.HasInitializer(source.Database.Source)))
+            || (DriverInternals.HasInitializer(builder) && !DriverInternals.HasInitializer(source.Database.Source)))
         {
             throw new InvalidOperationException(
                 "ConfigureDataSource changes the server, database, user or session settings, but UseCcr takes its "

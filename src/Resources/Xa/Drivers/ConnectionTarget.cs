@@ -1,7 +1,4 @@
-using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
 
 namespace Ccr.Resources.Xa;
 
@@ -12,8 +9,6 @@ internal static class ConnectionTarget
         ["Host", "Server", "Port", "Database", "Username", "User ID", "Search Path", "Options"];
 
     private static readonly string[] Unrelated = ["Enlist", "Pool", "Timeout", "Password", "Application Name"];
-
-    private static readonly ConcurrentDictionary<Type, FieldInfo?> Initializers = new();
 
     /// <summary>Equal for two strings that name one server, database, user and search path.</summary>
     /// <exception cref="ArgumentException">The driver cannot parse it.</exception>
@@ -42,17 +37,4 @@ internal static class ConnectionTarget
             .Where(key => !Unrelated.Any(word => key.Contains(word, StringComparison.OrdinalIgnoreCase)))
             .Order(StringComparer.Ordinal).Select(key => $"{key}={written[key]}"));
     }
-
-    /// <summary>True for an Npgsql data source, or its builder, with UsePhysicalConnectionInitializer.</summary>
-    public static bool HasInitializer(object source) =>
-        Initializers.GetOrAdd(source.GetType(), FindInitializer)?.GetValue(source) is { } value
-        && (value is Delegate || HasInitializer(value));
-
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "The driver's assembly is kept whole.")]
-    private static FieldInfo? FindInitializer(Type type) =>
-        Array.Find(
-            type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic),
-            static field => field.Name == "_internalBuilder"
-                || field.Name.Contains("ConnectionInitializer", StringComparison.OrdinalIgnoreCase))
-        ?? (type.BaseType is { } parent ? FindInitializer(parent) : null);
 }

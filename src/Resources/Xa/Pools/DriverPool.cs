@@ -13,10 +13,7 @@ namespace Ccr.Resources.Xa;
 internal sealed class DriverPool
 {
     private const string Optional = "Each member that is found by name has a fallback.";
-    private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
-    /// <summary>MySqlConnector's code for a full pool.</summary>
-    private const int UnableToConnect = 1042;
     private const int ClearIntervalMs = 10_000, BackendExitMs = 200;
 
     private static readonly TimeSpan EndSessionTimeout = TimeSpan.FromSeconds(1);
@@ -139,7 +136,7 @@ internal sealed class DriverPool
     public bool IsServerFull(DbException error) => _database.Engine.IsTooManyConnections(error);
 
     /// <summary>Closes the idle connections now, and the others when they are returned.</summary>
-    public void Clear() => Clear(_database.Source);
+    public void Clear() => DriverInternals.Clear(_database.Source);
 
     /// <summary>
     /// Makes sure that the session ends when the connection is disposed of. A pool would reset it for its next user,
@@ -174,14 +171,8 @@ internal sealed class DriverPool
                 ? $"Its server accepts only {limit} from this process (max_connections). "
                 : $"All {Size} are in use (Maximum Pool Size). ")
             + "More transactions arrive than the database finishes, or some stay open for long.");
-        Assembly driver = _database.Source.GetType().Assembly;
-        object? own = driver.GetType("MySqlConnector.MySqlErrorCode") is { } code
-            ? driver.GetType("MySqlConnector.MySqlException")
-                ?.GetConstructor(Members, [code, typeof(string), typeof(Exception)])
-                ?.Invoke([Enum.ToObject(code, UnableToConnect), cause.Message, cause])
-            : driver.GetType("Npgsql.NpgsqlException")
-                ?.GetConstructor([typeof(string), typeof(Exception)])?.Invoke([cause.Message, cause]);
-        return own as Exception ?? new XaSessionEndedException(cause.Message, cause) { MayRetry = true };
+        return DriverInternals.PoolErrorOf(_database.Source, cause)
+            ?? new XaSessionEndedException(cause.Message, cause) { MayRetry = true };
     }
 
     /// <summary>ADO.NET has no way to close one pooled connection, but drivers can clear their pools.</summary>
@@ -189,29 +180,13 @@ internal sealed class DriverPool
     {
         if (DriverTraits.SourceOf(connection) is { } source)
         {
-            Clear(source);
+            DriverInternals.Clear(source);
         }
         else
         {
             connection.GetType()
                 .GetMethod("ClearPool", BindingFlags.Public | BindingFlags.Static, [connection.GetType()])
                 ?.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [connection], null);
-        }
-    }
-
-    private static void Clear(DbDataSource source)
-    {
-        if (source.GetType().GetMethod("Clear", Members, Type.EmptyTypes) is { } clear)
-        {
-            clear.Invoke(source, BindingFlags.DoNotWrapExceptions, null, null, null); // Npgsql
-        }
-        else if (source.GetType().GetProperty("Pool", Members)?.GetValue(source) is { } pool
-            && pool.GetType().GetMethod("ClearAsync", Members) is { } clearAsync
-            && clearAsync.GetParameters() is [{ ParameterType: { IsEnum: true } behavior }, _]
-            && Enum.TryParse(behavior, "Asynchronous", out object? asynchronous))
-        {
-            // MySqlConnector's public ClearPool does not find the pool of a data source.
-            clearAsync.Invoke(pool, [asynchronous, CancellationToken.None]);
         }
     }
 

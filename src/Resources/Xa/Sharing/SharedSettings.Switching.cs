@@ -106,7 +106,7 @@ internal sealed partial class SharedSettings
     }
 
     private bool HasProgramsDefault(string name) => _managed.Own.ContainsKey(name)
-        || (ConnectionTarget.HasInitializer(branch.Where.Source)
+        || (DriverInternals.HasInitializer(branch.Where.Source)
             && Initial[name] is not (null or "" or "none" or "\"$user\", public"));
 
     private async Task<Values> ReadAsync(SettingsSession session, string[] names) =>

@@ -32,7 +32,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     private Values Initial => field ??= [];
 
     /// <summary>True if the application may have given the session other values than the server's defaults.</summary>
-    private bool HasOwnDefaults => _isUsedDirectly || ConnectionTarget.HasInitializer(branch.Where.Source);
+    private bool HasOwnDefaults => _isUsedDirectly || DriverInternals.HasInitializer(branch.Where.Source);
 
     private bool HasOtherDefaults => !sql.CanReset || HasOwnDefaults;
 
@@ -78,7 +78,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
 
         bool mustRead = _byLast is { Names.Count: > 0 } || _lent.Settings.Own.Count > 0
             || (_lent.Heir is not null && !_lent.IsInUse)
-            || (_applied is null && ConnectionTarget.HasInitializer(branch.Where.Source));
+            || (_applied is null && DriverInternals.HasInitializer(branch.Where.Source));
         if ((mustRead || _byLast is not null) && DriverTraits.IsExecuting(branch.Connection.Inner) != true)
         {
             Blocking.Run(SwitchAsync(_lent.Settings, null, mustRead, SessionOf(blocks: true, default)));

@@ -14,7 +14,7 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
     private const int UseNotSupported = 40508;
 
     /// <summary>Records whether the server reported a commit or a rollback. SqlTransaction drops it then.</summary>
-    private readonly object? _driverState = Hidden(transaction, "InternalTransaction");
+    private readonly object? _driverState = DriverInternals.Property(transaction, "InternalTransaction");
 
     /// <summary>A MARS batch may not leave a transaction open, so such a session begins only once.</summary>
     private readonly int _depth = dialect.AllowsOpenReaders(connection) ? 1 : 2;
@@ -31,8 +31,9 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
     private (IStatementOwner Owner, string Catalog)? _last;
     private bool _isGuarded, _isCommitSent, _isCommitted;
 
-    public override LocalState Ended => Hidden(_driverState, "IsAborted") is true ? LocalState.RolledBack
-        : Hidden(_driverState, "IsCommitted") is true ? LocalState.Unknown
+    public override LocalState Ended =>
+        DriverInternals.Property(_driverState, "IsAborted") is true ? LocalState.RolledBack
+        : DriverInternals.Property(_driverState, "IsCommitted") is true ? LocalState.Unknown
         : base.Ended;
 
     /// <summary>The second BEGIN makes one unmatched COMMIT of the application harmless.</summary>
@@ -115,10 +116,6 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
         using BlockedThreads.Region blocked = BlockedThreads.Enter();
         call();
     }
-
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A missing member counts as unknown.")]
-    private static object? Hidden(object? owner, string name) =>
-        owner?.GetType().GetProperty(name, BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(owner);
 
     /// <summary>After a deadlock the driver sees no transaction, and would repeat the command outside it.</summary>
     private void RejectRetries(object? statement)

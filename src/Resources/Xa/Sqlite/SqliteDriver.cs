@@ -48,8 +48,7 @@ internal sealed class SqliteDriver
 
     /// <summary>True once SQLite has rolled the transaction back by itself. Null if the driver does not say.</summary>
     public static bool? WasRolledBack(DbTransaction transaction) =>
-        transaction.GetType().GetProperty("ExternalRollback", BindingFlags.Instance | BindingFlags.NonPublic)
-            ?.GetValue(transaction) as bool?;
+        DriverInternals.Property(transaction, "ExternalRollback") as bool?;
 
     /// <summary>Begins a transaction that has no lock yet.</summary>
     public DbTransaction Begin(DbConnection connection) =>

@@ -1,4 +1,8 @@
 using System.Reflection;
+using Ccr.Client;
+using Ccr.EntityFrameworkCore;
+using Ccr.Resources.Xa;
+using Ccr.TestSupport;
 using Npgsql;
 
 namespace Ccr.SystemTransactions.Tests;
@@ -7,6 +11,9 @@ namespace Ccr.SystemTransactions.Tests;
 public sealed class PrivateMembersTests
 {
     private static readonly Assembly Driver = typeof(NpgsqlConnection).Assembly;
+    private static readonly PrivateUse[] Uses =
+        [CurrentScope.Use, .. PrivateMembers.Table, .. XaPrivateApi.Table, .. EfCorePrivateApi.Table];
+
     private static readonly RuntimeEnlistments? Tested = RuntimeEnlistments.TryMake(Environment.Version.Major);
 
     [Fact]
@@ -23,6 +30,28 @@ public sealed class PrivateMembersTests
     [Fact]
     public void A_driver_without_the_members_is_logged() =>
         Assert.Contains("keeps its locks", Assert.Single(Lines(Tested, typeof(PrivateMembersTests).Assembly)));
+
+    [Fact]
+    public void Each_library_has_the_members_of_the_tables() =>
+        Assert.Empty(Uses.SelectMany(use => use.MissingIn(Assembly.Load(use.Library))));
+
+    [Fact]
+    public void A_member_that_a_loaded_driver_lacks_is_logged()
+    {
+        List<string> warnings = [];
+        PrivateUse renamed = new(Driver.GetName().Name!, "", "It is slower.", "Npgsql.NpgsqlConnection Renamed");
+
+        PrivateUse.Report([renamed, renamed with { Library = "NotLoaded" }, .. Uses], warnings.Add, Assert.Fail);
+
+        Assert.EndsWith($"{Driver.FullName}. It is slower. Update Ccr.", Assert.Single(warnings));
+    }
+
+    [Fact]
+    public void The_manual_has_the_tables() => Assert.Equal(
+        Uses.Select(use => $"| {use.Library} | {use.Purpose} | {use.Without} |"),
+        File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "docs", "EMBEDDED.md"))
+            .SkipWhile(line => line != "| Library | What Ccr does | Without the members |").Skip(2)
+            .TakeWhile(line => line.Length > 0));
 
     private static List<string> Lines(RuntimeEnlistments? runtime, Assembly driver)
     {

@@ -15,6 +15,12 @@ internal static class CurrentScope
     private static readonly MethodInfo? Lookup = FindLookup();
     private static readonly AsyncLocal<object?>? Keys = FindKeys();
 
+    public static PrivateUse Use => new(
+        PrivateUse.Transactions, "Finds the current `TransactionScope`.",
+        "If a task of a failed attempt of RunAsync writes, Ccr only warns, and does not reject that.",
+        "System.Transactions.Transaction GetCurrentTransactionAndScope",
+        "System.Transactions.CallContextCurrentData s_currentTransaction");
+
     /// <summary>False if this runtime lacks the private members. No scope is found then.</summary>
     public static bool IsKnown => Lookup is not null && Keys is not null;
 
