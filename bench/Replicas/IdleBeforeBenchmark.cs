@@ -3,16 +3,18 @@ using Ccr.Databases.Testing;
 
 namespace Ccr.Bench.Replicas;
 
-/// <summary>The statements of idle replicas, against those of the last release or <see cref="OtherBuild"/>.</summary>
+/// <summary>The load of idle replicas on their servers, against the last release or <see cref="OtherBuild"/>.</summary>
 internal sealed class IdleBeforeBenchmark : IBenchmark
 {
     private const int Replicas = 3;
+
+    private static readonly string[] Counted = ["statements", "connections"];
 
     public string Name => "replicas-idle-before";
 
     public string Group => ReplicaServers.Group;
 
-    public string Summary => "Statements that idle replicas send to their servers, against the last release";
+    public string Summary => "Statements and new connections of idle replicas, against the last release";
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
@@ -23,13 +25,18 @@ internal sealed class IdleBeforeBenchmark : IBenchmark
         report.Progress($"{Name}: counting");
 
         // Both start together, so their periodic scans fall alike.
-        int[] counts = await Task.WhenAll(CountAsync(own, null, cancellation), CountAsync(other, before, cancellation));
-        report.Add(new Figure(
-            $"statements of {Replicas} idle replicas at both servers", counts[0], "statements", $"before: {counts[1]}",
-            Math.Round((double)counts[0] / counts[1], 2), "1 or less", counts[0] > 0 && counts[0] <= counts[1]));
+        int[][] counts = await Task.WhenAll(
+            CountAsync(own, null, cancellation), CountAsync(other, before, cancellation));
+        foreach ((string what, int now, int then) in Counted.Zip(counts[0], counts[1]))
+        {
+            report.Add(new Figure(
+                $"{what} of {Replicas} idle replicas at both servers", now, what, $"before: {then}",
+                Math.Round((double)now / then, 2), "0.7 or less", now > 0 && now <= 0.7 * then));
+        }
     }
 
-    private static async Task<int> CountAsync(ReplicaServers servers, string? bench, CancellationToken cancellation)
+    private static async Task<int[]> CountAsync(
+        ReplicaServers servers, string? bench, CancellationToken cancellation)
     {
         List<ChildProcess> replicas = [];
         try
@@ -45,14 +52,20 @@ internal sealed class IdleBeforeBenchmark : IBenchmark
             foreach (PostgreSqlCluster server in servers.All)
             {
                 await server.ExecuteAsync("ALTER SYSTEM SET log_statement = 'all'");
+                await server.ExecuteAsync("ALTER SYSTEM SET log_connections = on");
                 await server.ExecuteAsync("SELECT pg_reload_conf()");
             }
 
-            int Statements() => servers.All.Sum(server => IdleBenchmark.StatementsIn(server.LogFile));
+            int[] Count() =>
+            [
+                servers.All.Sum(server => IdleBenchmark.StatementsIn(server.LogFile)),
+                servers.All.SelectMany(server => File.ReadLines(server.LogFile))
+                    .Count(line => line.Contains("LOG:  connection received", StringComparison.Ordinal)),
+            ];
             await Task.Delay(TimeSpan.FromSeconds(5), cancellation);
-            int first = Statements();
-            await Task.Delay(TimeSpan.FromSeconds(ReplicaServers.IsQuick ? 5 : 40), cancellation);
-            return Statements() - first;
+            int[] first = Count();
+            await Task.Delay(TimeSpan.FromSeconds(ReplicaServers.IsQuick ? 5 : 120), cancellation);
+            return [.. Count().Zip(first, (now, then) => now - then)];
         }
         finally
         {

@@ -6,10 +6,11 @@ namespace Ccr.Bench.Replicas;
 /// <summary>Two applications keep their logs in a third database. One of them cannot reach it (ADR 0031).</summary>
 internal sealed class OutageBenchmark : IBenchmark
 {
-    private const double TurnSeconds = 0.4, WarmSeconds = 4;
+    private const double TurnSeconds = 0.4;
+    private const int FirstPairs = 9;
 
-    /// <summary>Longer than it takes to notice a store that is silent.</summary>
-    private static readonly TimeSpan Noticed = TimeSpan.FromSeconds(15);
+    /// <summary>A store that hangs is down after five seconds.</summary>
+    private static readonly TimeSpan Noticed = TimeSpan.FromSeconds(6);
 
     public string Name => "replicas-outage";
 
@@ -22,12 +23,20 @@ internal sealed class OutageBenchmark : IBenchmark
         await using ReplicaServers servers = await ReplicaServers.StartAsync();
         using Relay cut = new(servers.All[0].Port), whole = new(servers.All[0].Port);
         using ChildProcess down = await StartAsync(servers, "down", cut), up = await StartAsync(servers, "up", whole);
-        cut.Cut(true);
         report.Progress($"{Name}: warming up");
-        await Task.Delay(Noticed, cancellation);
-        await ThroughputBenchmark.RateAsync(up, WarmSeconds, 1);
+        await ThroughputBenchmark.WarmUpAsync([down, up], [down, up], 8);
         await RequireListsAsync(servers, areThere: false);
-        await ThroughputBenchmark.RateAsync(down, WarmSeconds, 1);
+        cut.Cut(true);
+        await Task.Delay(Noticed, cancellation);
+        PairedFigure first = new("from 6 s after the store began to hang, 8 clients", "a second", "store up");
+        for (int pair = 0; pair < FirstPairs; pair++)
+        {
+            await first.AddAsync(
+                () => ThroughputBenchmark.RateAsync(down, TurnSeconds, 8),
+                () => ThroughputBenchmark.RateAsync(up, TurnSeconds, 8));
+        }
+
+        report.Add(first.AtLeast(0.9));
         await RequireListsAsync(servers, areThere: true);
         foreach (int clients in (int[])[1, 8, 64])
         {

@@ -66,7 +66,7 @@ internal sealed class MessageDatabase : IAsyncDisposable
         return result;
     }
 
-    public ValueTask DisposeAsync() => _pool.DisposeAsync();
+    public ValueTask DisposeAsync() => new(_pool.CloseRestingAsync());
 
     private async Task AdmitAsync(DbConnection connection, CancellationToken cancel)
     {

@@ -5,7 +5,7 @@ namespace Ccr.Messaging;
 /// <summary>The numbers that one transaction's messages have. A savepoint may have undone some.</summary>
 internal sealed class WrittenMessages(string action, TimeProvider time)
 {
-    private const int ReservedMs = OutboxTable.ReservedSeconds * 1_000;
+    private const int ReservedMs = MessageSql.ReservedSeconds * 1_000;
     private const int KeptBytesMax = 16 * 1024, BytesOfRow = 512;
 
     private readonly long _began = time.GetTimestamp();

@@ -1,17 +1,18 @@
 using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// A few connections to one database, kept open for a moment between uses: one that rests would keep an administrator
-/// from dropping the database. One that failed is closed, and those that rest with it: what broke one has mostly broken
-/// all.
+/// A few connections to one database. Idle ones are closed after a moment, because they would block its DROP. They are
+/// also closed when another one fails.
 /// </summary>
-internal sealed class ConnectionPool : IAsyncDisposable
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, and the timer fires once.")]
+internal sealed class ConnectionPool
 {
     private readonly SemaphoreSlim _free = new(DatabaseLimits.ConnectionsMax);
     private readonly ConcurrentBag<DbConnection> _resting = [];
@@ -19,12 +20,8 @@ internal sealed class ConnectionPool : IAsyncDisposable
     private readonly Func<DbConnection, CancellationToken, Task> _admit;
     private readonly TimeProvider _time;
     private readonly ITimer _idle;
-    private volatile bool _isDisposed;
 
-    /// <summary>No connection is opened yet.</summary>
-    /// <param name="make">Makes one that is not open.</param>
-    /// <param name="admit">Looks at each that was opened; throws where it is not to be used.</param>
-    /// <param name="time">The clock of waits.</param>
+    /// <summary><paramref name="admit"/> checks each new connection, and throws to reject it.</summary>
     public ConnectionPool(
         Func<DbConnection> make, Func<DbConnection, CancellationToken, Task> admit, TimeProvider time)
     {
@@ -61,7 +58,6 @@ internal sealed class ConnectionPool : IAsyncDisposable
                 {
                     _resting.Add(connection);
                     _idle.Change(Gate is null ? DatabaseLimits.Rest : ServerGate.Rest, Timeout.InfiniteTimeSpan);
-                    await (_isDisposed ? CloseRestingAsync() : Task.CompletedTask).ConfigureAwait(false);
                 }
                 else
                 {
@@ -100,15 +96,6 @@ internal sealed class ConnectionPool : IAsyncDisposable
         {
             return await use(connection).ConfigureAwait(false);
         }
-    }
-
-    /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
-    {
-        _isDisposed = true;
-        await _idle.DisposeAsync().ConfigureAwait(false);
-        await CloseRestingAsync().ConfigureAwait(false);
-        _free.Dispose();
     }
 
     private async Task<DbConnection> OpenAsync(

@@ -144,7 +144,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options)
         return made;
     }
 
-    private string Tuned(
+    private static string Tuned(
         DbProviderFactory factory, DatabaseDefinition definition, string session, string? database)
     {
         try
@@ -165,7 +165,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options)
     }
 
     /// <summary>The manager keeps its connections itself, and takes part in no System.Transactions scope.</summary>
-    private void Tune(DbConnectionStringBuilder builder, string session, string? database)
+    private static void Tune(DbConnectionStringBuilder builder, string session, string? database)
     {
         TrySet(builder, "Pooling", false);
         TrySet(builder, "Enlist", false);

@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Ccr.Resources.Databases;
 
 /// <summary>What an operator may set of a node's databases: the configuration section "Ccr".</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The catalog closes idle connections by itself.")]
 public sealed class DatabasesOptions
 {
     /// <summary>The configuration section.</summary>

@@ -19,7 +19,6 @@ internal interface IDatabase
     Task<IReadOnlyList<PreparedBranch>> ScanAsync(CancellationToken cancel) =>
         Task.FromResult<IReadOnlyList<PreparedBranch>>([]);
 
-    /// <summary>Commits or rolls back a prepared branch.</summary>
     Task<EndResult> EndAsync(string name, bool commit, CancellationToken cancel) =>
         Task.FromResult(new EndResult(BranchEnd.Absent, Refusal.None, null));
 

@@ -19,9 +19,6 @@ internal interface IDecisions
     /// <summary>Its clock; null where it keeps no decisions.</summary>
     Task<string?> ClockAsync(CancellationToken cancel);
 
-    /// <summary>True if a log has a commit decision here, of any age.</summary>
-    Task<bool> HasCommitsAsync(ulong logHash, CancellationToken cancel) => Task.FromResult(true);
-
     /// <summary>Deletes a log's decisions that are older than that, except those of prepared actions.</summary>
     Task<int> SweepAsync(ulong logHash, string before, IEnumerable<Guid> prepared, CancellationToken cancel);
 }

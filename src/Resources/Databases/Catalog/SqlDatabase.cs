@@ -41,6 +41,9 @@ internal sealed class SqlDatabase : IDatabase
 
     public bool EndsOwnersFirst => _dialect.EndsOwnersFirst;
 
+    /// <inheritdoc cref="TimelineWatch.Started"/>
+    public long Started => _timeline.Started;
+
     public IDecisionStore? Store { get; }
 
     public IDecisions? Decisions { get; }
@@ -161,7 +164,6 @@ internal sealed class SqlDatabase : IDatabase
     private async Task AdmitAsync(DbConnection connection, CancellationToken cancel)
     {
         await _dialect.SetUpOwnSessionAsync(connection, cancel).ConfigureAwait(false);
-        await Primary.RequireAsync(_dialect, connection, cancel).ConfigureAwait(false);
-        await _timeline.LookAsync(connection, cancel).ConfigureAwait(false);
+        await _timeline.AdmitAsync(connection, cancel).ConfigureAwait(false);
     }
 }

@@ -22,10 +22,6 @@ internal sealed class SqlDecisions(SqlDatabase database, IDecisionStore store, s
     public Task<string?> ClockAsync(CancellationToken cancel) =>
         database.UseAsync(c => store.ClockAsync(c, cancel), cancel);
 
-    public Task<bool> HasCommitsAsync(ulong logHash, CancellationToken cancel) => database.Kind.Rows is { } rows
-        ? database.UseAsync(c => rows.HasCommitsAsync(c, logHash, "", cancel), cancel)
-        : Task.FromResult(true);
-
     public Task<int> SweepAsync(ulong logHash, string before, IEnumerable<Guid> prepared, CancellationToken cancel) =>
         database.UseAsync(c => store.SweepAsync(c, logHash, before, prepared, own, cancel), cancel);
 }

@@ -12,18 +12,27 @@ internal sealed class TimelineWatch(XaDialect dialect)
     private ServerLife? _known;
     private string? _warning;
 
+    /// <summary>The start time of the primary that was last reached. It is 0 if the engine does not tell.</summary>
+    public long Started => Volatile.Read(ref _known)?.Started ?? 0;
+
     /// <summary>The start time of the server to which a connection led when it was opened.</summary>
     public static long Of(DbConnection connection) => Starts.TryGetValue(connection, out object? at) ? (long)at : 0;
 
     /// <summary>What was noticed since the last call, or null.</summary>
     public string? TakeWarning() => Interlocked.Exchange(ref _warning, null);
 
-    /// <summary>For each new connection. The timeline is read once for each start of the server.</summary>
-    public async Task LookAsync(DbConnection connection, CancellationToken cancel)
+    /// <summary>Rejects a new connection to a standby. A primary cannot become one without a restart.</summary>
+    public async Task AdmitAsync(DbConnection connection, CancellationToken cancel)
     {
         long started = await dialect.StartedAsync(connection, cancel).ConfigureAwait(false);
         Starts.AddOrUpdate(connection, started);
-        if (started == 0 || started == Volatile.Read(ref _known)?.Started)
+        if (started != 0 && started == Started)
+        {
+            return;
+        }
+
+        await Primary.RequireAsync(dialect, connection, cancel).ConfigureAwait(false);
+        if (started == 0)
         {
             return;
         }

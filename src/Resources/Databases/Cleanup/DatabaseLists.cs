@@ -64,7 +64,9 @@ internal sealed class DatabaseLists(StandaloneDecisions decider, NodeName applic
     /// <summary>Deletes the rows that were read, unless a commit decision still needs them.</summary>
     public async Task DeleteIfUnusedAsync(DatabaseList list, CancellationToken cancel)
     {
-        if (!await decider.Database.Decisions!.HasCommitsAsync(list.LogHash, cancel).ConfigureAwait(false))
+        DecisionRows rows = decider.Database.Kind.Rows!;
+        if (!await decider.Database.UseAsync(c => rows.HasCommitsAsync(c, list.LogHash, "", cancel), cancel)
+            .ConfigureAwait(false))
         {
             await decider.WriteAsync(
                 $"DELETE FROM {_sql.Table} WHERE action BETWEEN '{KeyOf(list.LogHash, 0)}' "

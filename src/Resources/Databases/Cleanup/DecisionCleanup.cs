@@ -25,6 +25,9 @@ internal sealed class DecisionCleanup(
     private readonly List<(IDecisions Table, string Clock)> _clocks = [];
     private readonly List<(OutcomeTable Table, Guid[] Keys)> _oldKeys = [];
 
+    /// <summary>How many decisions it has deleted.</summary>
+    public int Deleted { get; private set; }
+
     /// <summary>The tables of decisions that the last run has found in <c>deciders</c>.</summary>
     public IEnumerable<IDecisions> Tables => _clocks.Select(one => one.Table);
 
@@ -38,9 +41,10 @@ internal sealed class DecisionCleanup(
         if (shown is not null)
         {
             HashSet<Guid> needed = [.. shown.Select(one => one.DecidedAt?.Action).OfType<Guid>()];
-            await Task.WhenAll(_clocks.Select(one => one.Table.SweepAsync(logHash, one.Clock, needed, cancel))
-                .Concat(_oldKeys.Select(one => one.Table.DeleteAsync(one.Keys.Except(needed), cancel))))
-                .ConfigureAwait(false);
+            Deleted = (await Task.WhenAll(
+                _clocks.Select(one => one.Table.SweepAsync(logHash, one.Clock, needed, cancel))
+                    .Concat(_oldKeys.Select(one => one.Table.DeleteAsync(one.Keys.Except(needed), cancel))))
+                .ConfigureAwait(false)).Sum();
         }
 
         return unread is null ? shown : throw unread;

@@ -10,7 +10,6 @@ internal readonly record struct Branch(AtomicActionId Action, BranchId Id)
     /// <summary>The branch that an order or answer is about.</summary>
     public static Branch Of(BranchMessage message) => new(message.Action, message.Branch);
 
-    /// <inheritdoc/>
     public override string ToString() => $"{Action} branch {Id}";
 }
 

@@ -68,7 +68,6 @@ internal sealed class DatabaseKinds
     /// <summary>The driver of any built-in kind, or null.</summary>
     public UsualDriver? DriverOf(string text) => EntryOf(text)?.Driver;
 
-    /// <summary>What is said of a kind that is none.</summary>
     public string NoSuchKind(string text) => DriverOf(text) is { } known
         ? $"'{text}' {WirePhrases.UnknownKind} that nodes and ccrctl support. {known.Product} takes part as a "
             + "one-phase database: add it in the application's call of AddCcr, with an embedded manager."

@@ -17,7 +17,6 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
     private readonly ConditionalWeakTable<DatabaseServer, Probe<IReadOnlyList<PreparedBranch>>> _probes = [];
     private readonly ConditionalWeakTable<DatabaseServer, ForeignBranchWatch> _foreign = [];
 
-    /// <summary>Records a database that cannot be read.</summary>
     public static void AddUnreachable(HealthFindings findings, string name, string cause)
     {
         findings.Read(ReadingNames.DatabaseUp, name, 0);

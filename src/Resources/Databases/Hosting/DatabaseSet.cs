@@ -115,7 +115,6 @@ internal sealed class DatabaseSet(WorkerParts parts, string socket) : IAsyncDisp
         }
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_byName.Values.Select(one => one.DisposeAsync().AsTask())).ConfigureAwait(false);

@@ -25,7 +25,6 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
     /// <summary>Settings of the same section that somebody else reads.</summary>
     public IReadOnlyList<string> Others { get; init; } = [];
 
-    /// <inheritdoc/>
     public ValidateOptionsResult Validate(string? name, DatabasesOptions options)
     {
         string[] failures = [.. Unknown(), .. Wrong(options)];

@@ -30,7 +30,7 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
 
     public Task RunAsync(CancellationToken stop) => _job.RunAsync(RunOnceAsync, stop);
 
-    /// <summary>Returns false if the log has no commit decision in any database.</summary>
+    /// <summary>Returns false if there was nothing to delete.</summary>
     public async Task<bool> SweepAsync(CancellationToken stop)
     {
         (IReadOnlyList<string> seen, ulong log) = (databases.Seen.All, AssistedName.HashOf(parts.Self.Log));
@@ -40,8 +40,7 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
             databases.Seen.Forget(seen, shown.Select(one => one.DecidedAt?.Action).OfType<Guid>().ToHashSet());
         }
 
-        Task<bool[]> hasCommits = Task.WhenAll(cleanup.Tables.Select(one => one.HasCommitsAsync(log, stop)));
-        return (await hasCommits.ConfigureAwait(false)).Contains(true) || parts.Options.OnePhase.Count > 0;
+        return cleanup.Deleted > 0;
     }
 
     private async Task<KnownDatabase[]?> ParticipantsAsync(CancellationToken cancel)
@@ -76,7 +75,7 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
                 _dueMs = parts.NowMs + DatabaseLimits.SweepMs;
                 await databases.Dropped.ForgetAllAsync(stop).ConfigureAwait(false);
 
-                // A decision that is written from now on has to be kept for that long anyway.
+                // An idle log sends no statement meanwhile, and no decision is kept more than twice as long.
                 if (parts.NowMs >= _emptyUntilMs && !await SweepAsync(stop).ConfigureAwait(false))
                 {
                     _emptyUntilMs = parts.NowMs + (long)DecisionTable.Kept.TotalMilliseconds;

@@ -32,7 +32,6 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     private bool _isOneMissing;
     private volatile bool _isLeftClean;
 
-    /// <inheritdoc/>
     public bool IsSettled =>
         (_isLeftClean || _databases is { AreSettled: true }) && !_isOneMissing && _configuring.IsCompleted;
 
@@ -45,7 +44,6 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     /// <summary>True when it has started with another connection to a database than the configured one.</summary>
     public bool HasReplacements { get; private set; }
 
-    /// <summary>True once it is disposed of.</summary>
     public bool IsOver => _stopping.IsCancellationRequested;
 
     string IHealthSource.Subject => "the databases";
@@ -83,7 +81,6 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         }
     }
 
-    /// <inheritdoc/>
     public async Task StartAsync(ManagerSurroundings surroundings, CancellationToken cancellation)
     {
         _around = surroundings;
@@ -130,13 +127,11 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         }
 
         _sweep = new ManagerCleanup(_databases, parts);
-        _sweeping = Task.Run(() => _sweep.RunAsync(_stopping.Token), CancellationToken.None);
-        _sweeping = Task.WhenAll(_sweeping, _databases.Tenants?.RunAsync(_stopping.Token) ?? Task.CompletedTask);
-        if (slot.TakesOrders)
-        {
-            StoredOrderReader orders = new(surroundings, _databases, _questions);
-            _sweeping = Task.WhenAll(_sweeping, orders.RunAsync(_stopping.Token));
-        }
+        StoredOrderReader? orders = slot.TakesOrders ? new(surroundings, _databases, _questions) : null;
+        _sweeping = Task.WhenAll(
+            Task.Run(() => _sweep.RunAsync(_stopping.Token), CancellationToken.None),
+            _databases.Tenants?.RunAsync(_stopping.Token) ?? Task.CompletedTask,
+            orders?.RunAsync(_stopping.Token) ?? Task.CompletedTask);
 
         // An adopted log's databases are those of its own process, whose configuration is not here.
         if (!surroundings.IsAdopted)
@@ -145,7 +140,6 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         }
     }
 
-    /// <inheritdoc/>
     public void Take(SessionMessage message, Action<SessionMessage> answer) => _ = Task.Run(async () =>
     {
         long reference = ((IReferenceMessage)message).Reference;
@@ -167,10 +161,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         }
     });
 
-    /// <inheritdoc/>
     public void ClientLeft() => Volatile.Read(ref _sweep)?.ClientLeft();
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -187,7 +179,6 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             await _questions.DisposeAsync().ConfigureAwait(false);
         }
 
-        _registrar?.Dispose();
         _stopping.Dispose();
     }
 
@@ -314,7 +305,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         IReadOnlyList<DatabaseServer> all = _databases!.All;
         string[] results = await Task.WhenAll(all.Select(async one =>
         {
-            string? why = await ScanOneAsync(one, stop).ConfigureAwait(false);
+            string? why = one.Worker.Refused ?? await one.Worker.ScanInTimeAsync(stop).ConfigureAwait(false);
             return why is null
                 ? $"{one.Definition.Name}: {one.Worker.OwnAtLastScan} prepared branches of {_around!.Identity.Node}."
                 : $"{one.Definition.Name}: {NotScanned} {why}";
@@ -341,19 +332,6 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
             return $"{name}: {NotScanned} {server.Database.Explain(e)}";
-        }
-    }
-
-    private async Task<string?> ScanOneAsync(DatabaseServer one, CancellationToken stop)
-    {
-        try
-        {
-            return one.Worker.Refused ?? await one.Worker.ScanNowAsync(stop)
-                .WaitAsync(DatabaseLimits.Patience, _around!.Time, stop).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            return one.Worker.Unreachable ?? "The database does not answer in time.";
         }
     }
 }

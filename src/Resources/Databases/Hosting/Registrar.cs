@@ -6,7 +6,7 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>Takes databases into the registry, after the checks that can be made now.</summary>
-internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDisposable
+internal sealed class Registrar(DatabaseSet databases, WorkerParts parts)
 {
     private readonly SemaphoreSlim _one = databases.Changing;
     private readonly Dependents _dependents = new(databases, parts);
@@ -27,48 +27,35 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
         }
 
         IDatabase database = OpenOrRefuse(asked);
-        bool isServed = false;
+        Check check = await CheckAsync(asked, database, cancel).ConfigureAwait(false);
+        await _one.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
-            Check check = await CheckAsync(asked, database, cancel).ConfigureAwait(false);
-            await _one.WaitAsync(cancel).ConfigureAwait(false);
-            try
+            if (databases.Find(asked.Name) is { Worker.Refused: null } meanwhile && meanwhile.Definition == asked)
             {
-                if (databases.Find(asked.Name) is { Worker.Refused: null } meanwhile && meanwhile.Definition == asked)
-                {
-                    served = meanwhile; // somebody else has registered the same
-                }
-                else
-                {
-                    await (databases.Tenants?.AdmitAsync(asked, check.Unreachable, cancel) ?? Task.CompletedTask)
-                        .ConfigureAwait(false);
-                    MayBeAdded(asked, check);
-                    await MayReplaceAsync(asked, database, check, cancel).ConfigureAwait(false);
-                    parts.Registry.Put(asked);
-                    long incarnation = parts.Registry.RaiseIncarnation();
-                    served = await databases.ServeAsync(asked, database, incarnation, check.Identity)
-                        .ConfigureAwait(false);
-                    isServed = true;
-                }
+                served = meanwhile; // somebody else has registered the same
             }
-            finally
+            else
             {
-                databases.Tenants?.Reopen();
-                _one.Release();
+                await (databases.Tenants?.AdmitAsync(asked, check.Unreachable, cancel) ?? Task.CompletedTask)
+                    .ConfigureAwait(false);
+                MayBeAdded(asked, check);
+                await MayReplaceAsync(asked, database, check, cancel).ConfigureAwait(false);
+                parts.Registry.Put(asked);
+                long incarnation = parts.Registry.RaiseIncarnation();
+                served = await databases.ServeAsync(asked, database, incarnation, check.Identity).ConfigureAwait(false);
             }
-
-            await RegisteredAsync(served, cancel).ConfigureAwait(false);
-            await (check.Unreachable is null ? CheckedForCopiesAsync(served, cancel) : Task.CompletedTask)
-                .ConfigureAwait(false);
-            return string.Join(' ', check.Notes);
         }
         finally
         {
-            if (!isServed)
-            {
-                await database.CloseIdleAsync().ConfigureAwait(false);
-            }
+            databases.Tenants?.Reopen();
+            _one.Release();
         }
+
+        await RegisteredAsync(served, cancel).ConfigureAwait(false);
+        await (check.Unreachable is null ? CheckedForCopiesAsync(served, cancel) : Task.CompletedTask)
+            .ConfigureAwait(false);
+        return string.Join(' ', check.Notes);
     }
 
     /// <summary>Takes a database out of the node; gives a sentence.</summary>
@@ -115,9 +102,6 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
             _one.Release();
         }
     }
-
-    /// <inheritdoc/>
-    public void Dispose() => _one.Dispose();
 
     /// <summary>What the manager still waits for there is answered: what was committed is lost, and recorded.</summary>
     private async Task ServeAsGoneAsync(DatabaseDefinition known, CancellationToken cancel)
@@ -177,18 +161,8 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
         await _dependents.RequireNoneAsync(server, null, cancel).ConfigureAwait(false);
     }
 
-    private async Task<string?> WhyNotSeenAsync(DatabaseServer server, CancellationToken cancel)
-    {
-        try
-        {
-            return server.Worker.Unreachable ?? await server.Worker.ScanNowAsync(cancel)
-                .WaitAsync(DatabaseLimits.Patience, parts.Time, cancel).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            return server.Worker.Unreachable ?? "The database does not answer in time.";
-        }
-    }
+    private static async Task<string?> WhyNotSeenAsync(DatabaseServer server, CancellationToken cancel) =>
+        server.Worker.Unreachable ?? await server.Worker.ScanInTimeAsync(cancel).ConfigureAwait(false);
 
     /// <summary>Asked again before it is added: others may have been meanwhile.</summary>
     private void MayBeAdded(DatabaseDefinition asked, Check check)
@@ -285,7 +259,8 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
     /// A standby that was promoted in the place of one that does not answer: it has what was prepared there. Only its
     /// port may differ; while both answer, that shows a copy.
     /// </summary>
-    private static bool IsSuccessor(string? identity, string? known) => ServerFacts.WithoutPort(identity) is { } kept && kept == ServerFacts.WithoutPort(known);
+    private static bool IsSuccessor(string? identity, string? known) =>
+        ServerFacts.WithoutPort(identity) is { } kept && kept == ServerFacts.WithoutPort(known);
 
     private async Task RegisteredAsync(DatabaseServer server, CancellationToken cancel)
     {
@@ -310,7 +285,6 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts) : IDis
         }
     }
 
-    /// <summary>What a driver says may have no full stop.</summary>
     /// <summary>A definite no: wrong password (28), no such database (3D).</summary>
     private static bool IsDenied(string state) =>
         state.StartsWith("28", StringComparison.Ordinal) || state.StartsWith("3D", StringComparison.Ordinal);

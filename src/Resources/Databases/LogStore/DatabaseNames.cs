@@ -4,8 +4,8 @@ using System.Text;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// What the servers call a slot's databases, in the slot's state. A <see cref="Xa.Fingerprint"/> has only hashes, so the
-/// server of a dropped database could not be recognized without the name. A stale name matches no fingerprint.
+/// The servers' names for a slot's databases, in the slot's state. A fingerprint has only hashes, so the server of a
+/// dropped database could not be recognized without the name. A stale name matches no fingerprint.
 /// </summary>
 internal static class DatabaseNames
 {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -12,6 +13,7 @@ internal sealed partial class StoreDatabases
     private readonly DatabasesOptions _options;
     private readonly DatabaseDefinition _store;
     private readonly ConcurrentDictionary<DatabaseDefinition, string> _places = [];
+    private readonly ConditionalWeakTable<SqlDatabase, StrongBox<long>> _readAt = [];
     private int _waiting;
 
     /// <param name="options">The databases, and the tag of this process.</param>
@@ -108,7 +110,7 @@ internal sealed partial class StoreDatabases
         await Catalog.AskAllAsync(
             async (database, late) =>
             {
-                foreach (PreparedBranch one in await ScanAsync(database, late).ConfigureAwait(false))
+                foreach (PreparedBranch one in await ScanAsync(database, isRoutine: true, late).ConfigureAwait(false))
                 {
                     found.Enqueue((database.Name, one));
                 }
@@ -125,7 +127,7 @@ internal sealed partial class StoreDatabases
         await Catalog.AskAllAsync(
             async (database, late) =>
             {
-                PreparedBranch[] shown = await ScanAsync(database, late).ConfigureAwait(false);
+                PreparedBranch[] shown = await ScanAsync(database, isRoutine: false, late).ConfigureAwait(false);
                 if (shown.Any(one => one.MayBeEnded && StoreBranches.EpochOf(one, slot.Log) > slot.Epoch)
                     || await database.UseAsync(c => database.Kind.Rows!.HasEpochAsync(c, next, late), late)
                         .ConfigureAwait(false))
@@ -146,12 +148,19 @@ internal sealed partial class StoreDatabases
         return Catalog.ForgetTenantsAsync(IsUnused);
     }
 
-    private async Task<PreparedBranch[]> ScanAsync(SqlDatabase database, CancellationToken cancel)
+    /// <summary>A routine scan reads the database's place only once for each start of its server.</summary>
+    private async Task<PreparedBranch[]> ScanAsync(SqlDatabase database, bool isRoutine, CancellationToken cancel)
     {
-        ServerFacts facts =
-            await database.UseAsync(c => database.Kind.Store!.Facts.ReadAsync(c, cancel), cancel).ConfigureAwait(false);
-        _seenAt[(database.Definition, _places[database.Definition] = facts.PlaceAt(database.Address))] = true;
         IReadOnlyList<PreparedBranch> shown = await database.ScanAsync(cancel).ConfigureAwait(false);
+        StrongBox<long> readAt = _readAt.GetOrCreateValue(database);
+        if (database.Started is var started && (!isRoutine || started == 0 || started != readAt.Value))
+        {
+            ServerFacts facts = await database.UseAsync(c => database.Kind.Store!.Facts.ReadAsync(c, cancel), cancel)
+                .ConfigureAwait(false);
+            _seenAt[(database.Definition, _places[database.Definition] = facts.PlaceAt(database.Address))] = true;
+            readAt.Value = started;
+        }
+
         return [.. shown.Where(one => one is { IsHere: true, IsForeign: false })];
     }
 

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Globalization;
 using System.Text;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
@@ -16,9 +15,6 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     /// <summary>The pause after a rejection doubles from one second, so the last attempt is after a minute.</summary>
     public const int AttemptsMax = 7;
 
-    /// <summary>A sweep leaves a new message this long to its writer, if that may send it from memory.</summary>
-    public const int ReservedSeconds = 1;
-
     private const int ErrorCharsMax = 500;
 
     public MessageSql Statements => sql;
@@ -26,7 +22,6 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     public string Application { get; } =
         IsPlain(application) ? application : throw new ArgumentException("It needs escaping.", nameof(application));
 
-    /// <summary>The condition for this application's rows.</summary>
     public string Own => $"application = '{Application}'";
 
     /// <summary>Locks the row of <see cref="MessageSql.Servers"/> that lets one process send at a time.</summary>
@@ -34,9 +29,6 @@ internal sealed class OutboxTable(MessageSql sql, string application)
 
     /// <summary>True for the names of applications, and for origins.</summary>
     public static bool IsPlain(string text) => text.All(c => char.IsAsciiLetterOrDigit(c) || c == '-');
-
-    public static string ListOf(IEnumerable<long> numbers) =>
-        string.Join(',', numbers.Select(one => one.ToString(CultureInfo.InvariantCulture)));
 
     /// <summary>It is not negative, so that no culture's minus sign gets into a statement.</summary>
     public long HashOf(string key) => (long)(StableHash.Of64(Encoding.UTF8.GetBytes($"{Application}/{key}")) >> 1);
@@ -154,7 +146,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     public static string HasOrigin(IEnumerable<string> origins) =>
         $"(origin IN ('{string.Join("', '", origins.Where(IsPlain).Append("none"))}'))";
 
-    public string Numbered(IEnumerable<long> numbers) => $"{Own} AND seq IN ({ListOf(numbers)})";
+    public string Numbered(IEnumerable<long> numbers) => $"{Own} AND seq IN ({MessageSql.ListOf(numbers)})";
 
     /// <summary>Any encoding of a database can store the result.</summary>
     private static string Storable(string why) =>

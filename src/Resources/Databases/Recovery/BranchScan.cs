@@ -9,11 +9,7 @@ internal sealed class BranchScan
 {
     private readonly Dictionary<Branch, Names> _own = [];
 
-    /// <summary>Reads what the database showed.</summary>
-    /// <param name="all">All prepared branches.</param>
-    /// <param name="self">The manager of this node.</param>
-    /// <param name="database">The name under which the database is registered.</param>
-    /// <param name="number">Drawn before the scan was begun (<see cref="OrderTable.NextNumber"/>).</param>
+    /// <summary>The number was drawn before the scan began.</summary>
     public BranchScan(IReadOnlyList<PreparedBranch> all, ManagerIdentity self, string database, long number)
     {
         Number = number;
@@ -42,7 +38,6 @@ internal sealed class BranchScan
         Own = _own.Count;
     }
 
-    /// <summary>Compared with the orders' numbers.</summary>
     public long Number { get; }
 
     /// <summary>What the manager is told.</summary>

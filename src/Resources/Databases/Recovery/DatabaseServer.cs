@@ -6,84 +6,63 @@ using Polly;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// One database of a node as a Server of its manager: it registers at once, whether the database can be reached or not,
-/// and reports what is prepared after the first scan, and again after later ones.
+/// One database as a Server of its manager. It registers at once, also if the database cannot be reached.
 /// </summary>
-internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
+internal sealed class DatabaseServer(
+    DatabaseDefinition definition, IDatabase database, WorkerParts parts, string socket, long incarnation)
+    : ISessionEvents, IAsyncDisposable
 {
-    private readonly WorkerParts _parts;
-    private readonly string _socket;
-    private readonly long _incarnation;
-    private readonly OrderTable _orders = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _running = Task.CompletedTask;
     private SessionLink? _link;
 
-    public DatabaseServer(
-        DatabaseDefinition definition, IDatabase database, WorkerParts parts, string socket, long incarnation)
-    {
-        Definition = definition;
-        Database = database;
-        _parts = parts;
-        _socket = socket;
-        _incarnation = incarnation;
-        Worker = new RecoveryWorker(definition.Name, database, _orders, parts);
-    }
+    public DatabaseDefinition Definition { get; } = definition;
 
-    /// <summary>What was registered.</summary>
-    public DatabaseDefinition Definition { get; }
+    public IDatabase Database => Worker.Database;
 
-    /// <summary>The database.</summary>
-    public IDatabase Database { get; }
-
-    /// <summary>Scans and finishes.</summary>
-    public RecoveryWorker Worker { get; }
+    public RecoveryWorker Worker { get; } = new(definition.Name, database, new OrderTable(), parts);
 
     /// <summary>Ends when the manager knows this Server.</summary>
     public Task Registered => _registered.Task;
 
     /// <summary>What the manager has ordered of a branch and is not done yet: true commit, false roll back.</summary>
-    public bool? OrderedOf(Branch branch) => _orders.Find(branch)?.Commits;
+    public bool? OrderedOf(Branch branch) => Worker.Orders.Find(branch)?.Commits;
 
     /// <summary>True when the manager waits for nothing here.</summary>
-    public bool IsIdle => _orders.Count == 0;
+    public bool IsIdle => Worker.Orders.Count == 0;
 
     /// <summary>True when all that is ordered here waits for a deciding database that could not be asked.</summary>
-    public bool WaitsForDecider => !IsIdle && _orders.All.All(order => order.WaitsForDecider);
+    public bool WaitsForDecider => !IsIdle && Worker.Orders.All.All(order => order.WaitsForDecider);
 
     /// <summary>The same, and all of them are one-phase databases.</summary>
-    public bool WaitsForOnePhase => WaitsForDecider && _orders.All.All(order => order.IsOnePhase);
+    public bool WaitsForOnePhase => WaitsForDecider && Worker.Orders.All.All(order => order.IsOnePhase);
 
     public KnownDatabase Known =>
-        new(Definition.Name, Worker.Refused is null ? Database : null, _parts.Registry.IdentityOf(Definition.Name))
+        new(Definition.Name, Worker.Refused is null ? Database : null, parts.Registry.IdentityOf(Definition.Name))
         {
             WhyNot = Worker.Refused ?? "",
         };
 
-    /// <summary>Begins to work.</summary>
     public void Start() => _running = Task.WhenAll(
         Task.Run(() => SessionsAsync(_stopping.Token)), Task.Run(() => WorkAsync(_stopping.Token)));
 
-    /// <summary>
-    /// Before it is served no longer: the manager, which forgets no Server before its next start, lists it as what it
-    /// is.
-    /// </summary>
-    public async Task RetireAsync(long incarnation, CancellationToken cancel)
+    /// <summary>Tells the manager that it is removed, because that lists every Server until its next start.</summary>
+    public async Task RetireAsync(long next, CancellationToken cancel)
     {
         try
         {
             if (Volatile.Read(ref _link) is { IsLost: false, Session: var session })
             {
-                string kind = _parts.Options.IsTenant(Definition.Name) ? ServerRegistry.ForgottenKind : "taken out";
+                string kind = parts.Options.IsTenant(Definition.Name) ? ServerRegistry.ForgottenKind : "taken out";
                 await session.RequestAsync(
-                    new Register(session.NextReference(), Definition.Name, kind, incarnation, []), cancel)
+                    new Register(session.NextReference(), Definition.Name, kind, next, []), cancel)
                     .ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is CcrRefusedException or SessionLostException)
         {
-            DatabasesLog.NoSession(_parts.Logger, Definition.Name, e.Message);
+            DatabasesLog.NoSession(parts.Logger, Definition.Name, e.Message);
         }
     }
 
@@ -101,7 +80,6 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
         await Database.CloseIdleAsync().ConfigureAwait(false);
     }
 
-    /// <inheritdoc/>
     void ISessionEvents.OnMessage(ManagerSession session, SessionMessage message)
     {
         if (Volatile.Read(ref _link) is not { } link)
@@ -112,10 +90,10 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
         switch (message)
         {
             case Commit commit:
-                _orders.Add(link, commit, commit.Note);
+                Worker.Orders.Add(link, commit, commit.Note);
                 break;
             case RollbackBranch rollback:
-                _orders.Add(link, rollback, rollback.Note);
+                Worker.Orders.Add(link, rollback, rollback.Note);
                 break;
             case ForgetBranch forget:
                 ForgetByHand(Branch.Of(forget));
@@ -128,20 +106,18 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     void ISessionEvents.OnBatchEnd(ManagerSession session) => Worker.Wake();
 
-    /// <inheritdoc/>
     void ISessionEvents.OnLost(ManagerSession session, string reason)
     {
         if (!_stopping.IsCancellationRequested)
         {
-            DatabasesLog.NoSession(_parts.Logger, Definition.Name, reason);
+            DatabasesLog.NoSession(parts.Logger, Definition.Name, reason);
         }
 
         if (Volatile.Read(ref _link) is { } link)
         {
-            _orders.Drop(link);
+            Worker.Orders.Drop(link);
         }
     }
 
@@ -159,7 +135,7 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
     private async Task SessionsAsync(CancellationToken stop)
     {
         ResiliencePipeline connecting = Connecting.Pipeline(
-            int.MaxValue, _parts.Time, reason => DatabasesLog.NoSession(_parts.Logger, Definition.Name, reason),
+            int.MaxValue, parts.Time, reason => DatabasesLog.NoSession(parts.Logger, Definition.Name, reason),
             ClientLimits.ServerPauseMax);
         while (!stop.IsCancellationRequested)
         {
@@ -180,7 +156,7 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
             }
             catch (CcrRefusedException e)
             {
-                DatabasesLog.NoSession(_parts.Logger, Definition.Name, e.Message);
+                DatabasesLog.NoSession(parts.Logger, Definition.Name, e.Message);
                 _registered.TrySetException(e);
                 return; // another Server of this name is here, or too many are
             }
@@ -191,14 +167,14 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
     private async Task<ManagerSession> OpenAsync(CancellationToken cancel)
     {
         ManagerSession session = await ManagerSession.ConnectAsync(
-            _socket, SessionRole.Server, $"database {Definition.Name}", this, _parts.Time, cancel)
+            socket, SessionRole.Server, $"database {Definition.Name}", this, parts.Time, cancel)
             .ConfigureAwait(false);
         try
         {
             SessionLink link = new(session);
             Volatile.Write(ref _link, link);
             Register register = new(
-                session.NextReference(), Definition.Name, "database/" + Definition.Kind, _incarnation, []);
+                session.NextReference(), Definition.Name, "database/" + Definition.Kind, incarnation, []);
             await session.RequestAsync(register, cancel).ConfigureAwait(false);
             Worker.LinkIs(link);
             return session;
@@ -221,11 +197,11 @@ internal sealed class DatabaseServer : ISessionEvents, IAsyncDisposable
     {
         try
         {
-            _parts.Registry.Forget(Definition.Name, branch);
+            parts.Registry.Forget(Definition.Name, branch);
         }
         catch (IOException e)
         {
-            DatabasesLog.Failed(_parts.Logger, Definition.Name, e.Message);
+            DatabasesLog.Failed(parts.Logger, Definition.Name, e.Message);
         }
     }
 

@@ -8,7 +8,6 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class GoneDatabase(string kind) : IDatabase
 {
-    /// <inheritdoc/>
     public string Product => kind;
 
     /// <summary>The answer to an order: what was committed is lost with it, which is damage (SEM-4).</summary>

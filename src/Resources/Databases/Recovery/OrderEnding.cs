@@ -11,10 +11,7 @@ internal static class OrderEnding
         order.EndedNames == 0 && byHand is null && order.Note.Xid != 0;
 
     /// <summary>An answer, or null: it has to be looked at again.</summary>
-    /// <param name="order">No scan begun after it came, and after its owner was looked at, shows the branch.</param>
-    /// <param name="product">The kind of database.</param>
-    /// <param name="byHand">What an operator did to it, or null.</param>
-    /// <param name="fate">What the database says of its transaction, where that was asked.</param>
+    /// <remarks>A scan that began after the order, and after the look at its owner, lacks the branch.</remarks>
     public static Ending? OfAbsent(PendingOrder order, string product, ManualResolution? byHand, TransactionFate fate)
     {
         if (order.EndedNames > 0 || byHand is not null)
@@ -61,7 +58,6 @@ internal readonly record struct Ending(DoneOutcome Outcome, string Text)
             ? AsOrdered(order)
             : new Ending(byHand.Commits ? DoneOutcome.Committed : DoneOutcome.RolledBack, byHand.Sentence);
 
-    /// <summary>All of it went as the manager said.</summary>
     public static Ending AsOrdered(PendingOrder order) =>
         new(order.Commits ? DoneOutcome.Committed : DoneOutcome.RolledBack, "");
 }

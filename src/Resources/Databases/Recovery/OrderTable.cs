@@ -1,105 +1,42 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>The manager's orders that are not answered yet, in the order in which they came.</summary>
+/// <summary>The manager's orders that are not answered yet.</summary>
 internal sealed class OrderTable
 {
-    private readonly Lock _lock = new();
-    private readonly Dictionary<Branch, PendingOrder> _byBranch = [];
+    private readonly ConcurrentDictionary<Branch, PendingOrder> _byBranch = [];
     private long _numbers;
 
-    /// <summary>How many there are.</summary>
-    public int Count
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _byBranch.Count;
-            }
-        }
-    }
+    public int Count => _byBranch.Count;
 
-    /// <summary>All of them, oldest first.</summary>
-    public IReadOnlyList<PendingOrder> All
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return [.. _byBranch.Values.OrderBy(order => order.Number)];
-            }
-        }
-    }
+    public IReadOnlyList<PendingOrder> All => [.. _byBranch.Values.OrderBy(order => order.Number)];
 
-    /// <summary>A number between those of the orders that came and those that will.</summary>
-    public long NextNumber()
-    {
-        lock (_lock)
-        {
-            return ++_numbers;
-        }
-    }
+    /// <summary>Orders and scans share this counter. A scan with a higher number began after the order came.</summary>
+    public long NextNumber() => Interlocked.Increment(ref _numbers);
 
-    /// <summary>The order for a branch, or null.</summary>
-    public PendingOrder? Find(Branch branch)
-    {
-        lock (_lock)
-        {
-            return _byBranch.GetValueOrDefault(branch);
-        }
-    }
+    public PendingOrder? Find(Branch branch) => _byBranch.GetValueOrDefault(branch);
 
-    /// <summary>Commit or rollback was ordered; the same again changes nothing.</summary>
+    /// <summary>A repeated order changes nothing.</summary>
     public void Add(IManagerLink link, BranchMessage message, string? note)
     {
-        Branch branch = Branch.Of(message);
-        bool commits = message is Commit;
-        lock (_lock)
-        {
-            if (_byBranch.TryGetValue(branch, out PendingOrder? known) && known.Link == link
-                && known.Commits == commits)
-            {
-                return;
-            }
-
-            _byBranch[branch] = new PendingOrder(branch, commits, NoteOf(note), link, ++_numbers);
-        }
+        PendingOrder order = new(Branch.Of(message), message is Commit, NoteOf(note), link, NextNumber());
+        _byBranch.AddOrUpdate(
+            order.Branch, order, (_, known) => known.Link == link && known.Commits == order.Commits ? known : order);
     }
 
-    /// <summary>It is about to be answered; false where it was before, or another order has taken its place.</summary>
-    public bool Remove(PendingOrder order)
-    {
-        lock (_lock)
-        {
-            return _byBranch.TryGetValue(order.Branch, out PendingOrder? known) && known == order
-                && _byBranch.Remove(order.Branch);
-        }
-    }
+    /// <summary>Returns false if the order was answered already, or was replaced.</summary>
+    public bool Remove(PendingOrder order) => _byBranch.TryRemove(KeyValuePair.Create(order.Branch, order));
 
-    /// <summary>The session is gone: the manager repeats on the next one what it still wants.</summary>
-    public void Drop(IManagerLink link)
-    {
-        lock (_lock)
-        {
-            foreach (PendingOrder order in _byBranch.Values.Where(order => order.Link == link).ToArray())
-            {
-                _byBranch.Remove(order.Branch);
-            }
-        }
-    }
+    /// <summary>The session has ended. The manager repeats its orders on the next one.</summary>
+    public void Drop(IManagerLink link) => All.Where(order => order.Link == link).ToList().ForEach(one => Remove(one));
 
-    /// <summary>"pid=4711;xid=815", or the first part alone.</summary>
-    internal static BranchNote NoteOf(string? text)
-    {
-        const string Pid = "pid=";
-        return BranchNote.TryParse(text, out BranchNote whole) ? whole
-            : text?.StartsWith(Pid, StringComparison.Ordinal) == true
-                && int.TryParse(text.AsSpan(Pid.Length), CultureInfo.InvariantCulture, out int pid)
-            ? new BranchNote(pid, 0)
-            : default;
-    }
+    /// <summary>Reads "pid=4711;xid=815", or the first part alone.</summary>
+    internal static BranchNote NoteOf(string? text) => BranchNote.TryParse(text, out BranchNote whole) ? whole
+        : text is ['p', 'i', 'd', '=', .. string number]
+            && int.TryParse(number, CultureInfo.InvariantCulture, out int pid) ? new BranchNote(pid, 0)
+        : default;
 }

@@ -3,24 +3,18 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>What the manager ordered of one branch, until it is answered.</summary>
+/// <summary>The manager's order to commit or roll back one branch, until it is answered.</summary>
 internal sealed class PendingOrder(Branch branch, bool commits, BranchNote note, IManagerLink link, long number)
 {
+    public Branch Branch => branch;
 
-    /// <summary>The branch.</summary>
-    public Branch Branch { get; } = branch;
+    public bool Commits => commits;
 
-    /// <summary>Commit, or roll back.</summary>
-    public bool Commits { get; } = commits;
+    public BranchNote Note => note;
 
-    /// <summary>What is known of who prepared it.</summary>
-    public BranchNote Note { get; } = note;
+    public IManagerLink Link => link;
 
-    /// <summary>Who is to be answered.</summary>
-    public IManagerLink Link { get; } = link;
-
-    /// <summary>Orders and scans share one count: a scan with a higher number was begun after the order came.</summary>
-    public long Number { get; } = number;
+    public long Number => number;
 
     /// <summary>Prepared names of it that we ended.</summary>
     public int EndedNames { get; set; }
@@ -37,7 +31,6 @@ internal sealed class PendingOrder(Branch branch, bool commits, BranchNote note,
     /// <summary>Not tried again before this time.</summary>
     public long NotBeforeMs { get; private set; }
 
-    /// <summary>How often it was put off.</summary>
     public int Deferrals { get; private set; }
 
     /// <summary>It cannot be ended now: the next try comes later each time.</summary>
@@ -49,15 +42,12 @@ internal sealed class PendingOrder(Branch branch, bool commits, BranchNote note,
     }
 }
 
-/// <summary>A session with the manager, to answer on.</summary>
 internal interface IManagerLink
 {
     /// <summary>True once it has ended: nobody waits for an answer any more.</summary>
     bool IsLost { get; }
 
-    /// <summary>Puts a message into the out buffer.</summary>
     void Send(SessionMessage message);
 
-    /// <summary>Sends what is there.</summary>
     void Flush();
 }

@@ -8,10 +8,9 @@ using Polly.Retry;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Finishes the branches of one database: one scan serves all orders that came before it, and what it shows is ended
-/// over a few connections. A scan, the report of it, and the ending of branches follow one another and never overlap.
-/// The first order is looked at when it comes; a stream of them makes no stream of scans, but one every tenth of a
-/// second: stock drivers commit by themselves, and leave an order behind for each of their branches (SEM-10).
+/// Carries out a manager's orders in one database. One scan serves all orders that came before it. Scanning, reporting
+/// and finishing never overlap. Stock drivers leave an order for each branch that they have committed themselves, so
+/// orders cause at most ten scans a second (SEM-10).
 /// </summary>
 internal sealed partial class RecoveryWorker(string name, IDatabase database, OrderTable orders, WorkerParts parts)
 {
@@ -28,16 +27,16 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
     private long _nextForOrdersMs;
     private long _scanMs;
 
-    /// <summary>
-    /// Asked before a branch is rolled back that another database may have decided about: the log knows nothing of
-    /// those.
-    /// </summary>
+    public IDatabase Database => database;
+
+    public OrderTable Orders => orders;
+
+    /// <summary>Asked before a rollback, because the log does not know what a database has decided.</summary>
     public DecisionLookup? Decisions { get; set; }
 
     /// <summary>Sees the result of each scan before the manager does, and may stop the manager.</summary>
     public Func<IReadOnlyList<PreparedBranch>, CancellationToken, Task>? Inspect { get; set; }
 
-    /// <summary>How long each branch has been prepared.</summary>
     public OldBranchWatch Ages { get; } = new(name, parts.Self, parts.Logger);
 
     /// <summary>Why the database is not served, or null. It is not touched then.</summary>
@@ -59,7 +58,6 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
         _wake.Set();
     }
 
-    /// <summary>An order came.</summary>
     public void Wake() => _wake.Set();
 
     /// <summary>A Client is gone: what it prepared without the manager's knowledge is looked for (ADR 0012).</summary>
@@ -77,7 +75,20 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
         return done.WaitAsync(cancel);
     }
 
-    /// <summary>Works until told to stop.</summary>
+    /// <summary>The same, for a limited time.</summary>
+    public async Task<string?> ScanInTimeAsync(CancellationToken cancel)
+    {
+        try
+        {
+            return await ScanNowAsync(cancel).WaitAsync(DatabaseLimits.Patience, parts.Time, cancel)
+                .ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return Unreachable ?? "The database does not answer in time.";
+        }
+    }
+
     public async Task RunAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested && Refused is null)
@@ -97,7 +108,7 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
             }
         }
 
-        _demands.Fail(long.MaxValue, Refused ?? "The manager is stopping.");
+        _demands.Complete(long.MaxValue, Refused ?? "The manager is stopping.");
     }
 
     private TimeSpan Pause()
@@ -158,7 +169,7 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
                 Unreachable = database.Explain(arguments.Outcome.Exception!);
                 _schedule.Failed();
                 _failures.Say(Unreachable);
-                _demands.Fail(long.MaxValue, Unreachable);
+                _demands.Complete(long.MaxValue, Unreachable);
                 return default;
             },
         };
@@ -229,7 +240,7 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
             _reportedTo = link;
         }
 
-        _demands.Done(scan.Number);
+        _demands.Complete(scan.Number, null);
     }
 
     private async Task SettleAbsentAsync(IReadOnlyList<PendingOrder> waiting, CancellationToken stop)

@@ -13,8 +13,7 @@ internal sealed class ScanSchedule(WorkerParts parts)
     /// <summary>True when the last scans showed nothing, well after one another.</summary>
     public bool IsClean => _clean >= DatabaseLimits.CleanScans;
 
-    /// <summary>A scan was made and reported.</summary>
-    /// <param name="isBusy">It showed branches of this manager, or orders are waiting.</param>
+    /// <summary>The database is busy if it has branches of this manager, or if orders are waiting.</summary>
     public void Scanned(bool isBusy)
     {
         bool isAnotherLook = parts.NowMs >= DueMs;
@@ -42,6 +41,6 @@ internal sealed class ScanSchedule(WorkerParts parts)
         Volatile.Write(ref _dueMs, 0);
     }
 
-    /// <summary>It could not be reached: what it showed before says nothing of now.</summary>
+    /// <summary>The database could not be reached, so the earlier empty scans no longer count.</summary>
     public void Failed() => _clean = 0;
 }

@@ -19,8 +19,8 @@ public sealed record PreparedBranch(
     /// <summary>False when the database would refuse to end it for the role that asked.</summary>
     public bool MayBeEnded { get; init; } = true;
 
-    /// <summary>Its <see cref="Age"/>, or else the time since this process first saw it.</summary>
-    internal TimeSpan KnownAge { get => Age ?? field; init; }
+    /// <summary>The longer of its <see cref="Age"/> and the time since this process first saw it.</summary>
+    internal TimeSpan KnownAge { get => Age is { } told && told > field ? told : field; init; }
 
     /// <summary>True when no manager of Ccr can have named it: it is shown and never touched.</summary>
     public bool IsForeign => Managed is null && Assisted is null;

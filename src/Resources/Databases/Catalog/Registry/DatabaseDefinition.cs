@@ -29,7 +29,6 @@ internal sealed record DatabaseDefinition(string Name, string Kind, string Conne
 internal sealed record ManualResolution(
     string Database, string Name, string Action, string Branch, bool Commits, string Operator, long TimeUs)
 {
-    /// <summary>True when it is about this branch.</summary>
     public bool IsOf(string database, Branch branch) => Database == database
         && Action == branch.Action.ToString() && Branch == branch.Id.ToString();
 

@@ -6,8 +6,8 @@ using Ccr.Transport;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// The databases of a node and what was done there by hand, in one file for the manager's user alone. A change is
-/// durable before anybody acts on it.
+/// The databases of a log, and the manual resolutions in them. Only the manager's user may read its file. Each change
+/// is durable when it returns, and throws <see cref="IOException"/> if it cannot be saved.
 /// </summary>
 internal sealed partial class DatabaseRegistry
 {
@@ -22,7 +22,6 @@ internal sealed partial class DatabaseRegistry
     /// <summary>Where the answers of deciding databases are kept. Null: only in memory.</summary>
     public string? DecisionsFile { get; private init; }
 
-    /// <summary>The databases, by name.</summary>
     public IReadOnlyList<DatabaseDefinition> All =>
         [.. _content.Databases.OrderBy(one => one.Name, StringComparer.Ordinal)];
 
@@ -63,130 +62,67 @@ internal sealed partial class DatabaseRegistry
         return new DatabaseRegistry(path, content) { DecisionsFile = Path.Combine(FolderOf(path), "decisions") };
     }
 
-    /// <summary>The next incarnation, durable.</summary>
-    /// <exception cref="IOException">It could not be saved.</exception>
-    public long RaiseIncarnation()
-    {
-        lock (_lock)
-        {
-            Save(_content with { Incarnation = _content.Incarnation + 1 });
-            return _content.Incarnation;
-        }
-    }
+    public long RaiseIncarnation() => Change(now => now with { Incarnation = now.Incarnation + 1 }).Incarnation;
 
     /// <summary>Adds a database, or replaces the one of its name.</summary>
-    /// <exception cref="IOException">It could not be saved.</exception>
-    public void Put(DatabaseDefinition definition)
+    public void Put(DatabaseDefinition definition) => Change(now => now with
     {
-        lock (_lock)
-        {
-            Save(_content with
-            {
-                Databases = [.. _content.Databases.Where(one => one.Name != definition.Name), definition],
-                Identities = With(definition.Name, null),
-            });
-        }
-    }
+        Databases = [.. now.Databases.Where(one => one.Name != definition.Name), definition],
+        Identities = IdentitiesExcept(definition.Name),
+    });
 
-    /// <summary>What told a database from every other one when it was last reached; null: it never was.</summary>
+    /// <summary>The identity that the database had when it was last reached, or null.</summary>
     public string? IdentityOf(string name) => _content.Identities?.GetValueOrDefault(name);
 
-    /// <summary>It was reached, and is this one.</summary>
-    /// <exception cref="IOException">It could not be saved.</exception>
-    public void Reached(string name, string identity)
-    {
-        lock (_lock)
-        {
-            if (_content.Identities?.GetValueOrDefault(name) != identity)
-            {
-                Save(_content with { Identities = With(name, identity) });
-            }
-        }
-    }
+    public void Reached(string name, string identity) => Change(now => IdentityOf(name) == identity ? null
+        : now with { Identities = new(IdentitiesExcept(name)) { [name] = identity } });
 
-    /// <summary>Takes databases out, with what was done there by hand: nobody can be told of it any more.</summary>
-    /// <exception cref="IOException">It could not be saved.</exception>
-    public void Remove(params string[] names)
+    /// <summary>Removes databases, with their manual resolutions.</summary>
+    public void Remove(params string[] names) => Change(now => now with
     {
-        lock (_lock)
-        {
-            Save(_content with
-            {
-                Databases = [.. _content.Databases.Where(one => !names.Contains(one.Name))],
-                ByHand = [.. _content.ByHand.Where(one => !names.Contains(one.Database))],
-                Configured = [.. (_content.Configured ?? []).Except(names)],
-                Identities = (_content.Identities ?? []).Where(one => !names.Contains(one.Key)).ToDictionary(),
-            });
-        }
-    }
+        Databases = [.. now.Databases.Where(one => !names.Contains(one.Name))],
+        ByHand = [.. now.ByHand.Where(one => !names.Contains(one.Database))],
+        Configured = [.. Configured.Except(names)],
+        Identities = IdentitiesExcept(names),
+    });
 
-    /// <summary>Which of them stand in the configuration: what is missing there later was taken out.</summary>
-    /// <exception cref="IOException">It could not be saved.</exception>
-    public void AreConfigured(IReadOnlyList<string> names)
-    {
-        lock (_lock)
-        {
-            if (!names.ToHashSet(StringComparer.Ordinal).SetEquals(_content.Configured ?? []))
-            {
-                Save(_content with { Configured = [.. names] });
-            }
-        }
-    }
+    /// <summary>Records which are in the configuration, so that the next start sees which were removed.</summary>
+    public void AreConfigured(IReadOnlyList<string> names) =>
+        Change(now => names.ToHashSet().SetEquals(Configured) ? null : now with { Configured = [.. names] });
 
     /// <summary>True when nothing of this log can be prepared at a database, or wait for its decision.</summary>
     public bool IsUnused(string name) => _content.Unused?.Contains(name) == true;
 
-    /// <summary>Durable before anybody works in them.</summary>
-    /// <exception cref="IOException">It could not be saved.</exception>
-    public void AreUnused(IReadOnlyList<string> names, bool areUnused)
-    {
-        lock (_lock)
-        {
-            if (names.Any(name => IsUnused(name) != areUnused))
-            {
-                Save(_content with { Unused = [.. (_content.Unused ?? []).Except(names), .. areUnused ? names : []] });
-            }
-        }
-    }
+    /// <summary>A database has to be recorded as used before a branch begins there.</summary>
+    public void AreUnused(IReadOnlyList<string> names, bool areUnused) =>
+        Change(now => names.All(name => IsUnused(name) == areUnused) ? null
+            : now with { Unused = [.. (now.Unused ?? []).Except(names), .. areUnused ? names : []] });
 
-    /// <summary>What an operator is about to do, durable before it is done.</summary>
-    /// <exception cref="IOException">It could not be saved: then it is not done.</exception>
-    public void Note(ManualResolution decision)
-    {
-        lock (_lock)
-        {
-            Save(_content with { ByHand = [.. _content.ByHand, decision] });
-        }
-    }
+    /// <summary>Records what an operator is about to do.</summary>
+    public void Note(ManualResolution decision) => Change(now => now with { ByHand = [.. now.ByHand, decision] });
 
-    /// <summary>What was decided by hand about a branch, or null.</summary>
     public ManualResolution? Find(string database, Branch branch) =>
         _content.ByHand.FirstOrDefault(one => one.IsOf(database, branch));
 
-    /// <summary>The manager has noted it, or it was what the manager orders anyway.</summary>
-    /// <exception cref="IOException">It could not be saved.</exception>
-    public void Forget(string database, Branch branch)
+    /// <summary>The manager has recorded the manual resolution, or has ordered the same.</summary>
+    public void Forget(string database, Branch branch) => Change(now => Find(database, branch) is null ? null
+        : now with { ByHand = [.. now.ByHand.Where(one => !one.IsOf(database, branch))] });
+
+    private Dictionary<string, string> IdentitiesExcept(params string[] names) =>
+        (_content.Identities ?? []).Where(one => !names.Contains(one.Key)).ToDictionary();
+
+    /// <summary>The function returns null if nothing has to be saved.</summary>
+    private Content Change(Func<Content, Content?> change)
     {
         lock (_lock)
         {
-            ManualResolution[] left = [.. _content.ByHand.Where(one => !one.IsOf(database, branch))];
-            if (left.Length < _content.ByHand.Count)
+            if (change(_content) is { } changed)
             {
-                Save(_content with { ByHand = left });
+                Save(changed);
             }
-        }
-    }
 
-    private Dictionary<string, string> With(string name, string? identity)
-    {
-        Dictionary<string, string> all = new(_content.Identities ?? [], StringComparer.Ordinal);
-        all.Remove(name);
-        if (identity is not null)
-        {
-            all.Add(name, identity);
+            return _content;
         }
-
-        return all;
     }
 
     private void Save(Content content)

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 using System.Text;
 using Ccr.Resources.Xa;
 
@@ -10,6 +11,9 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal abstract class MessageSql
 {
+    /// <summary>A sweep leaves a new message this long to its writer, if that may send it from memory.</summary>
+    public const int ReservedSeconds = 1;
+
     /// <summary>How long a replica waits for the one that is sending.</summary>
     protected const int LockTimeoutSeconds = 2;
 
@@ -97,6 +101,9 @@ internal abstract class MessageSql
         + (hasKey ? ", first_seq, message_key, key_hash, retry_at" : "")
         + $") VALUES (@application, @id, @destination, @headers, @body, @action, @origin, {Now}"
         + (hasKey ? $", @first, @key, @hash, {reservedUntil})" : ")");
+
+    public static string ListOf(IEnumerable<long> numbers) =>
+        string.Join(',', numbers.Select(one => one.ToString(CultureInfo.InvariantCulture)));
 
     public static bool IsMissingTable(Exception error) =>
         error is DbException { SqlState: "42P01" or "3F000" or "42S02" };

@@ -69,7 +69,7 @@ internal sealed class PostgreSqlMessages : MessageSql
     private string ReservedIfFirst => $"""
         CASE WHEN pg_catalog.current_setting('transaction_isolation') <> 'read committed' THEN NULL
             WHEN (SELECT seq FROM ccr.outbox WHERE key_hash = @hash ORDER BY seq DESC LIMIT 1) IS NULL
-            THEN {InSeconds($"{OutboxTable.ReservedSeconds}")} END
+            THEN {InSeconds($"{ReservedSeconds}")} END
         """;
 
     public override string InSeconds(string seconds) => $"{Now} + {seconds} * interval '1 second'";
@@ -99,7 +99,7 @@ internal sealed class PostgreSqlMessages : MessageSql
         : $"INSERT INTO ccr.outbox {NewMessage(hasKey)} RETURNING seq, pg_catalog.age(xmin)";
 
     public override string KeysBetween(IEnumerable<long> hashes, long first, long last) =>
-        $"SELECT k FROM unnest(ARRAY[{OutboxTable.ListOf(hashes)}]::bigint[]) k WHERE (SELECT seq FROM ccr.outbox "
+        $"SELECT k FROM unnest(ARRAY[{ListOf(hashes)}]::bigint[]) k WHERE (SELECT seq FROM ccr.outbox "
         + $"WHERE key_hash = k AND seq BETWEEN {first} AND {last} ORDER BY seq LIMIT 1) IS NOT NULL";
 
     public override string DeleteMessages(string where) => $"DELETE FROM ccr.outbox WHERE {where}";

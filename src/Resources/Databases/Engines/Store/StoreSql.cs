@@ -16,10 +16,8 @@ internal abstract class StoreSql
     /// <summary>Stands for a slot's state. That holds keys, and traces record the text of a statement.</summary>
     public const string StateParameter = "@state";
 
-    /// <summary>The table of slots.</summary>
     public abstract string Slots { get; }
 
-    /// <summary>The table of batches.</summary>
     public abstract string Log { get; }
 
     /// <summary>Follows an INSERT into <see cref="Slots"/>, so that an existing row is no error.</summary>

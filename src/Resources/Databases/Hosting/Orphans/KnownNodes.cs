@@ -9,7 +9,6 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class KnownNodes(IEnumerable<ManagerIdentity> peers)
 {
-    /// <summary>Nobody is known.</summary>
     public static KnownNodes None { get; } = new([]);
 
     private readonly Dictionary<ulong, NodeName> _byLog = peers

@@ -125,8 +125,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
     private async Task<string> AsLoggedAsync(
         DatabaseServer server, PreparedBranch found, Verdict verdict, CancellationToken cancel)
     {
-        await ReportAsync(server, cancel).ConfigureAwait(false);
-        await GoneAsync(server, found.NativeName, cancel).ConfigureAwait(false);
+        await FinishAsync(server, found.NativeName, cancel).ConfigureAwait(false);
         return $"{found.NativeName} at {server.Definition.Name} is ended as the log says: {verdict.Text}.";
     }
 
@@ -139,8 +138,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
         CancellationToken cancel)
     {
         Note(server, found, claim, commits, by);
-        await ReportAsync(server, cancel).ConfigureAwait(false);
-        await GoneAsync(server, found.NativeName, cancel).ConfigureAwait(false);
+        await FinishAsync(server, found.NativeName, cancel).ConfigureAwait(false);
         return $"{found.NativeName} at {server.Definition.Name} is {Deed(commits)} manually, " + (fate == Fate.Undecided
             ? "instead of by the deciding database. Check whether that database has the same outcome."
             : $"contrary to the log. That is heuristic damage of {claim.Branch.Action}: it stays recorded until "
@@ -180,18 +178,14 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
             parts.Logger, server.Definition.Name, by, commits ? "commits" : "rolls back", found.NativeName);
     }
 
-    private async Task ReportAsync(DatabaseServer server, CancellationToken cancel)
+    /// <summary>Tells the manager of the branch, and waits until that has finished it.</summary>
+    private async Task FinishAsync(DatabaseServer server, string name, CancellationToken cancel)
     {
-        string? why = await server.Worker.ScanNowAsync(cancel).WaitAsync(DatabaseLimits.Patience, parts.Time, cancel)
-            .ConfigureAwait(false);
-        if (why is not null)
+        if (await server.Worker.ScanInTimeAsync(cancel).ConfigureAwait(false) is { } why)
         {
             throw Refused(RefusalCode.RetryLater, $"{server.Definition.Name}: {why}");
         }
-    }
 
-    private async Task GoneAsync(DatabaseServer server, string name, CancellationToken cancel)
-    {
         long since = parts.NowMs;
         while (await FindAsync(server, name, cancel).ConfigureAwait(false) is not null)
         {

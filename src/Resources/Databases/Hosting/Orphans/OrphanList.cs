@@ -20,7 +20,6 @@ internal sealed class OrphanList(WorkerParts parts, Verdicts verdicts, DecisionL
     private static readonly Verdict NotLookedUp = new(
         Fate.Undecided, "not looked up, for want of time: resolve-orphan does what the log says");
 
-    /// <summary>All of some databases.</summary>
     public async Task<Orphans> OfAsync(IReadOnlyList<DatabaseServer> asked, CancellationToken cancel)
     {
         KnownNodes nodes = await verdicts.KnownNodesAsync(cancel).ConfigureAwait(false);

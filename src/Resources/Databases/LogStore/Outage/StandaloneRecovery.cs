@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol.Names;
@@ -12,6 +13,7 @@ namespace Ccr.Resources.Databases;
 /// those that any replica has left, and deletes their decisions. It needs neither a slot nor a manager. Without an
 /// outage it looks once for old decisions, and then only at the scans of others.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Its token source has no timer.")]
 internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger)
 {
     private readonly PeriodicJob _job =
