@@ -30,18 +30,23 @@ Option<int> jobs = new("--jobs")
     DefaultValueFactory = _ => Math.Min(2, Environment.ProcessorCount),
 };
 Option<bool> untilFailure = new("--until-failure") { Description = "stop each job at its first seed that fails" };
+Option<string> plan = new("--plan")
+{
+    Description = "run only the seeds whose first line has these texts, such as 'Failover, outbox'",
+    DefaultValueFactory = _ => "",
+};
 Option<bool> coverage = new("--coverage") { Description = "print how often each kind of event has occurred" };
 Option<DirectoryInfo?> transcripts = new("--transcripts") { Description = "write those of failed seeds there" };
 RootCommand root = new("Runs replicas of an AddCcr application under the faults that a seed draws.")
 {
-    seeds, jobs, untilFailure, coverage, transcripts,
+    seeds, jobs, untilFailure, plan, coverage, transcripts,
 };
 root.SetAction(async (parsed, cancel) =>
 {
     (int first, int last) = parsed.GetValue(seeds);
-    SeedResult[] results =
-        await Workers.RunAsync(first, last, Math.Max(1, parsed.GetValue(jobs)), parsed.GetValue(untilFailure));
-    Console.Write(first == last ? results[0].Transcript : "");
+    SeedResult[] results = await Workers.RunAsync(
+        first, last, Math.Max(1, parsed.GetValue(jobs)), parsed.GetValue(untilFailure), parsed.GetValue(plan)!);
+    Console.Write(first == last ? results.FirstOrDefault()?.Transcript : "");
     foreach (IGrouping<string, long> count in (parsed.GetValue(coverage) ? results : []).SelectMany(one => one.Counts)
         .GroupBy(one => one.Key, one => one.Value).OrderBy(one => one.Key, StringComparer.Ordinal))
     {
@@ -63,4 +68,4 @@ root.SetAction(async (parsed, cancel) =>
     Console.WriteLine($"{results.Length - failed.Length} passed, {failed.Length} failed");
     return failed.Length == 0 ? 0 : 1;
 });
-return await root.Parse(args).InvokeAsync();
+return await root.Parse([.. args.Where(one => one != "--application")]).InvokeAsync();

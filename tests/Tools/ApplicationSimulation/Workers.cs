@@ -13,10 +13,11 @@ internal static class Workers
 
     /// <summary>Returns the results in the order of their seeds. A single or failed seed has a transcript.</summary>
     /// <exception cref="InvalidOperationException">A child has ended abnormally.</exception>
-    public static async Task<SeedResult[]> RunAsync(int first, int last, int jobs, bool endsAtFailure = false)
+    public static async Task<SeedResult[]> RunAsync(
+        int first, int last, int jobs, bool endsAtFailure = false, string plan = "")
     {
         List<SeedResult>[] all = await Task.WhenAll(Enumerable.Range(first, Math.Min(jobs, last - first + 1))
-            .Select(start => RunChildAsync(start, last, jobs, endsAtFailure, isWritten: first == last)));
+            .Select(start => RunChildAsync(start, last, jobs, endsAtFailure, isWritten: first == last, plan)));
         return [.. all.SelectMany(one => one).OrderBy(one => one.Seed)];
     }
 
@@ -31,6 +32,11 @@ internal static class Workers
         CapturedPool.Capture();
         for (long seed = first; seed <= last; seed += step)
         {
+            if (!Plan.Matches((int)seed, arguments[5]))
+            {
+                continue;
+            }
+
             SeedResult result = Script.Run((int)seed, isWritten: bool.Parse(arguments[4]));
             result = result.Failure is null ? result
                 : result with { Transcript = Script.Run((int)seed, isWritten: true).Transcript };
@@ -40,13 +46,13 @@ internal static class Workers
     }
 
     private static async Task<List<SeedResult>> RunChildAsync(
-        int first, int last, int step, bool endsAtFailure, bool isWritten)
+        int first, int last, int step, bool endsAtFailure, bool isWritten, string plan)
     {
         ProcessStartInfo start = new(
             "dotnet",
             [
                 typeof(Workers).Assembly.Location, Argument, $"{first}", $"{last}", $"{step}", $"{endsAtFailure}",
-                $"{isWritten}",
+                $"{isWritten}", plan,
             ])
         {
             RedirectStandardOutput = true,
@@ -65,6 +71,6 @@ internal static class Workers
 
         await child.WaitForExitAsync();
         return child.ExitCode == 0 ? results : throw new InvalidOperationException(
-            $"The simulation of seed {first + (results.Count * step)} has ended with the code {child.ExitCode}.");
+            $"The simulation has ended with the code {child.ExitCode}, after {results.Count} seeds from {first} on.");
     }
 }

@@ -18,7 +18,7 @@ internal sealed class Campaign(string repository, CampaignOptions options)
     {
         Stopwatch watch = Stopwatch.StartNew();
         IReadOnlyList<SeededFault> all = Repository.Faults(repository);
-        SeededFault[] chosen = [.. all.Where(f => options.Only is null || f.Name == options.Only)];
+        SeededFault[] chosen = [.. all.Where(f => (options.Only ?? f.Name) == f.Name && options.Includes(f))];
         if (chosen.Length == 0)
         {
             throw new InvalidOperationException(
@@ -64,7 +64,10 @@ internal sealed class Campaign(string repository, CampaignOptions options)
 /// <param name="Jobs">Mutations that are tested in parallel.</param>
 /// <param name="LimitSeconds">The limit for one fault.</param>
 internal sealed record CampaignOptions(
-    string Folder, string? Only, int Seeds, int ControlSeeds, int Jobs, int LimitSeconds);
+    string Folder, string? Only, int Seeds, int ControlSeeds, int Jobs, int LimitSeconds)
+{
+    public Func<SeededFault, bool> Includes { get; init; } = _ => true;
+}
 
 /// <summary>What a campaign came to.</summary>
 internal sealed record CampaignResult(IReadOnlyList<Catch> Catches, double Seconds)

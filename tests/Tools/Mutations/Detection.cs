@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Ccr.Mutations;
 
@@ -15,26 +17,30 @@ internal sealed record Catch(SeededFault Fault, bool Found, double Seconds, stri
 /// Runs a detector of the seeded build with one fault switched on, until it fails or its time is over. A control
 /// without a fault has to pass, or a failure would prove nothing.
 /// </summary>
-internal sealed class Detection(SeededTree tree, int seeds, int limitSeconds)
+internal sealed partial class Detection(SeededTree tree, int seeds, int limitSeconds)
 {
+    private const int ApplicationControlSeeds = 60;
+
     /// <summary>Tests one fault.</summary>
     public async Task<Catch> ForAsync(SeededFault fault, CancellationToken cancellation)
     {
         Stopwatch watch = Stopwatch.StartNew();
-        (int code, string said) = await RunAsync(fault.Detector, fault.Name, cancellation);
+        (int code, string said) = await RunAsync(Arguments(fault.Detector, fault), fault.Name, cancellation);
         string by = code switch
         {
             0 => "",
             1 => Verdict(said),
             _ => $"the detector ended with {code}: {Verdict(said)}",
         };
-        return new Catch(fault, code == 1, watch.Elapsed.TotalSeconds, by);
+        bool isFound = code == 1
+            && (fault.Detector != Detector.Application || await IsDueToFaultAsync(by, cancellation));
+        return new Catch(fault, isFound, watch.Elapsed.TotalSeconds, by);
     }
 
     /// <summary>Runs a detector with no fault; null when it passes, else what it said.</summary>
     public async Task<string?> ControlAsync(Detector detector, CancellationToken cancellation)
     {
-        (int code, string said) = await RunAsync(detector, "", cancellation);
+        (int code, string said) = await RunAsync(Arguments(detector, null), "", cancellation);
         return code == 0 ? null : Verdict(said);
     }
 
@@ -48,11 +54,20 @@ internal sealed class Detection(SeededTree tree, int seeds, int limitSeconds)
         return line ?? "it said nothing";
     }
 
+    [GeneratedRegex(@"^seed (\d+): (Atomicity|Answer|Once|Liveness|Outage|Cleanup|Outbox|Order): ")]
+    private static partial Regex BrokenRule();
+
+    /// <summary>A crash proves nothing. Nor does a seed outside the control that also fails without a fault.</summary>
+    private async Task<bool> IsDueToFaultAsync(string verdict, CancellationToken cancellation) =>
+        BrokenRule().Match(verdict) is { Success: true, Groups: [_, { Value: var seed }, _] }
+        && (int.Parse(seed, CultureInfo.InvariantCulture) <= ApplicationControlSeeds
+            || (await RunAsync([Program("Ccr.ApplicationSimulation"), seed], "", cancellation)).Code == 0);
+
     private async Task<(int Code, string Said)> RunAsync(
-        Detector detector, string mutant, CancellationToken cancellation)
+        string[] arguments, string mutant, CancellationToken cancellation)
     {
         ProcessStartInfo start = new("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true };
-        foreach (string argument in Arguments(detector))
+        foreach (string argument in arguments)
         {
             start.ArgumentList.Add(argument);
         }
@@ -79,10 +94,15 @@ internal sealed class Detection(SeededTree tree, int seeds, int limitSeconds)
         return (process.ExitCode, await output + await errors);
     }
 
-    private string[] Arguments(Detector detector) => detector switch
+    private string[] Arguments(Detector detector, SeededFault? fault) => detector switch
     {
         Detector.Simulator => [Program("Ccr.Simulation"), $"1..{seeds}", "--jobs", "1", "--until-failure"],
         Detector.Store => [Program("Ccr.Simulation"), "1..10", "--store", "--until-failure"],
+        Detector.Application =>
+        [
+            Program("Ccr.ApplicationSimulation"), $"1..{(fault is null ? ApplicationControlSeeds : 10 * seeds)}",
+            "--jobs", fault is null ? "2" : "1", "--until-failure", "--plan", fault?.Plan ?? "",
+        ],
         Detector.Core => [Program("Ccr.Core.Tests"), "Ccr.AtomicActions.Tests."],
         _ => [Program("Ccr.Storage.Tests"), ".Damage."],
     };

@@ -3,15 +3,16 @@ using System.Text;
 namespace Ccr.Mutations;
 
 /// <summary>
-/// Reads a fault's file. It has a line <c>says:</c>, may have a line <c>detector:</c>, and then changes: a line
-/// <c>file:</c>, a line <c>find:</c> with the lines of the source under it, a line <c>with:</c> with their replacement.
+/// Reads a fault's file. It has a line <c>says:</c>, may have the lines <c>detector:</c> and <c>plan:</c>, and then
+/// changes. Each has a line <c>file:</c>, lines of the source under <c>find:</c>, and their replacement under
+/// <c>with:</c>.
 /// </summary>
 internal static class FaultFile
 {
     /// <exception cref="FormatException">The file is not written so; the message says where.</exception>
     public static SeededFault Parse(string name, IEnumerable<string> lines)
     {
-        string says = "";
+        string says = "", plan = "";
         Detector detector = Detector.Simulator;
         List<Change> changes = [];
         string file = "";
@@ -27,6 +28,10 @@ internal static class FaultFile
             else if (Value(line, "detector:") is { } who)
             {
                 detector = Enum.Parse<Detector>(who);
+            }
+            else if (Value(line, "plan:") is { } texts)
+            {
+                plan = texts;
             }
             else if (Value(line, "file:") is { } path)
             {
@@ -49,7 +54,7 @@ internal static class FaultFile
 
         Close();
         return says.Length > 0 && changes.Count > 0
-            ? new SeededFault(name, says, detector, changes)
+            ? new SeededFault(name, says, detector, changes) { Plan = plan }
             : throw new FormatException($"{name}: a fault needs 'says:' and at least one 'file:' with a change.");
 
         void Close()

@@ -11,6 +11,7 @@ Option<int> seeds = new("--seeds")
     Description = "Seeds of the simulator for each fault, at most",
     DefaultValueFactory = _ => 2_000,
 };
+Option<Detector?> detector = new("--detector") { Description = "Only the faults that this layer has to find" };
 Option<int> jobs = new("--jobs") { Description = "Faults tested in parallel", DefaultValueFactory = _ => 2 };
 Option<FileInfo?> page = new("--page")
 {
@@ -18,7 +19,7 @@ Option<FileInfo?> page = new("--page")
 };
 RootCommand root = new("Puts known faults into a copy of the source, one at a time, and sees who finds them")
 {
-    json, only, seeds, jobs, page,
+    json, only, detector, seeds, jobs, page,
 };
 root.SetAction(async (parse, cancellation) =>
 {
@@ -28,7 +29,10 @@ root.SetAction(async (parse, cancellation) =>
         : Path.Combine(repository, "artifacts");
     CampaignOptions options = new(
         Path.Combine(artifacts, "mutations"), parse.GetValue(only), parse.GetValue(seeds),
-        Math.Min(300, parse.GetValue(seeds)), parse.GetValue(jobs), 180);
+        Math.Min(300, parse.GetValue(seeds)), parse.GetValue(jobs), 180)
+    {
+        Includes = fault => fault.Detector == (parse.GetValue(detector) ?? fault.Detector),
+    };
     bool wantsJson = parse.GetValue(json);
     Campaign campaign = new(repository, options)
     {

@@ -10,6 +10,9 @@ namespace Ccr.Mutations;
 /// <param name="Changes">Where it is put.</param>
 internal sealed record SeededFault(string Name, string Says, Detector Detector, IReadOnlyList<Change> Changes)
 {
+    /// <summary>Selects the seeds of <see cref="Detector.Application"/> that can show it.</summary>
+    public string Plan { get; init; } = "";
+
     /// <summary>The name of its switch in C#.</summary>
     public string Switch => string.Concat(
         Name.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
@@ -29,6 +32,9 @@ internal enum Detector
 
     /// <summary>The simulator of replicas and their log store.</summary>
     Store,
+
+    /// <summary>The simulator of whole applications on model databases.</summary>
+    Application,
 
     /// <summary>The tests in Core/AtomicActions, for what few seeds meet.</summary>
     Core,

@@ -17,7 +17,7 @@ internal sealed class SeededTree(string repository, string root)
     private static readonly string[] Folders =
     [
         "src", "asn1", "eng", "demo/Processes", "tests/Libraries", "tests/Suites/Core", "tests/Suites/Storage",
-        "tests/Programs/FuzzTargets", "tests/Tools/Simulation",
+        "tests/Programs/FuzzTargets", "tests/Tools/Simulation", "tests/Tools/ApplicationSimulation",
     ];
 
     private static readonly string[] Files =
@@ -108,6 +108,7 @@ internal sealed class SeededTree(string repository, string root)
         IEnumerable<string> projects = detectors.Distinct().Order().Select(detector => detector switch
         {
             Detector.Simulator or Detector.Store => "tests/Tools/Simulation/Ccr.Simulation.csproj",
+            Detector.Application => "tests/Tools/ApplicationSimulation/Ccr.ApplicationSimulation.csproj",
             Detector.Core => "tests/Suites/Core/Ccr.Core.Tests.csproj",
             _ => "tests/Suites/Storage/Ccr.Storage.Tests.csproj",
         });

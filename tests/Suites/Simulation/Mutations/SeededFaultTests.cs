@@ -42,13 +42,15 @@ public sealed class SeededFaultTests
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task Every_seeded_fault_is_found()
+    public Task Every_seeded_fault_is_found() => AssertFoundAsync(fault => fault.Detector != Detector.Application);
+
+    internal static async Task AssertFoundAsync(Func<SeededFault, bool> includes, string folder = "mutations")
     {
         string artifacts = Environment.GetEnvironmentVariable("CCR_ARTIFACTS") is { Length: > 0 } set
             ? set
             : Path.Combine(Checkout, "artifacts");
-        Campaign campaign = new(
-            Checkout, new CampaignOptions(Path.Combine(artifacts, "mutations"), null, 2_000, 300, 2, 1_800));
+        CampaignOptions options = new(Path.Combine(artifacts, folder), null, 2_000, 300, 2, 1_800);
+        Campaign campaign = new(Checkout, options with { Includes = includes });
         CampaignResult result = await Proof.OfAsync(campaign, CancellationToken.None);
         Assert.Empty(result.Catches.Where(c => !c.Found).Select(c => c.Fault.Name));
     }

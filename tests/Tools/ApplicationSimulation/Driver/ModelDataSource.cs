@@ -79,7 +79,7 @@ internal sealed class ModelDataSource : DbDataSource
     protected override ValueTask DisposeAsyncCore()
     {
         Dispose(true);
-        return default;
+        return base.DisposeAsyncCore();
     }
 
     private Link? TakeIdle()

@@ -26,7 +26,7 @@ internal sealed class Faults(Deployment world)
     private static readonly SearchValues<string> Critical = SearchValues.Create(
         [
             "PREPARE ", "PREPARED", "XA COMMIT", "; COMMIT", "(action, committed", "INTO ccr_outcomes", "ccr_log",
-            "INTO effects",
+            "INTO effects", "SELECT committed",
         ],
         StringComparison.Ordinal);
 
@@ -64,9 +64,12 @@ internal sealed class Faults(Deployment world)
         }
     }
 
-    /// <summary>A restore can lose the slot that says whose sessions have to be ended.</summary>
-    private bool IsForGood(double probability) =>
-        Random.Chance(probability) && world.Plan is { HasGeneric: false, Scenario: not Scenario.Restore };
+    /// <summary>
+    /// Ccr ends a process's sessions for three seconds, so none of its statements may arrive later. A restore can lose
+    /// the slot that says whose sessions have to be ended.
+    /// </summary>
+    private bool IsForGood(Replica replica, double probability) => Random.Chance(probability)
+        && world.Plan is { HasGeneric: false, Scenario: not Scenario.Restore } && !replica.Network.HasLateMessages;
 
     private Action Inject(Fault fault, Replica replica, Link link, Request request, Action execute)
     {
@@ -74,15 +77,15 @@ internal sealed class Faults(Deployment world)
         switch (fault)
         {
             case Fault.Kill:
-                replica.Kill(isMachineLost: IsForGood(0.3));
+                replica.Kill(isMachineLost: IsForGood(replica, 0.3));
                 break;
             case Fault.KillAfterStatement:
                 replica.Network.Delay(link, Random.Chance(0.3) ? Duration : 0);
-                world.After(0, () => replica.Kill(isMachineLost: IsForGood(0.3)));
+                world.After(0, () => replica.Kill(isMachineLost: IsForGood(replica, 0.3)));
                 break;
             case Fault.Freeze:
                 replica.Network.Delay(link, Random.Chance(0.5) ? Duration : 0);
-                world.Freeze(replica, IsForGood(0.25) ? null : Duration);
+                world.Freeze(replica, IsForGood(replica, 0.25) ? null : Duration);
                 break;
             case Fault.Stop:
                 replica.Stop();

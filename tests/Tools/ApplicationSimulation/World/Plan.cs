@@ -92,7 +92,11 @@ internal sealed class Plan
     public override string ToString() =>
         $"{Scenario}{(HasLongOutage ? " with a long outage" : "")}: {Replicas} replicas, "
         + $"{string.Join(", ", Databases)}; {(DecidesInLog ? "the log decides" : "databases decide")}; "
-        + $"outbox: {Outbox ?? "none"}";
+        + (Outbox is null ? "no outbox" : $"with an outbox: {Outbox}") + (AwaitsCleanup ? "; awaits cleanup" : "");
+
+    /// <summary>True if the description of the seed's plan has each of the texts that commas separate.</summary>
+    public static bool Matches(int seed, string texts) => new Plan(new Random(seed)).ToString() is var plan
+        && texts.Split(',', StringSplitOptions.TrimEntries).All(text => plan.Contains(text, StringComparison.Ordinal));
 }
 
 internal static class Chances

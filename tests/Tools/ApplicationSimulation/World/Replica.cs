@@ -37,6 +37,8 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     /// <summary>It has started, and its callers have their answers.</summary>
     public bool IsIdle { get; private set; }
 
+    public bool HasUsedGeneric { get; set; }
+
     /// <summary>It exits in an orderly way after its current transactions.</summary>
     public void Stop() => _isStopping = true;
 

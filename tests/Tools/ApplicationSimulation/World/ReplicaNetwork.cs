@@ -12,6 +12,9 @@ internal sealed class ReplicaNetwork(Deployment world, Replica replica) : INetwo
     private readonly Dictionary<Server, long> _cutOffUntilUs = [];
     private bool _isClosed;
 
+    public bool HasLateMessages => _links.Values.Select(one => one.AtServerUs).Concat(_cutOffUntilUs.Values)
+        .Any(us => us > Scheduler.NowUs + 2_000_000);
+
     private Scheduler Scheduler => world.Scheduler;
 
     public Server Resolve(string host) => world.Servers.Find(one => one.Host == host)!;

@@ -67,9 +67,9 @@ internal sealed class Script(Deployment world)
 
         // A frozen replica's locks must end without it. What it does when it wakes up must do no harm.
         await AwaitAsync("Liveness", WhyUnsettled, RecoveryUs + (Plan.HasLongOutage ? OutageUs : 0));
-        if (world.Replicas.FindAll(one => one.Process.IsFrozen) is [_, ..] frozen)
+        if (world.Replicas.Exists(one => !one.IsIdle || one.Process.IsFrozen))
         {
-            frozen.ForEach(one => world.Scheduler.Thaw(one.Process));
+            world.Replicas.FindAll(one => one.Process.IsFrozen).ForEach(one => world.Scheduler.Thaw(one.Process));
             await PauseAsync(Second);
             await AwaitAsync("Liveness", WhyUnsettled, RecoveryUs);
         }
@@ -207,12 +207,15 @@ internal sealed class Script(Deployment world)
             : null;
     }
 
-    /// <summary>Only its own process deletes a standalone decision from a generic database.</summary>
+    /// <summary>
+    /// A replica cleans a generic database only after it has used it. Only its own process deletes a standalone
+    /// decision there.
+    /// </summary>
     private string? WhyDecisionsStay() =>
         Originals.SelectMany(server => server.Storage.Tables.Values.Where(
             table => (table.Name is "ccr.decisions" or "ccr_decisions"
-                    || (table.Name == "ccr_outcomes"
-                        && !world.Transcript.Counts.ContainsKey("statements for standalone branches")))
+                    || (table.Name == "ccr_outcomes" && world.Replicas.TrueForAll(one => one.HasUsedGeneric)
+                    && !world.Transcript.Counts.ContainsKey("statements for standalone branches")))
                 && table.Committed.Any(row => Sql.Values.IsTrue(row[1])))
             .Select(table => $"{table.Name} in {server.Host} has a commit decision")).FirstOrDefault();
 }

@@ -55,6 +55,7 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
         foreach (DatabasePlan database in opened)
         {
             DbConnection connection = await ccr.OpenAsync(database.Name, cancel);
+            replica.HasUsedGeneric |= database.Role == DatabaseRole.Generic;
             try
             {
                 await ExecuteAsync(
