@@ -14,6 +14,8 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed partial class RecoveryWorker(string name, IDatabase database, OrderTable orders, WorkerParts parts)
 {
+    private const int QuickFailureMs = 1_000;
+
     private readonly AsyncSignal _wake = new();
     private readonly DemandQueue _demands = new();
     private readonly ScanSchedule _schedule = new(parts);
@@ -156,6 +158,7 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
 
     private async Task ScanAsync(IReadOnlyList<PendingOrder> waiting, CancellationToken stop)
     {
+        (long Number, long Ms) began = default;
         RetryStrategyOptions retry = new()
         {
             ShouldHandle = new PredicateBuilder().Handle<Exception>(_ => !stop.IsCancellationRequested),
@@ -169,14 +172,21 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
                 Unreachable = database.Explain(arguments.Outcome.Exception!);
                 _schedule.Failed();
                 _failures.Say(Unreachable);
-                _demands.Complete(long.MaxValue, Unreachable);
+
+                // A later request gets a new attempt, unless it would wait for another timeout.
+                _demands.Complete(parts.NowMs - began.Ms < QuickFailureMs ? began.Number : long.MaxValue, Unreachable);
                 return default;
             },
         };
         ResiliencePipeline pipeline =
             new ResiliencePipelineBuilder { TimeProvider = parts.Time }.AddRetry(retry).Build();
-        await pipeline.ExecuteAsync(async cancel => await ScanOnceAsync(waiting, cancel).ConfigureAwait(false), stop)
-            .ConfigureAwait(false);
+        await pipeline.ExecuteAsync(
+            cancel =>
+            {
+                began = (orders.NextNumber(), parts.NowMs);
+                return new ValueTask(ScanOnceAsync(waiting, cancel));
+            },
+            stop).ConfigureAwait(false);
         Unreachable = null;
         _failures.IsWell();
     }

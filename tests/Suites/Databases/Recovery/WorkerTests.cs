@@ -109,6 +109,23 @@ public sealed class WorkerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_request_does_not_get_the_failure_of_a_scan_that_began_before_it()
+    {
+        TaskCompletionSource<Task<string?>> asked = new();
+        _worker = Worker(TimeProvider.System);
+        _database.BeforeScan = () =>
+        {
+            _database.BeforeScan = null;
+            asked.SetResult(_worker.ScanNowAsync(_stop.Token));
+            throw new IOException("The database was still down.");
+        };
+
+        Start();
+
+        Assert.Null(await await asked.Task);
+    }
+
+    [Fact]
     public async Task WhatTheLastScanShowedIsEndedWithoutWaitingForAnother()
     {
         _worker = Worker(new FakeTimeProvider());
