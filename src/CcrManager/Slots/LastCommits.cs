@@ -5,15 +5,16 @@ namespace Ccr.CcrManager;
 
 /// <summary>
 /// The latest commit decisions of one start of a log. A process that was fenced cannot ask the slot's new owner, so it
-/// tells its callers from here how their transactions ended.
+/// tells its callers from here how their transactions ended. The log also writes commits of earlier starts and of other
+/// nodes, whose counters repeat.
 /// </summary>
 internal sealed class LastCommits
 {
     private const int KeptMax = 16_384;
 
     private readonly Lock _lock = new();
-    private readonly Queue<ulong> _written = new();
-    private readonly HashSet<ulong> _unknown = [];
+    private readonly Queue<AtomicActionId> _written = new();
+    private readonly HashSet<AtomicActionId> _unknown = [];
     private ulong? _highestDropped;
     private bool _isClosed;
 
@@ -26,17 +27,17 @@ internal sealed class LastCommits
             {
                 if (fate == BatchFate.Written)
                 {
-                    _written.Enqueue(CounterOf(action));
+                    _written.Enqueue(action);
                 }
                 else if (fate == BatchFate.Unknown)
                 {
-                    _unknown.Add(CounterOf(action));
+                    _unknown.Add(action);
                 }
             }
 
             while (_written.Count > KeptMax)
             {
-                _highestDropped = Math.Max(_highestDropped ?? 0, _written.Dequeue());
+                _highestDropped = Math.Max(_highestDropped ?? 0, CounterOf(_written.Dequeue()));
             }
         }
     }
@@ -56,12 +57,11 @@ internal sealed class LastCommits
     /// </summary>
     public Outcome? Of(AtomicActionId action)
     {
-        ulong counter = CounterOf(action);
         lock (_lock)
         {
             return !_isClosed ? null
-                : _written.Contains(counter) ? Outcome.Committed
-                : _unknown.Contains(counter) || counter <= _highestDropped ? Outcome.InDoubt
+                : _written.Contains(action) ? Outcome.Committed
+                : _unknown.Contains(action) || CounterOf(action) <= _highestDropped ? Outcome.InDoubt
                 : Outcome.RolledBack;
         }
     }

@@ -11,6 +11,22 @@ public sealed class SlotOwnerTests
 
     private readonly FakeTimeProvider _time = new();
 
+    [Theory]
+    [InlineData("shop-r1", 1)]
+    [InlineData("bank-r1", 3)]
+    public void The_commit_of_another_start_or_node_does_not_answer_for_the_same_number(string node, uint epoch)
+    {
+        AtomicActionId logged = new(AeTitle.Of(NodeName.Parse(node)), Suffix.OfCounter(epoch, 7));
+        AtomicActionId rejected = new(AeTitle.Of(NodeName.Parse("shop-r1")), Suffix.OfCounter(3, 7));
+        LastCommits commits = new();
+
+        commits.Add([logged], BatchFate.Written);
+        commits.Add([rejected], BatchFate.Rejected);
+        commits.Close();
+
+        Assert.Equal((Outcome.Committed, Outcome.RolledBack), (commits.Of(logged), commits.Of(rejected)));
+    }
+
     [Fact]
     public void A_failed_heartbeat_makes_it_unsure_and_only_a_long_silence_stops_transactions()
     {
