@@ -11,6 +11,8 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposable
 {
+    private static readonly TimeSpan SilentTimeout = TimeSpan.FromMilliseconds(500);
+
     private readonly ConcurrentDictionary<DatabaseDefinition, SqlDatabase> _all = [];
 
     public DatabasesOptions Options => options;
@@ -38,7 +40,10 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
         static (own, catalog) => new(catalog, own),
         this);
 
-    /// <summary>Asks all in parallel, each for a limited time. Returns the errors of those that fail.</summary>
+    /// <summary>
+    /// Asks all in parallel, and returns the errors of those that fail. One that has just timed out gets only a moment,
+    /// so that it delays no takeover.
+    /// </summary>
     public async Task<string[]> AskAllAsync(Func<SqlDatabase, CancellationToken, Task> ask, CancellationToken cancel)
     {
         string?[] errors = await Task.WhenAll(Definitions.Select(async one =>
@@ -48,6 +53,11 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
                 options.IsTenant(one.Name) ? 2 * DatabaseLimits.Patience : DatabaseLimits.ConnectTimeout, Time, cancel);
             try
             {
+                if (this[one].IsSilent)
+                {
+                    late.Restart(SilentTimeout);
+                }
+
                 await ask(this[one], late.Token).WaitAsync(late.Token).ConfigureAwait(false);
                 return null;
             }

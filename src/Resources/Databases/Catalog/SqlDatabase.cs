@@ -7,11 +7,14 @@ namespace Ccr.Resources.Databases;
 /// <summary>A database of the <see cref="DatabaseCatalog"/>. All recovery in the process shares its pool.</summary>
 internal sealed class SqlDatabase : IDatabase
 {
+    private const int SilentAfterMs = 4_000, SilentForMs = 30_000;
+
     private readonly XaDialect _dialect;
     private readonly DatabaseCatalog _catalog;
     private readonly ConnectionPool _pool;
     private readonly BranchScanner _scanner;
     private readonly TimelineWatch _timeline;
+    private long _silentUntilMs;
 
     /// <exception cref="DriverException">There is no such kind or driver. The message says what to do.</exception>
     public SqlDatabase(DatabaseCatalog catalog, DatabaseDefinition definition)
@@ -44,15 +47,28 @@ internal sealed class SqlDatabase : IDatabase
     /// <inheritdoc cref="TimelineWatch.Started"/>
     public long Started => _timeline.Started;
 
+    /// <summary>True if a recent scan has timed out, and none has succeeded since.</summary>
+    public bool IsSilent => _catalog.Time.NowMs() < Volatile.Read(ref _silentUntilMs);
+
     public IDecisionStore? Store { get; }
 
     public IDecisions? Decisions { get; }
 
     public async Task<IReadOnlyList<PreparedBranch>> ScanAsync(CancellationToken cancel)
     {
-        IReadOnlyList<PreparedBranch> shown = await _scanner.ScanAsync(cancel).ConfigureAwait(false);
-        _catalog.Scanned?.Invoke(this, shown);
-        return shown;
+        long began = _catalog.Time.NowMs();
+        try
+        {
+            IReadOnlyList<PreparedBranch> shown = await _scanner.ScanAsync(cancel).ConfigureAwait(false);
+            Volatile.Write(ref _silentUntilMs, 0);
+            _catalog.Scanned?.Invoke(this, shown);
+            return shown;
+        }
+        catch (Exception) when (_catalog.Time.NowMs() is var now && now - began >= SilentAfterMs)
+        {
+            Volatile.Write(ref _silentUntilMs, now + SilentForMs);
+            throw;
+        }
     }
 
     public async Task<EndResult> EndAsync(string name, bool commit, CancellationToken cancel)

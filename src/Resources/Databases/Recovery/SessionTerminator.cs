@@ -19,6 +19,7 @@ internal sealed class SessionTerminator(DatabaseCatalog catalog, ILogger logger,
 
     private readonly ConcurrentDictionary<(DatabaseDefinition, string Tags), Task> _running = [];
     private readonly ConcurrentDictionary<string, string[]> _silent = new(StringComparer.Ordinal);
+    private string? _lastLogged;
 
     /// <summary>True for the tag of a process that is known to be alive.</summary>
     public Func<string, bool> IsAlive { get; init; } = _ => false;
@@ -52,7 +53,15 @@ internal sealed class SessionTerminator(DatabaseCatalog catalog, ILogger logger,
             .ConfigureAwait(false);
         string[] silent = [.. sessions.GroupBy(one => one.Tag, one => one.IdleSeconds)
             .Where(process => process.Min() >= SilentSeconds).Select(process => process.Key)];
-        End(silent.Intersect(_silent.GetValueOrDefault(database.Name, [])));
+        string[] stopped = [.. silent.Intersect(_silent.GetValueOrDefault(database.Name, []))];
+        if (Array.Find(stopped, tag => tag != catalog.Options.SessionTag && !IsAlive(tag)) is { } first
+            && Interlocked.Exchange(ref _lastLogged, first) != first)
+        {
+            DatabasesLog.StoreNotice(
+                logger, $"The replica with the session tag {first} is frozen or cut off. Its transactions are ended.");
+        }
+
+        End(stopped);
         _silent[database.Name] = silent;
     }
 

@@ -85,11 +85,13 @@ internal sealed class Faults(Deployment world)
                 break;
             case Fault.Freeze:
                 replica.Network.Delay(link, Random.Chance(0.5) ? Duration : 0);
-                world.Freeze(replica, IsForGood(replica, 0.25) ? null : Duration);
+                world.Freeze(replica, IsForGood(replica, 0.4) ? null : Duration);
                 break;
             case Fault.Stop:
                 replica.Stop();
                 break;
+            case Fault.Partition when Random.Chance(0.5):
+                return (() => replica.Network.CutOff(link.Server, Duration)) + execute; // only the reply is late
             case Fault.Partition:
                 replica.Network.CutOff(link.Server, Duration);
                 break;

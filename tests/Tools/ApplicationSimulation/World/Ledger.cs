@@ -85,6 +85,10 @@ internal sealed class Ledger(Action<string> fail)
         attempt.IsDelivered = true;
     }
 
+    /// <summary>True if a recent attempt has committed in this server, and not yet in another one.</summary>
+    public bool IsHalfCommitted(Server server) => _attempts.TakeLast(6)
+        .Any(one => EffectOf(one, server) == Effect.Committed && EffectsOf(one).Contains(Effect.Pending));
+
     /// <summary>A commit that the restore loses still counts. A branch that it removes has no outcome.</summary>
     public void BeforeRestore(Server server)
     {

@@ -143,6 +143,11 @@ internal sealed class Script(Deployment world)
         await PauseAsync(Random.Seconds(3, 10));
         Storage dump = server.Storage.Copy();
         await PauseAsync(Random.Seconds(2, 10));
+        for (int waits = Random.Pick([0, 4_000]); waits > 0 && !world.Ledger.IsHalfCommitted(server); waits--)
+        {
+            await PauseAsync(2_000);
+        }
+
         if (server == world.Servers[0] ? !server.IsDown : isOfDecider && world.Servers[0].IsDown)
         {
             world.Replicas.ForEach(one => one.Kill(isMachineLost: false));

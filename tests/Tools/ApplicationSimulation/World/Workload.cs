@@ -64,6 +64,10 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
                         ? $"INSERT INTO effects VALUES ({attempt.Number})"
                         : "SELECT balance FROM accounts",
                     cancel);
+                if (ignoresErrors && Random.Chance(0.05))
+                {
+                    await ExecuteAsync(connection, "INSERT INTO accounts VALUES (1, 0)", cancel); // a duplicate
+                }
             }
             catch (DbException) when (ignoresErrors)
             {
