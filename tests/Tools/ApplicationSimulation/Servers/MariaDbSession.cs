@@ -140,7 +140,7 @@ internal sealed class MariaDbSession(Server server) : Session(server)
         {
             "do" when tokens.Take("do") && expressions.Parse() is var expression => (_, scope) => expression(scope),
             "start" or "begin" or "commit" or "rollback" => (s, _) => s.Local(first),
-            "set" => (_, _) => { },
+            "set" => ((_, _) => { }),
             _ => null,
         };
     }

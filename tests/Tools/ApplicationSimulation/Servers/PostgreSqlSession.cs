@@ -147,7 +147,7 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
             "rollback" => s => s.Rollback(),
             "set" when tokens.Rest() is [_, .., var key, { Text: "=" }, var value] all =>
                 s => s.Set(key.Text, value.Text, isLocal: all[1].Text == "local"),
-            "set" => _ => { },
+            "set" => (_ => { }),
             _ => null,
         };
     }

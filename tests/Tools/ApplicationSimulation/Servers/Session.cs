@@ -95,7 +95,9 @@ internal abstract class Session(Server server)
         AssignId();
         server.Storage.Tables.TryAdd(LocalName(name), new(LocalName(name), columns, key)
         {
-            Number = server.NewObjectNumber(), Created = server.Clock.Now, Comment = comment,
+            Number = server.NewObjectNumber(),
+            Created = server.Clock.Now,
+            Comment = comment,
         });
     }
 

@@ -62,7 +62,10 @@ internal sealed class Table(string name, ColumnDefinition[] definitions, string[
     {
         Table copy = new(name, definitions, key)
         {
-            Number = Number, Created = Created, Comment = Comment, _serial = _serial,
+            Number = Number,
+            Created = Created,
+            Comment = Comment,
+            _serial = _serial,
         };
         foreach (Row row in Rows.Values.Where(one => one.Committed is not null))
         {
