@@ -34,6 +34,12 @@ internal sealed class SimDriver(StoreWorld world, SimReplica replica) : DbProvid
 
     private List<object[]> Answer(string database, string query)
     {
+        // Sessions are not modelled here. The product ends them on another thread, which must not touch the world.
+        if (query.Contains("information_schema.processlist", StringComparison.Ordinal))
+        {
+            return [];
+        }
+
         SimSqlServer server = replica.ServerOf(database);
         if (server.IsDown || replica.IsCutOff)
         {
