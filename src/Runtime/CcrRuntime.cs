@@ -225,20 +225,13 @@ public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
     ];
 
     /// <summary>The manager's loops must not inherit the scope or the span of the first caller.</summary>
-    private Task<RunningParts> StartApart()
+    private Task<RunningParts> StartApart() => DetachedTask.Run(async () =>
     {
-        using (ExecutionContext.SuppressFlow())
-        {
-            return Task.Run(
-                async () =>
-                {
-                    await _parts.StartAsync(_stopping.Token).ConfigureAwait(false);
-                    _parts.Client.Journal = _parts.Health.Journal;
-                    _parts.Health.Start(Health.History);
-                    MetricSources.Add(Metrics);
-                    return _parts;
-                },
-                _stopping.Token);
-        }
-    }
+        _stopping.Token.ThrowIfCancellationRequested();
+        await _parts.StartAsync(_stopping.Token).ConfigureAwait(false);
+        _parts.Client.Journal = _parts.Health.Journal;
+        _parts.Health.Start(Health.History);
+        MetricSources.Add(Metrics);
+        return _parts;
+    });
 }

@@ -165,6 +165,29 @@ public abstract partial class XaDialect : ISessionDialect
     public static bool IsOfDriver(Exception exception) => exception
         is DbException or SocketException or IOException or InvalidOperationException or TimeoutException;
 
+    private protected static async ValueTask<int> AskForBackendAsync(
+        DbConnection connection, string query, CancellationToken cancel) =>
+        DriverTraits.BackendOf(connection) is not 0 and var known ? known
+        : (int)(await Sql.RowsAsync(connection, query, static row => row.Number(0), cancel).ConfigureAwait(false))[0];
+
+    private protected virtual bool IsUnknownBranch(DbException error) => false;
+
+    /// <summary>Runs the statements that end a branch, and returns their error as a result.</summary>
+    private protected async Task<EndResult> EndAsync(Func<Task> end)
+    {
+        try
+        {
+            await end().ConfigureAwait(false);
+            return EndResult.Done;
+        }
+        catch (Exception thrown) when (Sql.FirstOf(thrown) is var e)
+        {
+            return e is DbException error && IsUnknownBranch(error)
+                ? EndResult.Absent(Translate(e), e)
+                : EndResult.Unknown(Translate(e), e);
+        }
+    }
+
     internal Refusal EndedBefore(Exception exception) => new(RefusalCode.AssociationLost,
         $"{Product} closed the session before the commit, so nothing was committed: retry as a new transaction. "
         + $"{exception.Message}");

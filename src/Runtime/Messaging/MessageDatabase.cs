@@ -12,7 +12,6 @@ namespace Ccr.Messaging;
 /// </summary>
 internal sealed class MessageDatabase : IAsyncDisposable
 {
-
     private readonly ConnectionPool _pool;
     private readonly string? _tag;
     private int _opened;
@@ -58,13 +57,8 @@ internal sealed class MessageDatabase : IAsyncDisposable
         _pool.UseAsync(use, null, cancel);
 
     /// <summary>The same for a caller whose transaction must not be joined. It survives a broken connection.</summary>
-    public async Task<T> UseApartAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel)
-    {
-        T result = default!;
-        await DetachedTask.Run(async () => result = await _pool.RepeatAsync(use, cancel).ConfigureAwait(false))
-            .ConfigureAwait(false);
-        return result;
-    }
+    public Task<T> UseApartAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel) =>
+        DetachedTask.Run(() => _pool.RepeatAsync(use, cancel));
 
     public ValueTask DisposeAsync() => new(_pool.CloseRestingAsync());
 

@@ -56,7 +56,7 @@ public sealed class Outbox
             connection,
             _ => new WrittenMessages(
                 $"{(root is null ? OutboxActions.Of(CcrAmbient.Branch!) : relay.Actions.Of(root))}", database.Time));
-        await written.OneAtATime.WaitAsync(cancellationToken).ConfigureAwait(false);
+        using SemaphoreLease turn = await written.OneAtATime.EnterAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             bool isFirst = written.First is null;
@@ -69,9 +69,9 @@ public sealed class Outbox
                 new("destination", message.Destination), new("headers", headers), new("body", body),
                 new("action", written.Action), new("origin", origin), .. OrderOf(message.Key, hash, written),
             ];
-            (long number, bool isFinal) = (await MessageSql.RowsAsync(
-                connection, database.Statements.AddMessage(database.NameOnServer, message.Key is not null), values,
-                static row => (row.Number(0), row.FieldCount > 1 && row.Number(1) == 0), cancellationToken)
+            (long number, bool isFinal) = (await Sql.RowsAsync(
+                connection, database.Statements.AddMessage(database.NameOnServer, message.Key is not null),
+                static row => (row.Number(0), row.FieldCount > 1 && row.Number(1) == 0), cancellationToken, values)
                 .ConfigureAwait(false))[^1];
             written.Add(number, isFinal, message, hash, headers, body);
             if (isFirst)
@@ -93,10 +93,6 @@ public sealed class Outbox
         {
             DriverErrors.Append(e, KeyAdvice);
             throw;
-        }
-        finally
-        {
-            written.OneAtATime.Release();
         }
     }
 

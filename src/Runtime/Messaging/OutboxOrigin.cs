@@ -52,23 +52,16 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
     /// <summary>Writes the heartbeat, with a recent time of the server.</summary>
     public async Task BeatAsync(DbConnection connection, long nowMs, CancellationToken cancel)
     {
-        await _oneAtATime.WaitAsync(cancel).ConfigureAwait(false);
-        try
+        using SemaphoreLease turn = await _oneAtATime.EnterAsync(cancel).ConfigureAwait(false);
+        _beatAt = database.Time.GetTimestamp();
+        if (_beat is (string origin, long last) && Math.Max(nowMs, last + 1) is var next
+            && await _servers.TryBeatAsync(connection, origin, last, next, cancel).ConfigureAwait(false))
         {
-            _beatAt = database.Time.GetTimestamp();
-            if (_beat is (string origin, long last) && Math.Max(nowMs, last + 1) is var next
-                && await _servers.TryBeatAsync(connection, origin, last, next, cancel).ConfigureAwait(false))
-            {
-                _beat = (origin, next);
-            }
-            else
-            {
-                (_beat, _current) = (null, null); // this is an older copy
-            }
+            _beat = (origin, next);
         }
-        finally
+        else
         {
-            _oneAtATime.Release();
+            (_beat, _current) = (null, null); // this is an older copy
         }
     }
 
@@ -94,7 +87,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
 
     private async Task<string?> ReadAsync(DbConnection connection, bool isNeeded, CancellationToken cancel)
     {
-        await _oneAtATime.WaitAsync(cancel).ConfigureAwait(false);
+        using SemaphoreLease turn = await _oneAtATime.EnterAsync(cancel).ConfigureAwait(false);
         try
         {
             (MessageTables tables, int opened) = (database.Statements.OutboxTables, database.Opened);
@@ -129,10 +122,6 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
         {
             _current = null; // no message may be added to tables of another version
             throw;
-        }
-        finally
-        {
-            _oneAtATime.Release();
         }
     }
 

@@ -4,6 +4,7 @@ using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr;

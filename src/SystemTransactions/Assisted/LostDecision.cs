@@ -1,4 +1,3 @@
-using System.Data.Common;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
@@ -59,12 +58,6 @@ internal sealed class LostDecision(CcrTransactions owner, AssistedWork work)
         }
     }
 
-    private async Task<bool> SettleAsync()
-    {
-        DbConnection connection = await _decider.Source.OpenConnectionAsync().ConfigureAwait(false);
-        await using (connection.ConfigureAwait(false))
-        {
-            return await DecisionTable.SettleAsync(connection, work.Name).ConfigureAwait(false);
-        }
-    }
+    private Task<bool> SettleAsync() =>
+        _decider.Source.OpenConnectionAsync().UseAsync(connection => DecisionTable.SettleAsync(connection, work.Name));
 }

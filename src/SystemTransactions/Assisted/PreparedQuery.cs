@@ -76,7 +76,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         Dictionary<ulong, TransactionFate> open = [];
         OnceMore(() =>
         {
-            using DbCommand command = Command(Open, $"{{{string.Join(',', numbers)}}}");
+            using DbCommand command = Sql.CommandOf(_connection!, Open, [new("", $"{{{string.Join(',', numbers)}}}")]);
             using DbDataReader rows = command.ExecuteReader();
             while (rows.Read())
             {
@@ -106,28 +106,22 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     }
 
     /// <summary>The connection may have been lost since it was used: then once more, on a new one.</summary>
-    private void OnceMore(Action ask)
+    private void OnceMore(Action ask, bool mayRetry = true)
     {
         try
         {
             Connect();
             ask();
-            return;
         }
-        catch (Exception e) when (XaDialect.IsOfDriver(e))
+        catch (Exception e) when (!mayRetry || XaDialect.IsOfDriver(e))
         {
             Dispose();
-        }
+            if (!mayRetry)
+            {
+                throw;
+            }
 
-        try
-        {
-            Connect();
-            ask();
-        }
-        catch
-        {
-            Dispose();
-            throw;
+            OnceMore(ask, mayRetry: false);
         }
     }
 
@@ -154,13 +148,10 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
 
             // The transactions that fill the pool may be waiting for this answer.
             _connection = database.Pool.IsFull
-                ? Blocking.Run(OpenUnpooledAsync())
+                ? Blocking.Run(database.Pool.Driver.OpenUnpooledAsync(default))
                 : database.Source.OpenConnection();
         }
     }
-
-    private async ValueTask<DbConnection> OpenUnpooledAsync() =>
-        await database.Pool.Driver.OpenUnpooledAsync(default).ConfigureAwait(false);
 
     private DbDataReader TakeAnswer()
     {
@@ -228,26 +219,12 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     }
 
     /// <summary>For a statement that is executed over and over.</summary>
-    private DbCommand Make(string text, params object[] parameters)
+    private DbCommand Make(string text, params ReadOnlySpan<Parameter> parameters)
     {
-        DbCommand command = Command(text, parameters);
+        DbCommand command = Sql.CommandOf(_connection!, text, parameters);
         if (Blocking.Run(database.KeepsStatementsInAsync(_connection!, CancellationToken.None)))
         {
             command.Prepare();
-        }
-
-        return command;
-    }
-
-    private DbCommand Command(string text, params object[] parameters)
-    {
-        DbCommand command = _connection!.CreateCommand();
-        command.CommandText = text;
-        foreach (object value in parameters)
-        {
-            DbParameter parameter = command.CreateParameter();
-            parameter.Value = value;
-            command.Parameters.Add(parameter);
         }
 
         return command;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Data.Common;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -37,13 +36,9 @@ internal sealed class RoleBranches
     {
         try
         {
-            DbConnection connection = await branch.Database.Source.OpenConnectionAsync().ConfigureAwait(false);
-            await using (connection.ConfigureAwait(false))
-            {
-                return (await branch.Database.Dialect
-                    .EndPreparedAsync(connection, branch.Name, commits: true, AsOwner, CancellationToken.None)
-                    .ConfigureAwait(false)).End;
-            }
+            return (await branch.Database.Source.OpenConnectionAsync().UseAsync(connection => branch.Database.Dialect
+                .EndPreparedAsync(connection, branch.Name, commits: true, AsOwner, CancellationToken.None))
+                .ConfigureAwait(false)).End;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

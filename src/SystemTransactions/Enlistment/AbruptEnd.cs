@@ -1,4 +1,3 @@
-using System.Data.Common;
 using System.Diagnostics;
 using System.Transactions;
 using Ccr.Client;
@@ -99,13 +98,10 @@ internal static class AbruptEnd
     {
         try
         {
-            DbConnection other = database.Pool.IsFull
-                ? await database.Pool.Driver.OpenUnpooledAsync(default).ConfigureAwait(false)
-                : await database.Source.OpenConnectionAsync().ConfigureAwait(false);
-            await using (other.ConfigureAwait(false))
-            {
-                return await database.Dialect.EndBackendAsync(other, backend).ConfigureAwait(false);
-            }
+            return await (database.Pool.IsFull
+                    ? database.Pool.Driver.OpenUnpooledAsync(default)
+                    : database.Source.OpenConnectionAsync())
+                .UseAsync(other => database.Dialect.EndBackendAsync(other, backend)).ConfigureAwait(false);
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {

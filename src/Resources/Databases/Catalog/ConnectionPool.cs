@@ -38,37 +38,30 @@ internal sealed class ConnectionPool
     public async Task<T> UseAsync<T>(
         Func<DbConnection, Task<T>> use, Func<T, bool>? isBroken, CancellationToken cancel)
     {
-        await _free.WaitAsync(cancel).ConfigureAwait(false);
+        using SemaphoreLease turn = await _free.EnterAsync(cancel).ConfigureAwait(false);
+        using SemaphoreLease entry = Gate is null ? default : await Gate.EnterAsync(cancel).ConfigureAwait(false);
+        DbConnection connection = _resting.TryTake(out DbConnection? rested)
+            ? rested
+            : await OpenAsync(_admit, cancel).ConfigureAwait(false);
+        bool keep = false;
         try
         {
-            using IDisposable? entry = Gate is null ? null : await Gate.EnterAsync(cancel).ConfigureAwait(false);
-            DbConnection connection = _resting.TryTake(out DbConnection? rested)
-                ? rested
-                : await OpenAsync(_admit, cancel).ConfigureAwait(false);
-            bool keep = false;
-            try
-            {
-                T result = await use(connection).ConfigureAwait(false);
-                keep = connection.State == ConnectionState.Open && isBroken?.Invoke(result) != true;
-                return result;
-            }
-            finally
-            {
-                if (keep)
-                {
-                    _resting.Add(connection);
-                    _idle.Change(Gate is null ? DatabaseLimits.Rest : ServerGate.Rest, Timeout.InfiniteTimeSpan);
-                }
-                else
-                {
-                    await connection.DisposeAsync().ConfigureAwait(false);
-                    await CloseRestingAsync().ConfigureAwait(false);
-                }
-            }
+            T result = await use(connection).ConfigureAwait(false);
+            keep = connection.State == ConnectionState.Open && isBroken?.Invoke(result) != true;
+            return result;
         }
         finally
         {
-            _free.Release();
+            if (keep)
+            {
+                _resting.Add(connection);
+                _idle.Change(Gate is null ? DatabaseLimits.Rest : ServerGate.Rest, Timeout.InfiniteTimeSpan);
+            }
+            else
+            {
+                await connection.DisposeAsync().ConfigureAwait(false);
+                await CloseRestingAsync().ConfigureAwait(false);
+            }
         }
     }
 
@@ -90,15 +83,11 @@ internal sealed class ConnectionPool
     /// <summary>Uses a connection of its own, whatever server it leads to.</summary>
     public async Task<T> UseAnyAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel)
     {
-        using IDisposable? entry = Gate is null ? null : await Gate.EnterAsync(cancel).ConfigureAwait(false);
-        DbConnection connection = await OpenAsync(static (_, _) => Task.CompletedTask, cancel).ConfigureAwait(false);
-        await using (connection.ConfigureAwait(false))
-        {
-            return await use(connection).ConfigureAwait(false);
-        }
+        using SemaphoreLease entry = Gate is null ? default : await Gate.EnterAsync(cancel).ConfigureAwait(false);
+        return await OpenAsync(static (_, _) => Task.CompletedTask, cancel).UseAsync(use).ConfigureAwait(false);
     }
 
-    private async Task<DbConnection> OpenAsync(
+    private async ValueTask<DbConnection> OpenAsync(
         Func<DbConnection, CancellationToken, Task> admit, CancellationToken cancel)
     {
         using Deadline late = new(DatabaseLimits.ConnectTimeout, _time, cancel);

@@ -59,14 +59,11 @@ internal sealed class DatabaseDrivers(DatabasesOptions options)
         DatabaseDefinition definition, string session,
         Func<DatabaseKind, DbConnection, CancellationToken, Task<T>> ask, CancellationToken cancel)
     {
-        using IDisposable? entry =
-            GateOf(definition) is { } gate ? await gate.EnterAsync(cancel).ConfigureAwait(false) : null;
+        using SemaphoreLease entry =
+            GateOf(definition) is { } gate ? await gate.EnterAsync(cancel).ConfigureAwait(false) : default;
         using Deadline late = new(DatabaseLimits.ConnectTimeout, options.Time, cancel);
-        DbConnection connection = await ConnectAsync(definition, session, null, late.Token).ConfigureAwait(false);
-        await using (connection.ConfigureAwait(false))
-        {
-            return await ask(KindOf(definition), connection, late.Token).ConfigureAwait(false);
-        }
+        return await new ValueTask<DbConnection>(ConnectAsync(definition, session, null, late.Token))
+            .UseAsync(connection => ask(KindOf(definition), connection, late.Token)).ConfigureAwait(false);
     }
 
     /// <summary>The address of the database, or that of another one on its server.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
@@ -16,22 +17,16 @@ internal sealed class ServerGate(TimeProvider time)
 
     /// <summary>The caller disposes of the result when it no longer uses its connection.</summary>
     /// <exception cref="TimeoutException">The server has kept all other connections waiting.</exception>
-    public async Task<IDisposable> EnterAsync(CancellationToken cancel)
+    public async Task<SemaphoreLease> EnterAsync(CancellationToken cancel)
     {
         using Deadline late = new(DatabaseLimits.Patience, time, cancel);
         try
         {
-            await _free.WaitAsync(late.Token).ConfigureAwait(false);
-            return new Entry(_free);
+            return await _free.EnterAsync(late.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             throw new TimeoutException($"Recovery's {ConnectionsMax} connections to its server are all waiting.");
         }
-    }
-
-    private sealed class Entry(SemaphoreSlim free) : IDisposable
-    {
-        public void Dispose() => free.Release();
     }
 }

@@ -151,11 +151,8 @@ internal sealed class SqlDatabase : IDatabase
         try
         {
             using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-            DbConnection connection = await ConnectWait.OpenAsync(Connect(neighbour), cancel).ConfigureAwait(false);
-            await using (connection.ConfigureAwait(false))
-            {
-                return await _dialect.IsDroppedAsync(connection, identity, cancel).ConfigureAwait(false);
-            }
+            return await new ValueTask<DbConnection>(ConnectWait.OpenAsync(Connect(neighbour), cancel))
+                .UseAsync(connection => _dialect.IsDroppedAsync(connection, identity, cancel)).ConfigureAwait(false);
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Databases;
@@ -75,7 +76,9 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeP
 
         foreach (TenantFinder finder in finders)
         {
-            if (await CallAsync(finder, name, cancel).WaitAsync(cancel).ConfigureAwait(false) is [_, ..] text)
+            // The callback may block, and must not work in the caller's transaction.
+            if (await DetachedTask.Run(() => finder.FindAsync(name, cancel)).WaitAsync(cancel).ConfigureAwait(false)
+                is [_, ..] text)
             {
                 DatabaseDefinition found =
                     new(name, finder.Kind, ConnectionUrl.ToConnectionString(text, finder.Kind), "", "");
@@ -125,14 +128,6 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeP
     {
         TenantsOf(registry).ToList().ForEach(Watch);
         _registries.TryRemove(registry, out _);
-    }
-
-    /// <summary>The callback may block, and must not work in the caller's transaction.</summary>
-    private static Task<string?> CallAsync(TenantFinder finder, string name, CancellationToken cancel)
-    {
-        using AsyncFlowControl? suppressed =
-            ExecutionContext.IsFlowSuppressed() ? null : ExecutionContext.SuppressFlow();
-        return Task.Run(() => finder.FindAsync(name, cancel), cancel);
     }
 
     private void Watch(DatabaseDefinition tenant) => _watchedUntilMs[tenant] = time.NowMs() + WatchedMs;

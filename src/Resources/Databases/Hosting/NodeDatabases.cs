@@ -263,9 +263,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
                 return;
             }
 
-            await Task.WhenAny(
-                Task.Delay(TimeSpan.FromMilliseconds(DatabaseLimits.BusyScanMs), _around!.Time, _stopping.Token))
-                .ConfigureAwait(false);
+            await _around!.Time.DelayAsync(DatabaseLimits.BusyScanMs, _stopping.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

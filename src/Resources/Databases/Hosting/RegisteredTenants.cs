@@ -70,8 +70,7 @@ internal sealed class RegisteredTenants(
     {
         if (_closed.Contains(name))
         {
-            await databases.Changing.WaitAsync(cancel).ConfigureAwait(false);
-            databases.Changing.Release();
+            (await databases.Changing.EnterAsync(cancel).ConfigureAwait(false)).Dispose();
         }
     }
 

@@ -63,44 +63,37 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts)
     /// <exception cref="IOException">It could not be saved.</exception>
     public async Task<string> RemoveAsync(string name, DatabaseRemoval removal, CancellationToken cancel)
     {
-        await _one.WaitAsync(cancel).ConfigureAwait(false);
-        try
+        using SemaphoreLease turn = await _one.EnterAsync(cancel).ConfigureAwait(false);
+        if (parts.Registry.All.FirstOrDefault(one => one.Name == name) is not { } known)
         {
-            if (parts.Registry.All.FirstOrDefault(one => one.Name == name) is not { } known)
-            {
-                throw Refused(RefusalCode.NoSuchServer, NearestWord.Sentence(
-                    $"This node has no database {name}", name, [.. parts.Registry.All.Select(one => one.Name)],
-                    "'ccrctl databases' lists those that it has."));
-            }
-
-            if (removal == DatabaseRemoval.Gone)
-            {
-                if (databases.Find(name) is { Worker.Refused: null } server
-                    && await WhyNotSeenAsync(server, cancel).ConfigureAwait(false) is null)
-                {
-                    // It answers, so its decisions are not lost.
-                    await _dependents.RequireNoneAsync(server, null, cancel).ConfigureAwait(false);
-                }
-
-                await ServeAsGoneAsync(known, cancel).ConfigureAwait(false);
-            }
-            else
-            {
-                await MustBeCleanAsync(name, cancel).ConfigureAwait(false);
-            }
-
-            Registration.Revoke(parts.Self, name); // the next branch of this process registers it again
-            parts.Registry.Remove(name);
-            await databases.RemoveAsync(name, parts.Registry.RaiseIncarnation(), cancel).ConfigureAwait(false);
-            Registration.Revoke(parts.Self, name); // a registration in between has found the old entry
-            return $"{name} is no longer registered at {parts.Self.Node}." + (parts.Options.Databases.ContainsKey(name)
-                ? " It is also in the manager's configuration: remove it there too, or the next start adds it again."
-                : "");
+            throw Refused(RefusalCode.NoSuchServer, NearestWord.Sentence(
+                $"This node has no database {name}", name, [.. parts.Registry.All.Select(one => one.Name)],
+                "'ccrctl databases' lists those that it has."));
         }
-        finally
+
+        if (removal == DatabaseRemoval.Gone)
         {
-            _one.Release();
+            if (databases.Find(name) is { Worker.Refused: null } server
+                && await WhyNotSeenAsync(server, cancel).ConfigureAwait(false) is null)
+            {
+                // It answers, so its decisions are not lost.
+                await _dependents.RequireNoneAsync(server, null, cancel).ConfigureAwait(false);
+            }
+
+            await ServeAsGoneAsync(known, cancel).ConfigureAwait(false);
         }
+        else
+        {
+            await MustBeCleanAsync(name, cancel).ConfigureAwait(false);
+        }
+
+        Registration.Revoke(parts.Self, name); // the next branch of this process registers it again
+        parts.Registry.Remove(name);
+        await databases.RemoveAsync(name, parts.Registry.RaiseIncarnation(), cancel).ConfigureAwait(false);
+        Registration.Revoke(parts.Self, name); // a registration in between has found the old entry
+        return $"{name} is no longer registered at {parts.Self.Node}." + (parts.Options.Databases.ContainsKey(name)
+            ? " It is also in the manager's configuration: remove it there too, or the next start adds it again."
+            : "");
     }
 
     /// <summary>What the manager still waits for there is answered: what was committed is lost, and recorded.</summary>
@@ -119,8 +112,7 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts)
                     + "moment.");
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(DatabaseLimits.OrdersGapMs), parts.Time, cancel)
-                .ConfigureAwait(false);
+            await parts.Time.DelayAsync(DatabaseLimits.OrdersGapMs, cancel).ConfigureAwait(false);
         }
     }
 

@@ -70,34 +70,29 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         _one.Wait(cancel);
-        try
+        using SemaphoreLease turn = new(_one);
+
+        // A firewall or the server may have closed an idle connection. The heartbeat has to see each failure.
+        for (mayRetry &= _connection is not null && !isHeartbeat; ; mayRetry = false)
         {
-            // A firewall or the server may have closed an idle connection. The heartbeat has to see each failure.
-            for (mayRetry &= _connection is not null && !isHeartbeat; ; mayRetry = false)
+            try
             {
-                try
+                cancel.ThrowIfCancellationRequested();
+                _connection ??= Blocking.Run(OpenAsync(cancel));
+                return Execute(_connection, Wrap(text(_session!), mayKeep), read, cancel, state);
+            }
+            catch (Exception e)
+            {
+                // A pooler that was not recognized gives us sessions that lack the statement, or have it already.
+                _losesStatements |= e is DbException { SqlState: NoSuchStatement or DuplicateStatement };
+                Close();
+                cancel.ThrowIfCancellationRequested();
+                if (!mayRetry || e is TimeoutException)
                 {
-                    cancel.ThrowIfCancellationRequested();
-                    _connection ??= Blocking.Run(OpenAsync(cancel));
-                    return Execute(_connection, Wrap(text(_session!), mayKeep), read, cancel, state);
-                }
-                catch (Exception e)
-                {
-                    // A pooler that was not recognized gives us sessions that lack the statement, or have it already.
-                    _losesStatements |= e is DbException { SqlState: NoSuchStatement or DuplicateStatement };
-                    Close();
-                    cancel.ThrowIfCancellationRequested();
-                    if (!mayRetry || e is TimeoutException)
-                    {
-                        string why = e is OperationCanceledException ? "No connection was made in time." : e.Message;
-                        throw new IOException($"{Printable.Clause(why).ReplaceLineEndings(" ")}.", e);
-                    }
+                    string why = e is OperationCanceledException ? "No connection was made in time." : e.Message;
+                    throw new IOException($"{Printable.Clause(why).ReplaceLineEndings(" ")}.", e);
                 }
             }
-        }
-        finally
-        {
-            _one.Release();
         }
     }
 
@@ -106,15 +101,9 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         string? state = null)
     {
         List<T> rows = [];
-        using DbCommand command = connection.CreateCommand();
-        (command.CommandText, command.CommandTimeout) = (text, 0);
-        if (state is not null)
-        {
-            DbParameter parameter = command.CreateParameter();
-            (parameter.ParameterName, parameter.Value) = (StoreSql.StateParameter, state);
-            command.Parameters.Add(parameter);
-        }
-
+        using DbCommand command =
+            Sql.CommandOf(connection, text, state is null ? [] : [new(StoreSql.StateParameter, state)]);
+        command.CommandTimeout = 0;
         Blocking.Run(CommitWait.RunAsync(connection, TimeoutSeconds, ReadAll, cancel));
         return rows;
 

@@ -9,7 +9,6 @@ namespace Ccr.Resources.Databases;
 /// <summary>The program's databases, as the store uses them. One of them holds the store.</summary>
 internal sealed partial class StoreDatabases
 {
-
     private readonly DatabasesOptions _options;
     private readonly DatabaseDefinition _store;
     private readonly ConcurrentDictionary<DatabaseDefinition, string> _places = [];

@@ -49,11 +49,11 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     {
         try
         {
-            List<OutboxRow?> rows = await MessageSql.RowsAsync(
+            List<OutboxRow?> rows = await Sql.RowsAsync(
                 connection,
                 $"{sql.BeginSending}; {Lock}; SELECT {OutboxRow.Columns(sql)} FROM {sql.Outbox} "
                 + $"WHERE {Own} AND seq > {after} AND seq <= {last} ORDER BY seq LIMIT {PageRows}",
-                [], row => row.FieldCount == 1 ? null : OutboxRow.Read(row), cancel).ConfigureAwait(false);
+                row => row.FieldCount == 1 ? null : OutboxRow.Read(row), cancel).ConfigureAwait(false);
             return rows is [null, ..] ? [.. rows.OfType<OutboxRow>()]
                 : throw new InvalidDataException($"A row of {sql.Servers} was deleted.");
         }

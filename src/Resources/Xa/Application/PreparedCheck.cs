@@ -1,5 +1,3 @@
-using System.Data.Common;
-
 namespace Ccr.Resources.Xa;
 
 /// <summary>Asks a database whether the second phase of a transaction is over there.</summary>
@@ -10,12 +8,11 @@ internal static class PreparedCheck
     {
         try
         {
-            DbConnection connection = await database.Source.OpenConnectionAsync().ConfigureAwait(false);
-            await using (connection.ConfigureAwait(false))
+            return await database.Source.OpenConnectionAsync().UseAsync(async connection =>
             {
                 await database.Dialect.RequirePrimaryAsync(connection).ConfigureAwait(false);
                 return !(await database.Dialect.ScanAsync(connection).ConfigureAwait(false)).Any(matches);
-            }
+            }).ConfigureAwait(false);
         }
         catch (Exception)
         {

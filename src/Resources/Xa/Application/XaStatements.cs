@@ -62,16 +62,10 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     public void Lend(DbConnection lent)
     {
         Blocking.Enter(_free);
-        try
-        {
-            Blocking.Run(WaitForTransactionAsync(owner: null, CancellationToken.None));
-            Savepoints.Lends(lent);
-            Settings?.Lend(lent);
-        }
-        finally
-        {
-            _free.Release();
-        }
+        using SemaphoreLease turn = new(_free);
+        Blocking.Run(WaitForTransactionAsync(owner: null, CancellationToken.None));
+        Savepoints.Lends(lent);
+        Settings?.Lend(lent);
     }
 
     /// <param name="statement">What is executed.</param>
@@ -343,16 +337,8 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private void Cancel()
     {
         branch?.Local?.Interrupt();
-        switch (_atWork)
-        {
-            case DbCommand command:
-                command.Cancel();
-                break;
-            case DbBatch batch:
-                batch.Cancel();
-                break;
-            default:
-                break;
-        }
+        object? statement = _atWork;
+        (statement as DbCommand)?.Cancel();
+        (statement as DbBatch)?.Cancel();
     }
 }

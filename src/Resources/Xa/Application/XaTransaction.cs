@@ -271,7 +271,7 @@ internal sealed class XaTransaction : DbTransaction
 
     private async Task SayAsync(Func<string?> text, CancellationToken cancellation)
     {
-        DbCommand command = _connection.CreateDriverCommand();
+        using DbCommand command = _connection.CreateDriverCommand();
         try
         {
             await _connection.Statements.RunAsync(
@@ -282,10 +282,6 @@ internal sealed class XaTransaction : DbTransaction
         {
             HasEnded = _isOver || !_hasBegun;
             throw;
-        }
-        finally
-        {
-            await command.DisposeAsync().ConfigureAwait(false);
         }
     }
 

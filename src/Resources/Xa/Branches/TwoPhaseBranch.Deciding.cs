@@ -1,4 +1,3 @@
-using System.Data.Common;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 
@@ -40,19 +39,11 @@ internal sealed partial class TwoPhaseBranch
         }
     }
 
-    protected override async Task<bool?> SettleAsync(Guid action)
-    {
-        if (Branch.Action?.AtManager.Standalone is { } standalone)
-        {
-            return await standalone.SettleAsync(Database.Name, action).ConfigureAwait(false);
-        }
-
-        DbConnection other = await Database.Source.OpenConnectionAsync().ConfigureAwait(false);
-        await using (other.ConfigureAwait(false))
-        {
-            return await Store.SettleAsync(other, action, CancellationToken.None).ConfigureAwait(false);
-        }
-    }
+    protected override async Task<bool?> SettleAsync(Guid action) =>
+        Branch.Action?.AtManager.Standalone is { } standalone
+            ? await standalone.SettleAsync(Database.Name, action).ConfigureAwait(false)
+            : await Database.Source.OpenConnectionAsync()
+                .UseAsync(other => Store.SettleAsync(other, action, CancellationToken.None)).ConfigureAwait(false);
 
     /// <summary>Where the table is the cause, the next action does without it, and so is worth trying.</summary>
     private Refusal AfterRefusal(OnePhaseResult result)

@@ -30,11 +30,8 @@ internal static class TakenNames
         bool? isCommitted;
         try
         {
-            DbConnection connection = await database.Source.OpenConnectionAsync().ConfigureAwait(false);
-            await using (connection.ConfigureAwait(false))
-            {
-                isCommitted = await database.Decider.Store.ReadAsync(connection, key).ConfigureAwait(false);
-            }
+            isCommitted = await database.Source.OpenConnectionAsync()
+                .UseAsync(connection => database.Decider.Store.ReadAsync(connection, key)).ConfigureAwait(false);
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {

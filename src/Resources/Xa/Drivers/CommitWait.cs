@@ -61,7 +61,8 @@ internal sealed class CommitWait
 
         if (wait.HasClosed)
         {
-            await wait.ShowClosedAsync().ConfigureAwait(false);
+            // The answer came just before the socket was closed. This keeps the driver from pooling it.
+            await Sql.TryExecuteAsync(connection, "SELECT 1").ConfigureAwait(false);
         }
     }
 
@@ -86,19 +87,6 @@ internal sealed class CommitWait
                 wait._hasClosed = true;
                 socket.Dispose();
             }
-        }
-    }
-
-    /// <summary>The answer came just before the socket was closed. The driver must not pool this connection.</summary>
-    private async Task ShowClosedAsync()
-    {
-        try
-        {
-            await Sql.ExecuteAsync(_connection, "SELECT 1", CancellationToken.None).ConfigureAwait(false);
-        }
-        catch (Exception e) when (XaDialect.IsOfDriver(e))
-        {
-            // Now the driver knows.
         }
     }
 }

@@ -1,7 +1,9 @@
 using System.Data.Common;
 using System.Globalization;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Text;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -11,20 +13,47 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal static class Sql
 {
+    /// <summary>A parameter without a name is positional.</summary>
+    internal static DbCommand CommandOf(DbConnection connection, string text, params ReadOnlySpan<Parameter> parameters)
+    {
+        DbCommand command = connection.CreateCommand();
+        command.CommandText = text;
+        foreach ((string name, object? value) in parameters)
+        {
+            DbParameter parameter = command.CreateParameter();
+            (parameter.ParameterName, parameter.Value) = (name, value ?? DBNull.Value);
+            command.Parameters.Add(parameter);
+        }
+
+        return command;
+    }
+
+    /// <summary>Uses a connection that was just opened, and disposes of it.</summary>
+    internal static async Task<T> UseAsync<T>(this ValueTask<DbConnection> opening, Func<DbConnection, Task<T>> use)
+    {
+        DbConnection connection = await opening.ConfigureAwait(false);
+        await using ConfiguredAsyncDisposable closing = connection.ConfigureAwait(false);
+        return await use(connection).ConfigureAwait(false);
+    }
+
     /// <summary>Returns how many rows were changed; -1 where that is no question.</summary>
     internal static async Task<int> ExecuteAsync(
         DbConnection connection, string text, CancellationToken cancel, bool blocks = false)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        DbCommand command = connection.CreateCommand();
-        await using (command.ConfigureAwait(false))
-        {
-            command.CommandText = text;
-            using DriverCancellation driver = new(cancel);
-            return blocks
-                ? command.ExecuteNonQuery()
-                : await command.ExecuteNonQueryAsync(driver.Token).ConfigureAwait(false);
-        }
+        using DbCommand command = CommandOf(connection, text);
+        using DriverCancellation driver = new(cancel);
+        return blocks
+            ? command.ExecuteNonQuery()
+            : await command.ExecuteNonQueryAsync(driver.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns false if the statement or the connection has failed.</summary>
+    internal static async Task<bool> TryExecuteAsync(DbConnection connection, string text)
+    {
+        Task statement = ExecuteAsync(connection, text, CancellationToken.None);
+        await statement.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return statement.IsCompletedSuccessfully;
     }
 
     /// <summary>Executes statements that prepare or commit. See <see cref="CommitWait"/>.</summary>
@@ -32,19 +61,14 @@ internal static class Sql
         DbConnection connection, string text, CancellationToken cancel, bool blocks = false)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        DbCommand command = connection.CreateCommand();
-        await using (command.ConfigureAwait(false))
-        {
-            command.CommandText = text;
-            int seconds = command.CommandTimeout;
-            command.CommandTimeout = 0;
-            await CommitWait.RunAsync(
-                connection, seconds,
-                () => blocks
-                    ? Task.FromResult(command.ExecuteNonQuery())
-                    : command.ExecuteNonQueryAsync(CancellationToken.None),
-                cancel).ConfigureAwait(false);
-        }
+        using DbCommand command = CommandOf(connection, text);
+        (int seconds, command.CommandTimeout) = (command.CommandTimeout, 0);
+        await CommitWait.RunAsync(
+            connection, seconds,
+            () => blocks
+                ? Task.FromResult(command.ExecuteNonQuery())
+                : command.ExecuteNonQueryAsync(CancellationToken.None),
+            cancel).ConfigureAwait(false);
     }
 
     /// <summary>The same for a batch, which <paramref name="run"/> executes without a token.</summary>
@@ -63,13 +87,10 @@ internal static class Sql
 
     private static async Task CommitBatchAsync(DbConnection connection, string[] statements, CancellationToken cancel)
     {
-        DbBatch batch = BatchOf(connection, statements);
-        await using (batch.ConfigureAwait(false))
-        {
-            DriverTraits.AnswerOneByOne(batch);
-            await CommitAsync(connection, batch, () => batch.ExecuteNonQueryAsync(CancellationToken.None), cancel)
-                .ConfigureAwait(false);
-        }
+        using DbBatch batch = BatchOf(connection, statements);
+        DriverTraits.AnswerOneByOne(batch);
+        await CommitAsync(connection, batch, () => batch.ExecuteNonQueryAsync(CancellationToken.None), cancel)
+            .ConfigureAwait(false);
     }
 
     internal static DbBatch BatchOf(DbConnection connection, params ReadOnlySpan<string> statements)
@@ -96,54 +117,39 @@ internal static class Sql
     /// <summary>
     /// True when the other end was closed before the last octets of an order were written: it was never read, then.
     /// </summary>
-    internal static bool WasNotSent(Exception exception)
-    {
-        for (Exception? e = exception; e is not null; e = e.InnerException)
-        {
-            if (e is SocketException { SocketErrorCode: SocketError.Shutdown })
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+    internal static bool WasNotSent(Exception exception) =>
+        TransientErrors.CausesOf(exception).Any(e => e is SocketException { SocketErrorCode: SocketError.Shutdown });
 
     internal static async Task<object?> ScalarAsync(
         DbConnection connection, string text, CancellationToken cancel, bool blocks = false)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        DbCommand command = connection.CreateCommand();
-        await using (command.ConfigureAwait(false))
-        {
-            command.CommandText = text;
-            using DriverCancellation driver = new(cancel);
-            object? value =
-                blocks ? command.ExecuteScalar() : await command.ExecuteScalarAsync(driver.Token).ConfigureAwait(false);
-            return value is DBNull ? null : value;
-        }
+        using DbCommand command = CommandOf(connection, text);
+        using DriverCancellation driver = new(cancel);
+        object? value =
+            blocks ? command.ExecuteScalar() : await command.ExecuteScalarAsync(driver.Token).ConfigureAwait(false);
+        return value is DBNull ? null : value;
     }
 
+    /// <summary>Returns the rows of all statements.</summary>
     internal static async Task<List<T>> RowsAsync<T>(
-        DbConnection connection, string text, Func<DbDataReader, T> read, CancellationToken cancel)
+        DbConnection connection, string text, Func<DbDataReader, T> read, CancellationToken cancel,
+        params Parameter[] parameters)
     {
         List<T> rows = [];
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        DbCommand command = connection.CreateCommand();
-        await using (command.ConfigureAwait(false))
+        using DbCommand command = CommandOf(connection, text, parameters);
+        using DriverCancellation driver = new(cancel);
+        DbDataReader reader = await command.ExecuteReaderAsync(driver.Token).ConfigureAwait(false);
+        await using ConfiguredAsyncDisposable closing = reader.ConfigureAwait(false);
+        do
         {
-            command.CommandText = text;
-            using DriverCancellation driver = new(cancel);
-            DbDataReader reader = await command.ExecuteReaderAsync(driver.Token).ConfigureAwait(false);
-            await using (reader.ConfigureAwait(false))
+            while (await reader.ReadAsync(driver.Token).ConfigureAwait(false))
             {
-                while (await reader.ReadAsync(driver.Token).ConfigureAwait(false))
-                {
-                    rows.Add(read(reader));
-                }
+                rows.Add(read(reader));
             }
         }
-
+        while (await reader.NextResultAsync(driver.Token).ConfigureAwait(false));
         return rows;
     }
 
@@ -158,3 +164,6 @@ internal static class Sql
         ? 0
         : Convert.ToInt64(reader.GetValue(column), CultureInfo.InvariantCulture);
 }
+
+/// <summary>The value of @NAME in a statement.</summary>
+internal readonly record struct Parameter(string Name, object? Value);

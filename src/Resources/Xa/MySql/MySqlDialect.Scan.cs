@@ -60,15 +60,8 @@ public sealed partial class MySqlDialect
     }
 
     /// <inheritdoc/>
-    public override ValueTask<int> BackendOfAsync(DbConnection connection, CancellationToken cancel = default)
-    {
-        int backend = DriverTraits.BackendOf(connection);
-        return backend != 0 ? ValueTask.FromResult(backend) : AskAsync();
-
-        async ValueTask<int> AskAsync() => Convert.ToInt32(
-            await Sql.ScalarAsync(connection, "SELECT CONNECTION_ID()", cancel).ConfigureAwait(false),
-            CultureInfo.InvariantCulture);
-    }
+    public override ValueTask<int> BackendOfAsync(DbConnection connection, CancellationToken cancel = default) =>
+        AskForBackendAsync(connection, "SELECT CONNECTION_ID()", cancel);
 
     /// <inheritdoc/>
     public override async Task<BackendState> StateOfBackendAsync(

@@ -230,22 +230,8 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
         return await EndPreparedAsync(connection, branch, commits, default, cancel).ConfigureAwait(false);
     }
 
-    private async Task<EndResult> EndAsync(Func<Task> end)
-    {
-        try
-        {
-            await end().ConfigureAwait(false);
-            return EndResult.Done;
-        }
-        catch (DbException e) when (e.SqlState == UnknownXid || DriverTraits.NumberOf(e) == 1397)
-        {
-            return EndResult.Absent(Translate(e), e);
-        }
-        catch (Exception e)
-        {
-            return EndResult.Unknown(Translate(e), e);
-        }
-    }
+    private protected override bool IsUnknownBranch(DbException error) =>
+        error.SqlState == UnknownXid || DriverTraits.NumberOf(error) == 1397;
 
     private static string LevelOf(IsolationLevel isolation) => isolation switch
     {

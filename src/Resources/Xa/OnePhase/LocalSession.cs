@@ -111,8 +111,8 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
 
     private DbCommand CommandOf(string sql)
     {
-        DbCommand command = connection.CreateCommand();
-        (command.CommandText, command.Transaction) = (sql, transaction);
+        DbCommand command = Sql.CommandOf(connection, sql);
+        command.Transaction = transaction;
         return command;
     }
 }

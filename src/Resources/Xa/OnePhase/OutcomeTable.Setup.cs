@@ -52,26 +52,19 @@ internal sealed partial class OutcomeTable
             return _state ?? NotNeeded;
         }
 
-        await _checking.WaitAsync(cancel).ConfigureAwait(false);
-        try
+        using SemaphoreLease turn = await _checking.EnterAsync(cancel).ConfigureAwait(false);
+        if (IsCheckDue)
         {
-            if (IsCheckDue)
+            string? before = Objection;
+            DeciderState now = _state = await CheckAsync(connection, cancel).ConfigureAwait(false);
+            Volatile.Write(ref _checkAtMs, database.Time.NowMs() + (now.Number == 0 ? RetryMs : CheckMs));
+            if (now.WhyNot is { } why && why != before)
             {
-                string? before = Objection;
-                DeciderState now = _state = await CheckAsync(connection, cancel).ConfigureAwait(false);
-                Volatile.Write(ref _checkAtMs, database.Time.NowMs() + (now.Number == 0 ? RetryMs : CheckMs));
-                if (now.WhyNot is { } why && why != before)
-                {
-                    OnObjection?.Invoke(why);
-                }
+                OnObjection?.Invoke(why);
             }
+        }
 
-            return _state!;
-        }
-        finally
-        {
-            _checking.Release();
-        }
+        return _state!;
     }
 
     private async Task<DeciderState> CheckAsync(DbConnection connection, CancellationToken cancel)

@@ -146,10 +146,7 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
     private Task<T> UseAsync<T>(
         BranchMode mode, Func<DbConnection, CancellationToken, Task<T>> use, CancellationToken cancel)
     {
-        using (ExecutionContext.SuppressFlow())
-        {
-            return Task.Run(RunAsync, cancel).WaitAsync(UseTimeout, database.Time, cancel);
-        }
+        return DetachedTask.Run(RunAsync).WaitAsync(UseTimeout, database.Time, cancel);
 
         async Task<T> RunAsync()
         {
@@ -196,8 +193,8 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
             await dialect.BeginAsync(connection, IsolationLevel.ReadCommitted, mode, cancel).ConfigureAwait(false);
         await using (transaction.ConfigureAwait(false))
         {
-            using DbCommand command = connection.CreateCommand();
-            (command.CommandText, command.Transaction, command.CommandTimeout) = (sql, transaction, StatementSeconds);
+            using DbCommand command = Sql.CommandOf(connection, sql);
+            (command.Transaction, command.CommandTimeout) = (transaction, StatementSeconds);
             if (mode == BranchMode.ReadWrite)
             {
                 await command.ExecuteNonQueryAsync(cancel).ConfigureAwait(false);

@@ -75,10 +75,7 @@ internal sealed class DriverPool
         }
 
         // The application's own data source must not see the TransactionScope.
-        using (ExecutionContext.SuppressFlow())
-        {
-            return new(Task.Run(() => _database.Source.OpenConnectionAsync(cancellation).AsTask(), cancellation));
-        }
+        return new(DetachedTask.Run(() => _database.Source.OpenConnectionAsync(cancellation).AsTask()));
     }
 
     /// <summary>Opens a connection that does not wait for the pool, if the driver has a way.</summary>

@@ -86,32 +86,18 @@ public sealed partial class PostgreSqlDialect
     }
 
     /// <summary>Undoes the failed insertion. False: something else has failed, and the transaction is lost.</summary>
-    private static async Task<bool> IsStillOpenAsync(DbConnection connection)
-    {
-        try
-        {
-            await Sql.ExecuteAsync(connection, $"ROLLBACK TO {DecisionTable.Savepoint}", CancellationToken.None)
-                .ConfigureAwait(false);
-            return true;
-        }
-        catch (Exception e) when (IsOfDriver(e))
-        {
-            return false;
-        }
-    }
+    private static Task<bool> IsStillOpenAsync(DbConnection connection) =>
+        Sql.TryExecuteAsync(connection, $"ROLLBACK TO {DecisionTable.Savepoint}");
 
     /// <summary>The same by statements that the connection has prepared.</summary>
     private static async Task DecideAsKeptAsync(DbConnection connection, Guid action, CancellationToken cancel)
     {
-        DbBatch batch = Sql.BatchOf(connection, DecisionTable.DecideByParameter);
-        await using (batch.ConfigureAwait(false))
-        {
-            DbParameter key = batch.BatchCommands[1].CreateParameter();
-            (key.DbType, key.Value) = (DbType.Guid, action);
-            batch.BatchCommands[1].Parameters.Add(key);
-            await batch.PrepareAsync(cancel).ConfigureAwait(false);
-            await Sql.CommitAsync(connection, batch, () => batch.ExecuteNonQueryAsync(CancellationToken.None), cancel)
-                .ConfigureAwait(false);
-        }
+        using DbBatch batch = Sql.BatchOf(connection, DecisionTable.DecideByParameter);
+        DbParameter key = batch.BatchCommands[1].CreateParameter();
+        (key.DbType, key.Value) = (DbType.Guid, action);
+        batch.BatchCommands[1].Parameters.Add(key);
+        await batch.PrepareAsync(cancel).ConfigureAwait(false);
+        await Sql.CommitAsync(connection, batch, () => batch.ExecuteNonQueryAsync(CancellationToken.None), cancel)
+            .ConfigureAwait(false);
     }
 }

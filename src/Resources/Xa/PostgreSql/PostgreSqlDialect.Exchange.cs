@@ -63,21 +63,18 @@ public sealed partial class PostgreSqlDialect
                 return;
             }
 
-            DbBatch batch = Sql.BatchOf(connection, StatementsFor(order));
-            await using (batch.ConfigureAwait(false))
+            using DbBatch batch = Sql.BatchOf(connection, StatementsFor(order));
+            if (oneByOne)
             {
-                if (oneByOne)
-                {
-                    DriverTraits.AnswerOneByOne(batch);
-                }
-
-                if (Use.KeepsStatements)
-                {
-                    await PrepareAsync(batch, cancel).ConfigureAwait(false);
-                }
-
-                await Sql.CommitAsync(connection, batch, () => ExecuteAsync(batch), cancel).ConfigureAwait(false);
+                DriverTraits.AnswerOneByOne(batch);
             }
+
+            if (Use.KeepsStatements)
+            {
+                await PrepareAsync(batch, cancel).ConfigureAwait(false);
+            }
+
+            await Sql.CommitAsync(connection, batch, () => ExecuteAsync(batch), cancel).ConfigureAwait(false);
         }
 
         /// <summary>
@@ -110,19 +107,15 @@ public sealed partial class PostgreSqlDialect
 
         private async Task AskAloneAsync(CancellationToken cancel)
         {
-            DbCommand command = connection.CreateCommand();
-            await using (command.ConfigureAwait(false))
+            using DbCommand command = Sql.CommandOf(connection, Asked);
+            if (Use.Blocks)
             {
-                command.CommandText = Asked;
-                if (Use.Blocks)
-                {
-                    Read(command.ExecuteReader());
-                }
-                else
-                {
-                    await ReadAsync(await command.ExecuteReaderAsync(cancel).ConfigureAwait(false), cancel)
-                        .ConfigureAwait(false);
-                }
+                Read(command.ExecuteReader());
+            }
+            else
+            {
+                await ReadAsync(await command.ExecuteReaderAsync(cancel).ConfigureAwait(false), cancel)
+                    .ConfigureAwait(false);
             }
         }
 

@@ -70,19 +70,5 @@ public sealed partial class PostgreSqlDialect
         return Sql.CommitEachAsync(connection, session.IsPinned ? ["ROLLBACK", .. statements] : statements, cancel);
     }
 
-    private async Task<EndResult> EndAsync(Func<Task> end)
-    {
-        try
-        {
-            await end().ConfigureAwait(false);
-            return EndResult.Done;
-        }
-        catch (Exception thrown)
-        {
-            Exception e = Sql.FirstOf(thrown);
-            return e is DbException { SqlState: Undefined }
-                ? EndResult.Absent(Translate(e), e)
-                : EndResult.Unknown(Translate(e), e);
-        }
-    }
+    private protected override bool IsUnknownBranch(DbException error) => error.SqlState == Undefined;
 }

@@ -86,21 +86,11 @@ public sealed partial class PostgreSqlDialect
         ? new(RefusalCode.AssociationLost, ConnectFailure.TextOf(Product, exception))
         : new(RefusalCode.AssociationLost, $"PostgreSQL's response was lost: {exception.Message}");
 
-    private static string UnpreparableMessage(DbException e)
-    {
-        foreach ((string word, string sentence) in Unpreparable)
-        {
-            if (Says(e, word))
-            {
-                return sentence;
-            }
-        }
-
-        return Says(e, "another database")
+    private static string UnpreparableMessage(DbException e) =>
+        Array.Find(Unpreparable, one => Says(e, one.Word)).Sentence ?? (Says(e, "another database")
             ? $"The prepared transaction belongs to another database of this cluster ({e.Message}). Finish it over a "
                 + "connection to that one."
-            : $"PostgreSQL does not support this in a transaction that is to be prepared: {e.Message}";
-    }
+            : $"PostgreSQL does not support this in a transaction that is to be prepared: {e.Message}");
 
     private static string NotInState(DbException e) => Says(e, "disabled")
         ? "PostgreSQL has prepared transactions switched off. Set max_prepared_transactions to at least the number of "

@@ -96,15 +96,8 @@ public sealed partial class PostgreSqlDialect
     }
 
     /// <inheritdoc/>
-    public override ValueTask<int> BackendOfAsync(DbConnection connection, CancellationToken cancel = default)
-    {
-        int backend = DriverTraits.BackendOf(connection);
-        return backend != 0 ? ValueTask.FromResult(backend) : AskAsync();
-
-        async ValueTask<int> AskAsync() => Convert.ToInt32(
-            await Sql.ScalarAsync(connection, "SELECT pg_backend_pid()", cancel).ConfigureAwait(false),
-            CultureInfo.InvariantCulture);
-    }
+    public override ValueTask<int> BackendOfAsync(DbConnection connection, CancellationToken cancel = default) =>
+        AskForBackendAsync(connection, "SELECT pg_backend_pid()", cancel);
 
     /// <inheritdoc/>
     public override async Task<BackendState> StateOfBackendAsync(

@@ -206,16 +206,9 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
     /// <summary>After an answer that the transaction failed: it may still stand open, and is ended.</summary>
     private static async Task<bool> IsClearedAsync(DbConnection connection)
     {
-        try
-        {
-            await Sql.ExecuteAsync(connection, "ROLLBACK", CancellationToken.None).ConfigureAwait(false);
-            return true;
-        }
-        catch (Exception)
-        {
-            // The transaction has failed and cannot commit any more; the connection's end ends it.
-            return true;
-        }
+        // If this fails, the transaction still cannot commit, and ends with its connection.
+        await Sql.TryExecuteAsync(connection, "ROLLBACK").ConfigureAwait(false);
+        return true;
     }
 
     // Names of our own need no more than the quotes.

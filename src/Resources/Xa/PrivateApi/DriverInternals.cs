@@ -19,10 +19,6 @@ internal static class DriverInternals
 
     private static readonly ConcurrentDictionary<Type, FieldInfo?> Initializers = new();
 
-    /// <summary>The value of a property, or null.</summary>
-    public static object? Property(object? owner, string name) =>
-        owner?.GetType().GetProperty(name, Members)?.GetValue(owner);
-
     /// <summary>The exception that the driver throws when its pool is full, or null.</summary>
     public static Exception? PoolErrorOf(DbDataSource source, Exception cause)
     {
@@ -42,7 +38,7 @@ internal static class DriverInternals
         {
             clear.Invoke(source, BindingFlags.DoNotWrapExceptions, null, null, null); // Npgsql
         }
-        else if (Property(source, "Pool") is { } pool
+        else if (DriverTraits.Member(source, "Pool") is { } pool
             && pool.GetType().GetMethod("ClearAsync", Members) is { } clearAsync
             && clearAsync.GetParameters() is [{ ParameterType: { IsEnum: true } behavior }, _]
             && Enum.TryParse(behavior, "Asynchronous", out object? asynchronous))

@@ -15,18 +15,18 @@ namespace Ccr.Resources.Xa;
 /// EnableErrorBarriers), the number of a MySQL error, notices and the socket (<see cref="CommitWait"/>). A driver
 /// without them works, with a round trip more.
 /// </summary>
+[UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
+[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = WholeDrivers)]
+[UnconditionalSuppressMessage("Trimming", "IL2080", Justification = WholeDrivers)]
 internal static class DriverTraits
 {
     private const string WholeDrivers =
         "A program that is trimmed keeps the whole assembly of the driver that it ships (TrimmerRootAssembly).";
 
-    private static readonly ConcurrentDictionary<Type, MethodInvoker?> Backends = new();
-    private static readonly ConcurrentDictionary<Type, MethodInvoker?> Barriers = new();
-    private static readonly ConcurrentDictionary<Type, PropertyInfo?> Numbers = new();
-    private static readonly ConcurrentDictionary<Type, PropertyInfo?> Routines = new();
+    private const BindingFlags Any = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
     private static readonly ConcurrentDictionary<Type, FieldInfo?> Sources = new();
-    private static readonly ConcurrentDictionary<Type, MethodInvoker?> Unbinders = new();
-    private static readonly ConcurrentDictionary<Type, MethodInvoker?> Prependers = new();
+    private static readonly ConcurrentDictionary<(Type, string), MethodInvoker?> Methods = new();
     private static readonly ConcurrentDictionary<(Type, string), PropertyInfo?> Properties = new();
 
     /// <summary>The backend's number, or 0 when the driver does not say, or the connection is none any more.</summary>
@@ -34,7 +34,8 @@ internal static class DriverTraits
     {
         try
         {
-            return Backends.GetOrAdd(connection.GetType(), FindBackend)?.Invoke(connection) as int? ?? 0;
+            return (Method(connection, "get_ProcessID", []) ?? Method(connection, "get_ServerThread", []))
+                ?.Invoke(connection) as int? ?? 0;
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
@@ -47,29 +48,15 @@ internal static class DriverTraits
     /// connection is lost in the second.
     /// </summary>
     internal static void AnswerOneByOne(DbBatch batch) =>
-        Barriers.GetOrAdd(batch.GetType(), FindBarrier)?.Invoke(batch, true);
+        Method(batch, "set_EnableErrorBarriers", [typeof(bool)])?.Invoke(batch, true);
 
     /// <summary>The number of an error of MySQL or MariaDB, or 0.</summary>
-    internal static int NumberOf(Exception exception) =>
-        Numbers.GetOrAdd(exception.GetType(), FindNumber)?.GetValue(exception)
-            is int number ? number : 0;
-
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
-    private static MethodInvoker? FindBackend(Type type) =>
-        (type.GetProperty("ProcessID", typeof(int)) ?? type.GetProperty("ServerThread", typeof(int)))?.GetMethod
-            is { } getter ? MethodInvoker.Create(getter) : null;
-
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
-    private static MethodInvoker? FindBarrier(Type type) =>
-        type.GetProperty("EnableErrorBarriers", typeof(bool))?.SetMethod is { } setter
-            ? MethodInvoker.Create(setter)
-            : null;
+    internal static int NumberOf(Exception exception) => Property(exception, "Number") as int? ?? 0;
 
     /// <summary>
     /// True when PostgreSQL itself has said it: it names the routine of its source, and no pooler does.
     /// </summary>
-    internal static bool IsServersOwn(Exception exception) =>
-        Routines.GetOrAdd(exception.GetType(), FindRoutine)?.GetValue(exception) is string { Length: > 0 };
+    internal static bool IsServersOwn(Exception exception) => Property(exception, "Routine") is string { Length: > 0 };
 
     /// <summary>True for a fatal error of SQL Server. SqlClient may close the connection only a moment later.</summary>
     internal static bool IsFatal(Exception exception) =>
@@ -83,8 +70,7 @@ internal static class DriverTraits
     /// Npgsql uses one reader object for all statements of a session. This gives the session another one, unless the
     /// application has disposed of it, as Npgsql does when a connection is closed.
     /// </summary>
-    internal static void Detach(DbDataReader closed) =>
-        Unbinders.GetOrAdd(closed.GetType(), FindUnbind)?.Invoke(closed);
+    internal static void Detach(DbDataReader closed) => Method(closed, "UnbindIfNecessary", [])?.Invoke(closed);
 
     /// <summary>The value of a public property; null if there is none.</summary>
     internal static object? Property(object? owner, string name) =>
@@ -125,7 +111,7 @@ internal static class DriverTraits
     {
         const int Header = 5, Responses = 3; // RowDescription, CommandComplete and ReadyForQuery
         if (Member(connection, "Connector") is not { } connector
-            || Prependers.GetOrAdd(connector.GetType(), FindPrepend) is not { } prepend
+            || Method(connector, "PrependInternalMessage", [typeof(byte[]), typeof(int)]) is not { } prepend
             || $"{Member(connector, "TransactionStatus")}" is not ("Idle" or "Pending" or "InTransactionBlock"))
         {
             return false;
@@ -140,35 +126,19 @@ internal static class DriverTraits
     /// <summary>The routine of PostgreSQL's source that has sent a notice. It is the same in every language.</summary>
     internal static string? RoutineOfNotice(EventArgs notice) => Member(Member(notice, "Notice"), "Routine") as string;
 
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = WholeDrivers)]
-    private static object? Member(object? owner, string name)
-    {
-        const BindingFlags Any = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
-        return owner?.GetType().GetField(name, Any)?.GetValue(owner)
-            ?? owner?.GetType().GetProperty(name, Any)?.GetValue(owner);
-    }
+    /// <summary>The value of a field or a property, also of a private one; or null.</summary>
+    internal static object? Member(object? owner, string name) => owner?.GetType().GetField(name, Any)?.GetValue(owner)
+        ?? owner?.GetType().GetProperty(name, Any)?.GetValue(owner);
 
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
+    private static MethodInvoker? Method(object owner, string name, ReadOnlySpan<Type> parameters) =>
+        Methods.TryGetValue((owner.GetType(), name), out MethodInvoker? known) ? known
+        : Methods[(owner.GetType(), name)] =
+            owner.GetType().GetMethod(name, Any, [.. parameters]) is { } method ? MethodInvoker.Create(method) : null;
+
     private static FieldInfo? FindSource(Type type) => Array.Find(
         type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic),
         static field => field.FieldType.IsAssignableTo(typeof(DbDataSource)));
 
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
-    private static MethodInvoker? FindUnbind(Type type) =>
-        type.GetMethod("UnbindIfNecessary", BindingFlags.Instance | BindingFlags.NonPublic, Type.EmptyTypes)
-            is { } method ? MethodInvoker.Create(method) : null;
-
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
-    private static MethodInvoker? FindPrepend(Type type) => type.GetMethod(
-        "PrependInternalMessage", BindingFlags.Instance | BindingFlags.NonPublic, [typeof(byte[]), typeof(int)])
-        is { } method ? MethodInvoker.Create(method) : null;
-
-    [UnconditionalSuppressMessage("Trimming", "IL2080", Justification = WholeDrivers)]
-    private static PropertyInfo? FindProperty((Type Type, string Name) key) => key.Type.GetProperty(key.Name);
-
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
-    private static PropertyInfo? FindRoutine(Type type) => type.GetProperty("Routine", typeof(string));
-
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = WholeDrivers)]
-    private static PropertyInfo? FindNumber(Type type) => type.GetProperty("Number", typeof(int));
+    private static PropertyInfo? FindProperty((Type Type, string Name) key) =>
+        Array.Find(key.Type.GetProperties(), property => property.Name == key.Name);
 }

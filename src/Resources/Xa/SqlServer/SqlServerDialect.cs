@@ -47,7 +47,7 @@ internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
 
     /// <inheritdoc/>
     public override async Task<string?> CheckAsync(DbConnection connection, CancellationToken cancellation) =>
-        await ScalarAsync(connection, SafetyQuery, cancellation).ConfigureAwait(false) switch
+        await Sql.ScalarAsync(connection, SafetyQuery, cancellation).ConfigureAwait(false) switch
         {
             0 => null,
             1 => "It has DELAYED_DURABILITY = FORCED, so a crash can undo a commit. Set it to ALLOWED or DISABLED.",
@@ -66,9 +66,9 @@ internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
     /// <inheritdoc/>
     internal override async Task<bool> HasReplicaAsync(DbConnection connection, CancellationToken cancel)
     {
-        object? edition = await ScalarAsync(connection, EditionQuery, cancel).ConfigureAwait(false);
+        object? edition = await Sql.ScalarAsync(connection, EditionQuery, cancel).ConfigureAwait(false);
         string query = edition is AzureDatabase or AzureManagedInstance ? AzureReplicaQuery : ReplicaQuery;
-        return await ScalarAsync(connection, query, cancel).ConfigureAwait(false) is not 0;
+        return await Sql.ScalarAsync(connection, query, cancel).ConfigureAwait(false) is not 0;
     }
 
     /// <inheritdoc/>
@@ -107,12 +107,5 @@ internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
             DbProviderFactories.GetFactory(connection)!.CreateConnectionStringBuilder()!;
         settings.ConnectionString = connectionString;
         return settings["MultipleActiveResultSets"] is true;
-    }
-
-    private static async Task<object?> ScalarAsync(DbConnection connection, string sql, CancellationToken cancel)
-    {
-        using DbCommand command = connection.CreateCommand();
-        command.CommandText = sql;
-        return await command.ExecuteScalarAsync(cancel).ConfigureAwait(false);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
     private const int UseNotSupported = 40508;
 
     /// <summary>Records whether the server reported a commit or a rollback. SqlTransaction drops it then.</summary>
-    private readonly object? _driverState = DriverInternals.Property(transaction, "InternalTransaction");
+    private readonly object? _driverState = DriverTraits.Member(transaction, "InternalTransaction");
 
     /// <summary>A MARS batch may not leave a transaction open, so such a session begins only once.</summary>
     private readonly int _depth = dialect.AllowsOpenReaders(connection) ? 1 : 2;
@@ -32,8 +32,8 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
     private bool _isGuarded, _isCommitSent, _isCommitted;
 
     public override LocalState Ended =>
-        DriverInternals.Property(_driverState, "IsAborted") is true ? LocalState.RolledBack
-        : DriverInternals.Property(_driverState, "IsCommitted") is true ? LocalState.Unknown
+        DriverTraits.Member(_driverState, "IsAborted") is true ? LocalState.RolledBack
+        : DriverTraits.Member(_driverState, "IsCommitted") is true ? LocalState.Unknown
         : base.Ended;
 
     /// <summary>The second BEGIN makes one unmatched COMMIT of the application harmless.</summary>

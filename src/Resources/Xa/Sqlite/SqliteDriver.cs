@@ -48,7 +48,7 @@ internal sealed class SqliteDriver
 
     /// <summary>True once SQLite has rolled the transaction back by itself. Null if the driver does not say.</summary>
     public static bool? WasRolledBack(DbTransaction transaction) =>
-        DriverInternals.Property(transaction, "ExternalRollback") as bool?;
+        DriverTraits.Member(transaction, "ExternalRollback") as bool?;
 
     /// <summary>Begins a transaction that has no lock yet.</summary>
     public DbTransaction Begin(DbConnection connection) =>

@@ -65,14 +65,8 @@ internal sealed class SqliteSession(
     }
 
     /// <summary>With a rollback journal, a commit that waits for readers admits no new ones.</summary>
-    public override async Task<bool> BlocksCommitAsync(DriverPool pool)
-    {
-        DbConnection other = await pool.OpenUnpooledAsync(CancellationToken.None).ConfigureAwait(false);
-        await using (other.ConfigureAwait(false))
-        {
-            return _hasRead && !_driver.TryExecute(other, TakeReadLock) && !_isEnding;
-        }
-    }
+    public override Task<bool> BlocksCommitAsync(DriverPool pool) => pool.OpenUnpooledAsync(CancellationToken.None)
+        .UseAsync(other => Task.FromResult(_hasRead && !_driver.TryExecute(other, TakeReadLock) && !_isEnding));
 
     /// <summary>Unlike sqlite3_interrupt, the flag also stops a statement that is only about to start.</summary>
     public override void Interrupt() => _isInterrupted = true;

@@ -108,45 +108,10 @@ internal abstract class MessageSql
     public static bool IsMissingTable(Exception error) =>
         error is DbException { SqlState: "42P01" or "3F000" or "42S02" };
 
-    /// <summary>Returns the rows of all statements.</summary>
-    public static async Task<List<T>> RowsAsync<T>(
-        DbConnection connection, string text, Parameter[] parameters, Func<DbDataReader, T> read,
-        CancellationToken cancel)
-    {
-        List<T> rows = [];
-        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        DbCommand command = connection.CreateCommand();
-        await using (command.ConfigureAwait(false))
-        {
-            command.CommandText = text;
-            foreach ((string name, object? value) in parameters)
-            {
-                DbParameter parameter = command.CreateParameter();
-                (parameter.ParameterName, parameter.Value) = (name, value ?? DBNull.Value);
-                command.Parameters.Add(parameter);
-            }
-
-            DbDataReader reader = await command.ExecuteReaderAsync(cancel).ConfigureAwait(false);
-            await using (reader.ConfigureAwait(false))
-            {
-                do
-                {
-                    while (await reader.ReadAsync(cancel).ConfigureAwait(false))
-                    {
-                        rows.Add(read(reader));
-                    }
-                }
-                while (await reader.NextResultAsync(cancel).ConfigureAwait(false));
-            }
-        }
-
-        return rows;
-    }
-
     /// <summary>Returns the first column of the rows of all statements.</summary>
     public static Task<List<long>> NumbersAsync(
         DbConnection connection, string text, Parameter[] parameters, CancellationToken cancel) =>
-        RowsAsync(connection, text, parameters, static row => row.Number(0), cancel);
+        Sql.RowsAsync(connection, text, static row => row.Number(0), cancel, parameters);
 
     /// <summary>MySQL stores users' text as bytes, so that no collation changes or confuses it.</summary>
     public static string? TextOf(DbDataReader row, int column) => row.GetValue(column) switch
@@ -155,6 +120,3 @@ internal abstract class MessageSql
         var value => value as string,
     };
 }
-
-/// <summary>The value of @NAME in a statement.</summary>
-internal readonly record struct Parameter(string Name, object? Value);

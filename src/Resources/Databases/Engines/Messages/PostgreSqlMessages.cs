@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 

@@ -90,16 +90,9 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
             (ServerOrigin place, _) =
                 await new StandaloneDecisions(database).ReadOriginAsync(late.Token).ConfigureAwait(false);
             isReached = true;
-            await state.Adding.WaitAsync(late.Token).ConfigureAwait(false);
-            try
-            {
-                await AddInTurnAsync(state, number, place, late.Token).ConfigureAwait(false);
-                state.Listed[database] = true;
-            }
-            finally
-            {
-                state.Adding.Release();
-            }
+            using SemaphoreLease turn = await state.Adding.EnterAsync(late.Token).ConfigureAwait(false);
+            await AddInTurnAsync(state, number, place, late.Token).ConfigureAwait(false);
+            state.Listed[database] = true;
         }
         catch (Exception e) when (e is DbException or OperationCanceledException || XaDialect.IsOfDriver(e))
         {

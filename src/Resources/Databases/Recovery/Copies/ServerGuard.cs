@@ -13,7 +13,6 @@ internal sealed class ServerGuard(
     string database, Func<CancellationToken, Task<DbConnection>> connect, Func<DbConnection, ILogLocks> locksOf,
     WorkerParts parts, Action<string> foundCopy, CancellationToken over) : IAsyncDisposable
 {
-
     private const string Running = "running", Question = "question", Answer = "answer";
     private const string SameLog = "another process runs the same log";
 
@@ -201,6 +200,5 @@ internal sealed class ServerGuard(
         return false;
     }
 
-    private Task PauseAsync(int milliseconds, CancellationToken cancel) =>
-        Task.Delay(TimeSpan.FromMilliseconds(milliseconds), parts.Time, cancel);
+    private Task PauseAsync(int milliseconds, CancellationToken cancel) => parts.Time.DelayAsync(milliseconds, cancel);
 }
