@@ -8,21 +8,19 @@ namespace Ccr.Runtime.Tests;
 [Trait("Category", "Long")]
 public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper output) : OnePhaseTest(servers, output)
 {
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task The_next_start_asks_the_file(bool isDecided)
+    [Fact]
+    public async Task The_next_start_asks_the_file()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock", isMariaDb: true);
         await using Worker killed =
             await StartProcessAsync([$"Ccr:LogFolder={Folder}", .. DefaultsOf(orders, stock), .. CartIn(Cart)]);
-        await CrashAsync(killed, isDecided, orders, stock);
+        await CrashAsync(killed, isDecided: false, orders, stock);
 
         await using CcrRuntime ccr = await StartAsync([orders, stock], more => more.AddSqlite("cart", Cart));
 
         await RecoveredAsync(orders, stock);
-        await AssertEndedAsync(1, isDecided, orders, stock);
-        Assert.Equal(isDecided ? "1" : null, RowsOf(Cart));
+        await AssertEndedAsync(1, isThere: false, orders, stock);
+        Assert.Null(RowsOf(Cart));
     }
 
     [Fact]

@@ -30,6 +30,8 @@ internal sealed class Faults(Deployment world)
         ],
         StringComparison.Ordinal);
 
+    private readonly Traps _traps = new(world);
+
     private Random Random => world.Random;
 
     /// <summary>The longest faults outlast the deletion of old decisions.</summary>
@@ -38,6 +40,12 @@ internal sealed class Faults(Deployment world)
     /// <summary>Returns what happens at the server instead of the statement.</summary>
     public Action AtStatement(Replica replica, Link link, Request request, Action execute)
     {
+        if (_traps.AtStatement(replica, link, request, execute) is { } trapped)
+        {
+            world.Transcript.Count($"trap {world.Plan.Trap}");
+            return trapped;
+        }
+
         bool isCritical = request.Text.AsSpan().ContainsAny(Critical) || request.Text == "COMMIT";
         if (!world.HasFaults || replica.IsStaging || !Random.Chance(world.Plan.StatementFaults / (isCritical ? 1 : 40)))
         {

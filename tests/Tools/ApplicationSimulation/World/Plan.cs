@@ -61,6 +61,7 @@ internal sealed class Plan
         StatementFaults = random.Pick([0.02, 0.05, 0.12]);
         Faults = [.. Enum.GetValues<Fault>().Where(_ => random.Chance(0.6)).DefaultIfEmpty(Fault.Kill)];
         AwaitsCleanup = Scenario is Scenario.Ordinary or Scenario.StoreOutage && random.Chance(0.15);
+        Trap = random.Pick([.. Enum.GetValues<Trap>().Where(Allows), Trap.None]);
     }
 
     public Scenario Scenario { get; }
@@ -89,14 +90,26 @@ internal sealed class Plan
     /// <summary>The run goes on until all commit decisions are deleted.</summary>
     public bool AwaitsCleanup { get; }
 
+    public Trap Trap { get; }
+
     public override string ToString() =>
         $"{Scenario}{(HasLongOutage ? " with a long outage" : "")}: {Replicas} replicas, "
         + $"{string.Join(", ", Databases)}; {(DecidesInLog ? "the log decides" : "databases decide")}; "
-        + (Outbox is null ? "no outbox" : $"with an outbox: {Outbox}") + (AwaitsCleanup ? "; awaits cleanup" : "");
+        + (Outbox is null ? "no outbox" : $"with an outbox: {Outbox}") + (AwaitsCleanup ? "; awaits cleanup" : "")
+        + (Trap == Trap.None ? "" : $"; trap {Trap}");
 
     /// <summary>True if the description of the seed's plan has each of the texts that commas separate.</summary>
     public static bool Matches(int seed, string texts) => new Plan(new Random(seed)).ToString() is var plan
         && texts.Split(',', StringSplitOptions.TrimEntries).All(text => plan.Contains(text, StringComparison.Ordinal));
+
+    private bool Allows(Trap trap) => trap switch
+    {
+        Trap.SilentParticipant => Scenario == Scenario.OldDecisions && !DecidesInLog && !HasLongOutage,
+        Trap.SlowScans => Scenario is Scenario.Clone or Scenario.Failover && !HasLongOutage && Outbox is not null,
+        Trap.LostLogReply => Scenario == Scenario.Ordinary && DecidesInLog,
+        Trap.LatePrepare or Trap.FrozenReader => Scenario == Scenario.Ordinary && !DecidesInLog && !HasGeneric,
+        _ => true,
+    };
 }
 
 internal static class Chances

@@ -104,7 +104,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
             return;
         }
 
-        await Task.WhenAll(CallAsync(ccr), CallAsync(ccr));
+        await Task.WhenAll(CallAsync(ccr), CallAsync(ccr), ScanAsync(ccr.Setup.Recovery.Catalog));
         IsIdle = !_isStopping;
         if (_isStopping)
         {
@@ -120,6 +120,19 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         {
             await workload.CallAsync();
             await Deployment.PauseAsync(_world.Random.Seconds(0, 4));
+        }
+    }
+
+    /// <summary>Keeps a scan of each database under way, as frequent health probes do.</summary>
+    private async Task ScanAsync(DatabaseCatalog catalog)
+    {
+        while (_world is { Plan.Trap: Trap.SlowScans, HasFaults: true } && !_isStopping)
+        {
+            using CancellationTokenSource late = new(TimeSpan.FromSeconds(5), catalog.Time);
+            await ((Task)Task.WhenAll(catalog.Configured.Where(one => one.Name != _world.Plan.Outbox)
+                .Select(one => catalog[one].ScanAsync(late.Token))))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Deployment.PauseAsync(_world.Random.Seconds(0.05, 0.2));
         }
     }
 

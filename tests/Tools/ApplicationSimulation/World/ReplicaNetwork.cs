@@ -24,6 +24,10 @@ internal sealed class ReplicaNetwork(Deployment world, Replica replica) : INetwo
     /// <summary>The next message of the link takes this much longer.</summary>
     public void Delay(Link link, long us) => Of(link).AtServerUs = Math.Max(Of(link).AtServerUs, Scheduler.NowUs + us);
 
+    /// <summary>The next reply on the link takes this much longer.</summary>
+    public void DelayReply(Link link, long us) =>
+        Of(link).AtClientUs = Math.Max(Of(link).AtClientUs, Scheduler.NowUs + us);
+
     public void Close(bool isMachineLost)
     {
         foreach (Link link in isMachineLost ? [] : _links.Keys.ToList())

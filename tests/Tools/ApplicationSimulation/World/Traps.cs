@@ -1,0 +1,84 @@
+using Ccr.ApplicationSimulation.Driver;
+using Ccr.ApplicationSimulation.Servers;
+
+namespace Ccr.ApplicationSimulation.World;
+
+/// <summary>A sequence of faults that independent random faults would need thousands of seeds to produce.</summary>
+internal enum Trap
+{
+    None,
+
+    /// <summary>A participant and the replica die after the decision, and the participant stays down for long.</summary>
+    SilentParticipant,
+
+    /// <summary>Scans are answered late, and the second phase is slow.</summary>
+    SlowScans,
+
+    /// <summary>A log write is stored, its reply is lost, and the writer is frozen until it is taken over.</summary>
+    LostLogReply,
+
+    /// <summary>A replica wakes up after its slot was freed, prepares a branch, and dies.</summary>
+    LatePrepare,
+
+    /// <summary>A replica freezes for good while it reads the decision of a dead one.</summary>
+    FrozenReader,
+}
+
+/// <summary>Injects the faults of the plan's <see cref="Trap"/>.</summary>
+internal sealed class Traps(Deployment world)
+{
+    private Replica? _victim;
+    private long _wakesAtUs;
+
+    private Random Random => world.Random;
+
+    private Server Store => world.Servers[0];
+
+    /// <summary>Returns what happens at the server instead of the statement, or null if it is no concern.</summary>
+    public Action? AtStatement(Replica replica, Link link, Request request, Action execute)
+    {
+        bool Has(params string[] texts) => texts.Any(one => request.Text.Contains(one, StringComparison.Ordinal));
+        bool commitsPrepared = Has("COMMIT PREPARED", "XA COMMIT") && !Has("ONE PHASE");
+        bool prepares = Has("PREPARE TRANSACTION", "XA PREPARE");
+        switch (world.Plan.Trap)
+        {
+            case Trap.LatePrepare when replica == _victim && prepares && world.Scheduler.NowUs >= _wakesAtUs:
+                world.After(0, () => replica.Kill(isMachineLost: false));
+                return execute;
+            case var _ when !world.HasFaults:
+                return null;
+            case Trap.SilentParticipant when _victim is null && commitsPrepared && link.Server != Store:
+                (_victim = replica).Kill(isMachineLost: false);
+                return () => world.Faults.Crash(link.Server, Random.Seconds(35, 45));
+            case Trap.SlowScans when Has("pg_prepared_xacts", "XA RECOVER") && Random.Chance(0.7):
+                return (() => replica.Network.DelayReply(link, Random.Seconds(1.5, 3.5))) + execute;
+            case Trap.SlowScans when commitsPrepared && link.Server.Database != world.Plan.Outbox:
+                replica.Network.Delay(link, Random.Seconds(3, 7));
+                return execute;
+            case Trap.LostLogReply when Has("ccr_log", "ccr.log", "EXECUTE") && Random.Chance(0.3):
+                request.Answered = () => world.Scheduler.Post(replica.Process, 100, () => link.Break());
+                world.Freeze(replica, Random.Seconds(8, 18));
+                return execute;
+            case Trap.LatePrepare when _victim is null && Has("effects"):
+                _wakesAtUs = world.Scheduler.NowUs + Random.Seconds(17, 24);
+                world.After(0, () => FreezeUntilFreed(replica));
+                _victim = replica;
+                return execute;
+            case Trap.FrozenReader when commitsPrepared && _victim is null:
+                (_victim = replica).Kill(isMachineLost: false);
+                return static () => { };
+            case Trap.FrozenReader when Has("SELECT committed") && !replica.Network.HasLateMessages:
+                world.Freeze(replica, null);
+                return execute;
+            default:
+                return null;
+        }
+    }
+
+    /// <summary>It cannot reach the store when it wakes up, so it does not learn at once that it was fenced.</summary>
+    private void FreezeUntilFreed(Replica replica)
+    {
+        world.Freeze(replica, _wakesAtUs - world.Scheduler.NowUs);
+        world.After(_wakesAtUs - world.Scheduler.NowUs - 1, () => replica.Network.CutOff(Store, Random.Seconds(2, 6)));
+    }
+}
