@@ -12,6 +12,8 @@ internal sealed class Proxy(string name, DnsEndPoint server, Steps steps) : TcpP
     /// <summary>The first connection that sends this much is that of the transaction under test.</summary>
     public const int MarkBytes = 20_000;
 
+    private static readonly TimeSpan LateReplyTimeout = TimeSpan.FromSeconds(2);
+
     private readonly ConcurrentDictionary<Connection, int> _sent = new();
     private readonly ConcurrentDictionary<Connection, bool> _awaitsReply = new();
     private volatile Connection? _marked;
@@ -53,7 +55,9 @@ internal sealed class Proxy(string name, DnsEndPoint server, Steps steps) : TcpP
         await base.SendAsync(connection, isRequest, data);
         if (isRequest && connection.Client.SafeHandle.IsClosed)
         {
-            await connection.Server.ReceiveAsync(Memory<byte>.Empty); // the server must execute a late request
+            // The server must execute a late request. It does not answer one whose rest was lost with the client.
+            await Task.WhenAny(
+                connection.Server.ReceiveAsync(Memory<byte>.Empty).AsTask(), Until.PassedAsync(LateReplyTimeout));
         }
     }
 }

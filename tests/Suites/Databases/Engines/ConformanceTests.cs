@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Ccr.DatabaseConformance;
 using Ccr.Engines.Tests.StandIn;
 using Xunit.Abstractions;
@@ -65,6 +67,27 @@ public sealed class ConformanceTests(ITestOutputHelper output)
 
         Assert.Equal(expected, status);
         Assert.Contains("KillServer at reply 1 of tested", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_proxy_closes_the_connection_of_a_late_request_that_gets_no_reply()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        Steps steps = new();
+        using Proxy proxy = new("tested", new("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port), steps);
+        using TcpClient client = new("127.0.0.1", proxy.Port);
+        using TcpClient server = await listener.AcceptTcpClientAsync();
+        Task<HeldStep> holding = steps.Start(new Step("tested", IsRequest: true, Number: 1));
+        await client.GetStream().WriteAsync(new byte[Proxy.MarkBytes]);
+
+        HeldStep held = await holding.WaitAsync(Testbed.Timeout);
+        held.DisconnectClient();
+        held.Delivers.SetResult(true);
+
+        using MemoryStream received = new();
+        await server.GetStream().CopyToAsync(received).WaitAsync(Testbed.Timeout / 4);
+        Assert.Equal(Proxy.MarkBytes, received.Length);
     }
 
     private async Task<(int Status, string Text)> CommandAsync(params string[] arguments)
