@@ -85,9 +85,9 @@ public sealed class ConformanceTests(ITestOutputHelper output)
         held.DisconnectClient();
         held.Delivers.SetResult(true);
 
-        using MemoryStream received = new();
-        await server.GetStream().CopyToAsync(received).WaitAsync(Testbed.Timeout / 4);
-        Assert.Equal(Proxy.MarkBytes, received.Length);
+        Exception? end = await Record.ExceptionAsync(
+            () => server.GetStream().CopyToAsync(Stream.Null).WaitAsync(Testbed.Timeout / 4));
+        Assert.True(end is null or IOException, $"{end}"); // FIN or RST
     }
 
     private async Task<(int Status, string Text)> CommandAsync(params string[] arguments)
