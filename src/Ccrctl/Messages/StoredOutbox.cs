@@ -13,6 +13,8 @@ internal sealed class StoredOutbox
 
     private const string Mark = $" {OutboxAction.Released}";
 
+    private const string IsDelayed = $"(NOT dead AND attempts > 0 AND error LIKE '{OutboxTable.TryLater}%')";
+
     private readonly ReadOnlyDatabase _database;
     private readonly OutboxTable _table;
     private readonly OutboxServers _servers;
@@ -80,16 +82,17 @@ internal sealed class StoredOutbox
         return outboxes;
     }
 
-    /// <summary>The oldest dead letters and held messages, and after them the unconfirmed ones.</summary>
+    /// <summary>The oldest dead letters and held messages, and after them the delayed and unconfirmed ones.</summary>
     public Task<List<StuckMessage>> ListAsync(int limit, CancellationToken cancel) => _database.ReadAsync(
         connection => Sql.RowsAsync(
             connection,
             $"SELECT id, {IsHeld}, destination, message_key, {_sql.AgeMs("created_at")}, attempts, error, "
-            + $"octet_length(body), dead FROM {_sql.Outbox} WHERE {_table.Own} "
-            + $"AND (dead OR {IsHeld} OR {IsUnconfirmed}) ORDER BY (dead OR {IsHeld}) DESC, seq LIMIT {limit}",
+            + $"octet_length(body), dead, {IsDelayed} FROM {_sql.Outbox} WHERE {_table.Own} AND (dead OR {IsHeld} "
+            + $"OR {IsDelayed} OR {IsUnconfirmed}) ORDER BY (dead OR {IsHeld}) DESC, seq LIMIT {limit}",
             row => new StuckMessage(
                 Application, MessageSql.TextOf(row, 0)!,
-                row.Number(1) != 0 ? "held" : row.Number(8) != 0 ? "dead" : "unconfirmed",
+                row.Number(1) != 0 ? "held" : row.Number(8) != 0 ? "dead" : row.Number(9) != 0 ? "delayed"
+                    : "unconfirmed",
                 MessageSql.TextOf(row, 2)!, MessageSql.TextOf(row, 3), row.Number(4), row.Number(5),
                 MessageSql.TextOf(row, 6), row.Number(7)),
             cancel),
@@ -128,7 +131,7 @@ internal sealed class StoredOutbox
     private Task<long> ChangeAsync(MessageChoice choice, Func<string, string> change, CancellationToken cancel)
     {
         string chosen = $"({choice.Dead} AND dead AND NOT {IsHeld}) OR ({choice.Held} AND {IsHeld})"
-            + $" OR ((dead OR {IsHeld}) AND {choice.HasId})";
+            + $" OR ((dead OR {IsHeld} OR {IsDelayed}) AND {choice.HasId})";
         return ChangeAsync(chosen, choice.Parameters, change, cancel);
     }
 
@@ -187,7 +190,7 @@ internal sealed record MessageChoice(string[] Ids, bool Dead, bool Held, bool Un
     public string HasId => Ids is [] ? "false" : $"id IN ({string.Join(", ", Parameters.Select(id => $"@{id.Name}"))})";
 }
 
-/// <summary>A message that may need an operator. Its state is "dead", "held" or "unconfirmed".</summary>
+/// <summary>A message that may need an operator. Its state is "dead", "held", "delayed" or "unconfirmed".</summary>
 internal sealed record StuckMessage(
     string Application, string Id, string State, string Destination, string? Key, long AgeMs, long Attempts,
     string? Error, long Bytes);

@@ -1,22 +1,34 @@
-using System.Net.Sockets;
-using Ccr.Client;
 using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
-/// <summary>Calls the program's sender, and tells a rejected message from a broker that is down.</summary>
+/// <summary>
+/// Divides the rows of a page into calls of the sender, so that trouble with one destination delays no other. Only the
+/// relay's loop uses it.
+/// </summary>
 internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider time)
 {
-    /// <summary>So many single messages in a row have to fail before the broker counts as down.</summary>
-    private const int FailuresOfOutage = 3;
+    /// <summary>After so many failed calls in a row, with any destinations, the whole broker counts as down.</summary>
+    private const int FailuresOfOutage = 32;
 
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
+    /// <summary>It bounds the memory for destinations that hang.</summary>
+    private const int UnderWayMax = 1_000;
 
     /// <summary>Many messages of one key need a call each, and must not keep all other keys waiting.</summary>
-    private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250), TimeOfRow = PageTime / 125;
 
-    private IMessageSender? _sender;
-    private Task _call = Task.CompletedTask;
+    private readonly SenderCalls _calls = new(createSender, time);
+    private readonly BatchSize _size = new();
+    private readonly List<(Task<CallResult> Result, bool GoesAlone, bool IsOnly)> _underWay = [];
+    private int _failures;
+
+    public Destinations Destinations { get; } = new(time);
+
+    /// <summary>Is told when <see cref="TakeFinished"/> has a result.</summary>
+    public Action? CallFinished { get; set; }
+
+    /// <summary>True while a call that is expected to succeed has not been taken.</summary>
+    public bool IsSending => _underWay.Exists(call => !call.GoesAlone);
 
     /// <summary>Sends rows that are in order. Those of one key go into successive calls. It never throws.</summary>
     public async Task<Delivered> SendAsync(List<OutboxRow> rows, CancellationToken stop)
@@ -27,8 +39,8 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
         {
             foreach (List<OutboxRow> batch in BatchesOf(rows))
             {
-                await SendBatchAsync(batch, result, stop).ConfigureAwait(false);
-                if (result.Rejected.Count > 0 || time.GetElapsedTime(start) > PageTime)
+                await SendBatchAsync([.. batch], result, start, stop).ConfigureAwait(false);
+                if (batch.Exists(row => !result.Confirmed.Contains(row.Seq)) || time.GetElapsedTime(start) > PageTime)
                 {
                     break; // the next page knows which keys are blocked now
                 }
@@ -39,7 +51,28 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
             result.Failure = e;
         }
 
+        Destinations.EndPage();
         return result;
+    }
+
+    /// <summary>Returns what became of a call that has outlasted its page, or null.</summary>
+    public (OutboxRow[] Rows, Delivered Result)? TakeFinished()
+    {
+        if (_underWay.FindIndex(one => one.Result.IsCompleted) is not (>= 0 and int index))
+        {
+            return null;
+        }
+
+        (CallResult call, Delivered result) = (_underWay[index].Result.Result, new());
+        Destinations.Of(call.Rows[0]).IsBusy &= !_underWay[index].IsOnly;
+        _underWay.RemoveAt(index);
+        Take(call, result);
+        if (call.Failure is null)
+        {
+            Destinations.Of(call.Rows[0]).ResumeSeq = call.Rows[0].Seq;
+        }
+
+        return (call.Rows, result);
     }
 
     /// <summary>The first batch has the first row of each key, the second one the second, and so on.</summary>
@@ -61,120 +94,156 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
         return batches;
     }
 
-    private async Task SendBatchAsync(List<OutboxRow> batch, Delivered result, CancellationToken stop)
+    /// <summary>How long the other destinations wait for a concurrent call.</summary>
+    private static TimeSpan PatienceFor(OutboxRow[] rows) => PageTime + (rows.Length * TimeOfRow);
+
+    private static bool HaveOneRoute(OutboxRow[] rows) => !rows.DistinctBy(MessageHeaders.RouteOf).Skip(1).Any();
+
+    private async Task SendBatchAsync(List<OutboxRow> left, Delivered result, long start, CancellationToken stop)
     {
-        try
+        (bool isSplit, TimeSpan limit) = (false, PageTime);
+        do
         {
-            await CallOrRejectAsync(batch, result, stop).ConfigureAwait(false);
+            await _calls.PrepareAsync(stop).ConfigureAwait(false);
+            OutboxRow[][] calls =
+            [
+                .. left.GroupBy(row => isSplit || _calls.AreConcurrent ? MessageHeaders.RouteOf(row) : "")
+                    .Take(_calls.AreConcurrent ? int.MaxValue : 1).Select(NextCallOf),
+            ];
+            HashSet<OutboxRow> tried = [.. calls.SelectMany(rows => rows)];
+            foreach (CallResult call in await CallAsync(calls, result, stop).ConfigureAwait(false))
+            {
+                if (call is { Failure: not null, HasHung: false } && !HaveOneRoute(call.Rows))
+                {
+                    // The error may be that of one destination.
+                    (isSplit, limit) = (true, time.GetElapsedTime(start) + (SenderCalls.Timeout / 3));
+                    tried.Clear();
+                }
+                else
+                {
+                    Take(call, result);
+                }
+            }
+
+            stop.ThrowIfCancellationRequested();
+            left.RemoveAll(row => tried.Contains(row) || (Destinations.IsWaiting(row) && !Destinations.IsProbe(row)));
         }
-        catch (Exception e) when (batch.Count > 1 && MayBeOfMessage(e, stop))
-        {
-            await SendSinglyAsync([.. batch.Shuffle()], result, stop).ConfigureAwait(false);
-        }
+        while (left.Count > 0 && result.Failure is null && time.GetElapsedTime(start) <= limit);
+    }
+
+    /// <summary>Probes and suspects come last, because they may hang.</summary>
+    private OutboxRow[] NextCallOf(IEnumerable<OutboxRow> rows)
+    {
+        int size = !_calls.AreConcurrent ? _size.Rows : Destinations.Find(rows.First())?.Size.Rows ?? BatchSize.Initial;
+        return rows.Where(row => !Destinations.GoesAlone(row)).Take(size).ToArray() is [_, ..] usual
+            ? usual
+            : [rows.First()];
     }
 
     /// <summary>
-    /// Even a connection error may be due to one message. If the sender takes others, that one counts as rejected. The
-    /// order is random, so that a few such messages at the front cannot look like an outage for ever.
+    /// A call that is likely to hang blocks a sender without concurrent calls. So it gets 2, 4, 2, 8, 2, 4, 2, 16 s
+    /// and so on: mostly little time, and now and then enough for a destination that is only slow.
     /// </summary>
-    private async Task SendSinglyAsync(OutboxRow[] batch, Delivered result, CancellationToken stop)
+    private TimeSpan TimeoutOf(OutboxRow[] rows)
     {
-        List<Rejection> failed = [];
-        long start = time.GetTimestamp();
-        foreach (OutboxRow row in batch.TakeWhile(_ => time.GetElapsedTime(start) < CallTimeout / 3))
+        if (_calls.AreConcurrent || !Destinations.GoesAlone(rows[0])
+            || Destinations.Find(rows[0]) is not { HasHung: true } hung)
         {
-            try
-            {
-                await CallOrRejectAsync([row], result, stop).ConfigureAwait(false);
-                result.Rejected.AddRange(failed);
-                failed.Clear();
-            }
-            catch (Exception e) when (MayBeOfMessage(e, stop) && failed.Count + 1 < FailuresOfOutage
-                && failed.Count + 1 < batch.Length && time.GetElapsedTime(start) < CallTimeout / 6)
-            {
-                failed.Add(new Rejection(row, e.Message, e));
-            }
+            return SenderCalls.Timeout;
         }
 
-        result.Rejected.AddRange(failed);
+        int number = hung.Failures > 0 ? hung.Failures : rows[0].Attempts + 1, factor = number & -number;
+        return TimeSpan.FromTicks(Math.Min(factor * SenderCalls.ShortTimeout.Ticks, SenderCalls.Timeout.Ticks));
     }
 
-    private static bool MayBeOfMessage(Exception e, CancellationToken stop) =>
-        e is not TimeoutException && !stop.IsCancellationRequested;
-
-    private static bool IsOutage(Exception? error) => error switch
+    /// <summary>Returns the results that come in time. The other calls go on.</summary>
+    private async Task<List<CallResult>> CallAsync(OutboxRow[][] calls, Delivered result, CancellationToken stop)
     {
-        null => false,
-        IOException or SocketException or TimeoutException or OperationCanceledException => true,
-        HttpRequestException http => (int?)http.StatusCode is null or 401 or 408 or 429 or (>= 502 and <= 504),
-        _ => IsOutage(error.InnerException),
-    };
+        Task<CallResult>[] results = [.. calls.Select(rows => _calls.SendAsync(rows, TimeoutOf(rows), stop))];
+        if (!_calls.AreConcurrent || _underWay.Count >= UnderWayMax)
+        {
+            return [.. await Task.WhenAll(results).ConfigureAwait(false)];
+        }
 
-    private async Task CallOrRejectAsync(List<OutboxRow> rows, Delivered result, CancellationToken stop)
-    {
-        try
+        Task quick = Task.WhenAll(results.Where((_, i) => Destinations.Find(calls[i][0]) is not { } known
+            || !(Destinations.GoesAlone(calls[i][0]) ? known.HasHung : known.IsSlow)));
+        await quick.WaitAsync(calls.Max(PatienceFor), time, stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        List<CallResult> finished = [];
+        foreach ((OutboxRow[] rows, Task<CallResult> call) in calls.Zip(results))
         {
-            await CallAsync(rows, result, stop).ConfigureAwait(false);
+            if (call.IsCompleted)
+            {
+                finished.Add(await call.ConfigureAwait(false));
+                continue;
+            }
+
+            // A suspect of a destination that works must not keep its other messages waiting.
+            (Destination destination, bool goesAlone) = (Destinations.Of(rows[0]), Destinations.GoesAlone(rows[0]));
+            bool isOnly = !goesAlone || destination.Failures > 0;
+            destination.IsBusy |= isOnly;
+            _underWay.Add((call, goesAlone, isOnly));
+            result.UnderWay.AddRange(rows);
+            _ = call.ContinueWith(_ => CallFinished?.Invoke(), TaskScheduler.Default);
         }
-        catch (Exception e) when (rows is [var only] && _sender is not null && MayBeOfMessage(e, stop) && !IsOutage(e))
-        {
-            result.Rejected.Add(new Rejection(only, e.Message, e));
-        }
+
+        return finished;
     }
 
-    private async Task CallAsync(List<OutboxRow> rows, Delivered result, CancellationToken stop)
+    private void Take(CallResult call, Delivered result)
     {
-        if (!_call.IsCompleted)
+        result.Confirmed.UnionWith(call.Confirmed);
+        result.Rejected.AddRange(call.Rejected);
+        Destination? own = _calls.AreConcurrent ? Destinations.Of(call.Rows[0]) : null;
+        if (call.Failure is not { } failure)
         {
-            throw new TimeoutException("The sender has not returned from a call that was cancelled.");
-        }
+            own?.IsSlow = call.Took > PatienceFor(call.Rows);
+            if (!call.WasTraced)
+            {
+                (own?.Size ?? _size).Succeeded(call.Rows.Length, call.Took);
+            }
 
-        OutboxMessage?[] decoded = [.. rows.Select(MessageOf)];
-        List<OutboxMessage> messages = [.. decoded.OfType<OutboxMessage>()];
-        IReadOnlyList<RejectedMessage> rejected = [];
-        using Deadline late = new(CallTimeout, time, stop);
-        try
+            result.HasRecovered |= Destinations.Answered(call);
+            _failures = 0;
+        }
+        else if (call.Rows is [var only] && Destinations.IsGuilty(only))
         {
-            if (messages.Count > 0)
+            result.Rejected.Add(new Rejection(only, failure.Message, failure));
+        }
+        else
+        {
+            if (call is { HasHung: true, Rows.Length: > 1 })
             {
-                Task<IReadOnlyList<RejectedMessage>> call =
-                    (_sender ??= createSender()).SendAsync(messages.AsReadOnly(), late.Token);
-                _call = call;
-                rejected = await call.WaitAsync(late.Token).ConfigureAwait(false);
+                (own?.Size ?? _size).TimedOut();
+                Destinations.Suspect(call.Unanswered);
             }
-        }
-        catch (OperationCanceledException e) when (late.IsCancellationRequested)
-        {
-            throw new TimeoutException($"The broker did not confirm within {CallTimeout.TotalSeconds} s.", e);
-        }
 
-        // By ID, because a sender may return a copy. A message that shares it is only sent once more.
-        ILookup<string, string> reasons = rejected.ToLookup(one => one.Message.Id, one => one.Reason ?? "");
-        foreach ((OutboxRow row, OutboxMessage? message) in rows.Zip(decoded))
-        {
-            if (reasons.Contains(row.Id) || message is null)
-            {
-                result.Rejected.Add(new(row, reasons[row.Id].FirstOrDefault("Its headers are not a JSON object.")));
-            }
-            else
-            {
-                result.Confirmed.Add(row.Seq);
-            }
+            Fail(call, result);
         }
     }
 
-    private static OutboxMessage? MessageOf(OutboxRow row) => MessageHeaders.Decode(row.Headers) is { } headers
-        ? new OutboxMessage(row.Destination, row.Body) { Id = row.Id, Key = row.Key, Headers = headers }
-        : null;
-}
+    private void Fail(CallResult call, Delivered result)
+    {
+        if (!HaveOneRoute(call.Rows))
+        {
+            result.Outage = call.Failure;
+            return;
+        }
 
-/// <summary>What became of the rows of one page. Those that are in neither list were not sent.</summary>
-internal sealed class Delivered
-{
-    public HashSet<long> Confirmed { get; } = [];
+        bool wasKnown = Destinations.Find(call.Rows[0]) is { FailsAlone: true };
+        Destination destination = Destinations.Failed(call, hasBlocked: !_calls.AreConcurrent);
+        if (!destination.FailsAlone)
+        {
+            result.Outage = call.Failure;
+        }
+        else if (!wasKnown)
+        {
+            result.Failing.Add(destination);
+        }
 
-    public List<Rejection> Rejected { get; } = [];
-
-    /// <summary>Why the broker counts as down, or null.</summary>
-    public Exception? Failure { get; set; }
+        if (destination.Failures == 1 && ++_failures >= FailuresOfOutage)
+        {
+            (result.Failure, _failures) = (call.Failure, 0);
+        }
+    }
 }

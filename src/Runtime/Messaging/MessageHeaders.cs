@@ -2,16 +2,98 @@ using System.Buffers;
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
-/// <summary>Stores a message's headers as a JSON object in ASCII, with the W3C trace context.</summary>
+/// <summary>
+/// Stores a message's headers as a JSON object in ASCII, with the W3C trace context (version 1). A message with options
+/// has the array [2, headers, options] instead, which version 0.3.0 refuses to send.
+/// </summary>
 internal static class MessageHeaders
 {
+    private const int OptionsVersion = 2;
     private const string TraceParent = "traceparent", TraceState = "tracestate";
+    private const string Exchange = "exchange", Mandatory = "mandatory", CorrelationId = "correlationId";
+    private const string ReplyTo = "replyTo", Type = "type", TimeToLive = "timeToLiveTicks";
 
-    /// <exception cref="ArgumentException">The headers are too large, or one is not valid.</exception>
-    public static string Encode(IReadOnlyDictionary<string, string> headers, Activity? trace, string parameter)
+    /// <exception cref="ArgumentException">A header or an option is too large, or not valid.</exception>
+    public static string Encode(OutboxMessage message, Activity? trace, string parameter)
+    {
+        string headers = Encode(message.Headers, trace, parameter);
+        if (message is { Exchange: null, Mandatory: true, CorrelationId: null, ReplyTo: null, Type: null }
+            && message.TimeToLive is null)
+        {
+            return headers;
+        }
+
+        if (message.TimeToLive < TimeSpan.Zero)
+        {
+            throw new ArgumentException("The message's TimeToLive is negative.", parameter);
+        }
+
+        JsonObject options = new() { [Mandatory] = message.Mandatory, [TimeToLive] = message.TimeToLive?.Ticks };
+        foreach ((string name, string? value) in (ReadOnlySpan<(string, string?)>)
+        [
+            (Exchange, message.Exchange), (CorrelationId, message.CorrelationId), (ReplyTo, message.ReplyTo),
+            (Type, message.Type),
+        ])
+        {
+            int bytes = MessageLimits.BytesOf(value ?? "", $"option {name}", parameter);
+            MessageLimits.CheckSize(bytes, MessageLimits.OptionBytes, $"option {name}", parameter);
+            options[name] = value;
+        }
+
+        return $"[{OptionsVersion},{headers},{options.ToJsonString()}]";
+    }
+
+    /// <summary>Null if somebody has changed the text into something else, or a later version has written it.</summary>
+    public static OutboxMessage? Decode(OutboxRow row)
+    {
+        try
+        {
+            using JsonDocument json = JsonDocument.Parse(row.Headers);
+            JsonElement root = json.RootElement;
+            if (row.HasOptions && (root.GetArrayLength() != 3 || root[0].GetInt32() != OptionsVersion))
+            {
+                return null;
+            }
+
+            OutboxMessage message = new(row.Destination, row.Body)
+            {
+                Id = row.Id,
+                Key = row.Key,
+                Headers = (row.HasOptions ? root[1] : root).EnumerateObject()
+                    .ToDictionary(one => one.Name, one => one.Value.GetString() ?? ""),
+            };
+            return row.HasOptions ? WithOptions(message, root[2]) : message;
+        }
+        catch (Exception e) when (
+            e is JsonException or InvalidOperationException or ArgumentException or FormatException
+                or KeyNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Messages with the same result share the fate of their destination.</summary>
+    public static string RouteOf(OutboxRow row) => row.Route ??=
+        row.HasOptions && Decode(row)?.Exchange is { } exchange ? $"{row.Destination} at {exchange}" : row.Destination;
+
+    private static OutboxMessage WithOptions(OutboxMessage message, JsonElement options) => message with
+    {
+        Exchange = options.GetProperty(Exchange).GetString(),
+        Mandatory = options.GetProperty(Mandatory).GetBoolean(),
+        CorrelationId = options.GetProperty(CorrelationId).GetString(),
+        ReplyTo = options.GetProperty(ReplyTo).GetString(),
+        Type = options.GetProperty(Type).GetString(),
+        TimeToLive = options.GetProperty(TimeToLive) is { ValueKind: JsonValueKind.Number } ticks
+            ? TimeSpan.FromTicks(ticks.GetInt64())
+            : null,
+    };
+
+    private static string Encode(IReadOnlyDictionary<string, string> headers, Activity? trace, string parameter)
     {
         long bytes = 0;
         foreach ((string name, string? value) in headers)
@@ -45,19 +127,5 @@ internal static class MessageHeaders
         }
 
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
-    }
-
-    /// <summary>Null if somebody has changed the text into something else.</summary>
-    public static Dictionary<string, string>? Decode(string text)
-    {
-        try
-        {
-            using JsonDocument json = JsonDocument.Parse(text);
-            return json.RootElement.EnumerateObject().ToDictionary(one => one.Name, one => one.Value.GetString() ?? "");
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or ArgumentException)
-        {
-            return null;
-        }
     }
 }

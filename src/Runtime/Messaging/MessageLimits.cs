@@ -5,7 +5,7 @@ namespace Ccr.Messaging;
 /// <summary>What the inbox and the outbox accept. A value is checked before anything is written.</summary>
 internal static class MessageLimits
 {
-    public const int NameBytes = 200, HeadersBytes = 16 * 1024, BodyBytes = 1024 * 1024;
+    public const int NameBytes = 200, OptionBytes = 255, HeadersBytes = 16 * 1024, BodyBytes = 1024 * 1024;
 
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 

@@ -33,4 +33,7 @@ internal static partial class MessagingLog
         1606, LogLevel.Information,
         "The database {Database} has moved, and has this process's last heartbeat. Its pending messages are sent.")]
     public static partial void OutboxMoved(ILogger logger, string database);
+
+    [LoggerMessage(1607, LogLevel.Warning, "The destination {Destination} fails, and its messages wait. {Reason}.")]
+    public static partial void DestinationFailing(ILogger logger, string destination, string reason);
 }

@@ -63,14 +63,15 @@ public sealed class Outbox
             written.CheckStatements(connection.Statements.Count);
             byte[] body = message.Body.ToArray();
             long? hash = message.Key is null ? null : relay.Table.HashOf(message.Key);
+            MessageShape shape = new(written.CountKeys(hash), HasOptions: headers.StartsWith('['));
             Parameter[] values =
             [
                 new("application", relay.Table.Application), new("id", message.Id),
                 new("destination", message.Destination), new("headers", headers), new("body", body),
-                new("action", written.Action), new("origin", origin), .. OrderOf(message.Key, hash, written),
+                new("action", written.Action), new("origin", origin), .. OrderOf(relay, message.Key, hash, written),
             ];
             (long number, bool isFinal) = (await Sql.RowsAsync(
-                connection, database.Statements.AddMessage(database.NameOnServer, message.Key is not null),
+                connection, database.Statements.AddMessage(database.NameOnServer, shape),
                 static row => (row.Number(0), row.FieldCount > 1 && row.Number(1) == 0), cancellationToken, values)
                 .ConfigureAwait(false))[^1];
             written.Add(number, isFinal, message, hash, headers, body);
@@ -102,9 +103,14 @@ public sealed class Outbox
         : $"UPDATE {relay.Database.Statements.OutboxByNumberIn(relay.Database.NameOnServer)} "
             + $"SET action = '{written.Action}' WHERE {relay.Table.Numbered(written.Numbers)}";
 
-    private static Parameter[] OrderOf(string? key, long? keyHash, WrittenMessages written) =>
-        keyHash is { } hash
-            ? [new("first", written.First), new("key", key), new("hash", hash), new("lock", (int)(hash & int.MaxValue))]
+    private static Parameter[] OrderOf(OutboxRelay relay, string? key, long? keyHash, WrittenMessages written) =>
+        keyHash is { } hash && relay.Origin.Deleted is var deleted
+            ?
+            [
+                new("first", written.First), new("key", key), new("hash", hash), new("keys", written.CountKeys(hash)),
+                new("lock", (int)(hash & int.MaxValue)), new("all", relay.AllKeys),
+                new("start", deleted.ServerStart), new("deleted", deleted.LastOf(hash)),
+            ]
             : [];
 
     /// <summary>Returns the headers as they are stored.</summary>
@@ -120,6 +126,6 @@ public sealed class Outbox
             MessageLimits.CheckName(message.Key, "key", nameof(message));
         }
 
-        return MessageHeaders.Encode(message.Headers, Activity.Current, nameof(message));
+        return MessageHeaders.Encode(message, Activity.Current, nameof(message));
     }
 }

@@ -15,4 +15,22 @@ public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body
 
     /// <summary>Ccr adds "traceparent" and "tracestate" of the current activity, unless the first is there.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+
+    /// <summary>The exchange or topic that gets it. Null: that of the sender.</summary>
+    public string? Exchange { get; init; }
+
+    /// <summary>False for an event that the broker may drop if it has no subscriber. The default is true.</summary>
+    public bool Mandatory { get; init; } = true;
+
+    /// <summary>In a reply, what identifies its request.</summary>
+    public string? CorrelationId { get; init; }
+
+    /// <summary>In a request, the destination of its reply.</summary>
+    public string? ReplyTo { get; init; }
+
+    /// <summary>The name of its type, for the receiver.</summary>
+    public string? Type { get; init; }
+
+    /// <summary>The broker may drop it this long after it has got it. The time in the outbox does not count.</summary>
+    public TimeSpan? TimeToLive { get; init; }
 }

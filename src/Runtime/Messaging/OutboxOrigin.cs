@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
@@ -24,11 +25,15 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
     private readonly ConcurrentDictionary<string, bool> _logged = [];
     private volatile string? _current;
     private volatile string _last = "";
+    private volatile DeletedKeys _deleted = new(0);
     private (string Origin, long Time)? _beat;
     private long _readAt, _beatAt;
     private int _opened;
 
     public bool IsBeatDue => _current is not null && database.Time.GetElapsedTime(_beatAt) >= BeatInterval;
+
+    /// <summary>What is known of the current origin. It is empty while a new connection may lead to another.</summary>
+    public DeletedKeys Deleted => _current is not null && _opened == database.Opened ? _deleted : new(0);
 
     /// <summary>The origin for a new message. The first call may create the tables.</summary>
     public async ValueTask<string> ProvideAsync(CancellationToken cancel) => _current
@@ -112,6 +117,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
             string origin = await _servers.ReadOriginAsync(connection, database.Address, cancel).ConfigureAwait(false);
             if (_beat?.Origin != origin)
             {
+                _deleted = new(long.TryParse(_servers.Start, CultureInfo.InvariantCulture, out long start) ? start : 0);
                 await MoveAsync(connection, origin, cancel).ConfigureAwait(false);
             }
 

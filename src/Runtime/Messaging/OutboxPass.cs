@@ -13,6 +13,7 @@ namespace Ccr.Messaging;
 internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? committed)
 {
     private const long PageBytes = 8 * 1024 * 1024;
+    private const int PageRowsMin = 16;
 
     /// <summary>The first row with a key that this walk has passed without deleting it.</summary>
     private long _firstLeft = long.MaxValue;
@@ -23,13 +24,24 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
 
     public bool IsSweep => committed is null;
 
+    /// <summary>A sweep that begins in the middle, where a destination that had to wait has its messages.</summary>
+    public bool IsResumed { get; init; }
+
+    /// <summary>A sweep for messages of this process, which it finishes before it stops.</summary>
+    public bool IsOwed { get; init; }
+
+    public bool HasSent { get; private set; }
+
+    /// <summary>MariaDB reads the bodies of all rows of a page, so few more are read than can be sent.</summary>
+    public int PageRows { get; private set; } = OutboxTable.PageRows;
+
     /// <summary>Why the first row without a proof has to wait.</summary>
     public string? WhyUnproven { get; set; }
 
     public bool IsOver => After >= last;
 
     /// <summary>A message could have been sent, but an earlier one of its key could not.</summary>
-    public bool HasLeftReady { get; private set; }
+    public bool HasLeftReady { get; set; }
 
     public bool IsOfCommitted(OutboxRow row) => committed!.Contains(row.Action);
 
@@ -38,14 +50,16 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
     /// such messages of other transactions: they had committed when the row got its number, which is not above
     /// <see cref="Last"/>. The bound keeps a long backlog from searching the index entries of all deleted rows.
     /// </summary>
-    public long FirstPredecessorOf(IEnumerable<OutboxRow> page) => !IsSweep ? 1
+    public long FirstPredecessorOf(IEnumerable<OutboxRow> page) => !IsSweep || IsResumed ? 1
         : page.Where(row => row.KeyHash is not null).Select(row => row.FirstSeq).Append(_firstLeft).Min();
 
     /// <summary>Returns the rows to send, in order. A row that stays keeps the later ones of its key.</summary>
     /// <param name="page">All rows of a range.</param>
     /// <param name="blocked">The keys that have a row before that range. More are added.</param>
-    /// <param name="isReady">True if nothing but its key keeps a row.</param>
-    public List<OutboxRow> Choose(List<OutboxRow> page, HashSet<long> blocked, Func<OutboxRow, bool> isReady)
+    /// <param name="isReady">True if only its key or its destination can keep a row.</param>
+    /// <param name="destinations">Knows which destinations have to wait.</param>
+    public List<OutboxRow> Choose(
+        List<OutboxRow> page, HashSet<long> blocked, Func<OutboxRow, bool> isReady, Destinations destinations)
     {
         List<OutboxRow> chosen = [];
         foreach (OutboxRow row in page)
@@ -56,11 +70,15 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
             }
             else if (row.KeyHash is { } key && blocked.Contains(key))
             {
-                HasLeftReady |= !IsSweep || row.AgeMs < OutboxRelay.SweepMs;
+                HasLeftReady |= (!IsSweep || row.AgeMs < OutboxRelay.SweepMs) && !destinations.IsWaiting(row);
             }
-            else
+            else if (destinations.Admit(row, IsSweep))
             {
                 chosen.Add(row);
+            }
+            else if (row.KeyHash is { } waiting)
+            {
+                blocked.Add(waiting);
             }
         }
 
@@ -77,10 +95,10 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
     /// <summary>Moves past a page, but not past a chosen row that was not tried.</summary>
     public void Advance(List<OutboxRow> page, List<OutboxRow> chosen, Delivered result)
     {
-        HashSet<long> rejected = [.. result.Rejected.Select(one => one.Row.Seq)];
-        After = chosen.Find(row => !result.Confirmed.Contains(row.Seq) && !rejected.Contains(row.Seq)) is { } untried
-            ? untried.Seq - 1
-            : page.Count < OutboxTable.PageRows ? last : page[^1].Seq;
+        After = result.Untried(chosen).FirstOrDefault() is { } untried ? untried.Seq - 1
+            : page.Count < PageRows ? last : page[^1].Seq;
+        PageRows = Math.Clamp(2 * page.Count(row => row.Seq <= After), PageRowsMin, OutboxTable.PageRows);
+        HasSent |= result.Confirmed.Count > 0;
         if (page.Find(row => row.Seq <= After && row.KeyHash is not null && !result.Confirmed.Contains(row.Seq))
             is { } left)
         {

@@ -1,7 +1,5 @@
 using System.Data.Common;
-using System.Threading.Channels;
 using Ccr.Client;
-using Ccr.Protocol;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
 
@@ -16,19 +14,22 @@ internal sealed class OutboxRelay
     /// <summary>An idle outbox makes one statement in this time.</summary>
     public const int SweepMs = 1_200;
 
-    private const int SoonMs = 50, PauseMsMin = 100, PauseMsMax = 1_500, SweepMsMax = 30_000, CommittedMax = 10_000;
+    private const int SoonMs = 50, PauseMsMin = 100, PauseMsMax = 1_500, SweepMsMax = 30_000;
+
+    /// <summary>Other replicas leave the rows of a call that goes on alone, until after its timeout.</summary>
+    private const int UnderWaySeconds = 35;
 
     private readonly Delivery _delivery;
     private readonly UnfinishedTransactions _unfinished;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Channel<WrittenMessages> _committed = Channel.CreateBounded<WrittenMessages>(
-        new BoundedChannelOptions(CommittedMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
+    private readonly CommittedMessages _committed = new();
+    private readonly RelayReport _report;
 
-    private OutboxPass? _own, _sweep;
+    private OutboxPass? _own, _sweep, _resumed;
     private long _sweepDueMs, _sweepEarliestMs, _serverTimeMs, _wastedMs;
     private int _failures;
-    private bool _isEmpty;
+    private bool _isEmpty, _owesSweep;
     private string? _whyUnproven;
 
     public OutboxRelay(
@@ -38,6 +39,9 @@ internal sealed class OutboxRelay
         (Database, _delivery, Actions, _unfinished, _logger) = (database, delivery, actions, unfinished, logger);
         Table = new OutboxTable(database.Statements, application);
         Origin = new OutboxOrigin(database, Table, logger);
+        AllKeys = (int)(Table.HashOf("") & int.MaxValue);
+        _report = new RelayReport(delivery.Destinations, database.Time, logger);
+        delivery.CallFinished = () => _committed.Add(null);
     }
 
     public MessageDatabase Database { get; }
@@ -48,29 +52,40 @@ internal sealed class OutboxRelay
 
     public OutboxOrigin Origin { get; }
 
+    /// <summary>The number of the lock that stands for all keys of the application.</summary>
+    public int AllKeys { get; }
+
     /// <summary>Completes after the first attempt to read the origin.</summary>
     public Task Started => _started.Task;
 
     /// <summary>What has last kept this process from sending, or null.</summary>
-    public string? WhyWaiting => SenderFailure is { } failure ? $"The sender fails: {failure}" : _whyUnproven;
-
-    private string? SenderFailure { get; set; }
+    public string? WhyWaiting => _report.WhyWaiting ?? _whyUnproven;
 
     private long NowMs => Database.Time.NowMs();
 
+    private Destinations Destinations => _delivery.Destinations;
+
+    /// <summary>A message of this process has had to wait, and only a sweep can send it.</summary>
+    private bool OwesSweep => _owesSweep || _sweep is { IsOwed: true };
+
+    private bool HasOwnWork => _own is not null || !_committed.IsEmpty || OwesSweep || _delivery.IsSending;
+
     /// <summary>A transaction has committed in all databases. If too many wait, a sweep finds it.</summary>
-    public void Committed(WrittenMessages messages) => _committed.Writer.TryWrite(messages);
+    public void Committed(WrittenMessages messages) => _committed.Add(messages);
 
     /// <summary>Runs until the first token is cancelled, and this process's own messages are sent.</summary>
     public async Task RunAsync(CancellationToken closing, CancellationToken stop)
     {
-        while (!closing.IsCancellationRequested || _own is not null || _committed.Reader.Count > 0)
+        while (!closing.IsCancellationRequested || (HasOwnWork && !stop.IsCancellationRequested))
         {
-            bool isWorking = await TryStepAsync(sweeps: !closing.IsCancellationRequested, stop).ConfigureAwait(false);
-            if (isWorking)
+            bool isClosing = closing.IsCancellationRequested;
+            _sweepDueMs = isClosing && _owesSweep ? 0 : _sweepDueMs;
+            if (await TryStepAsync(sweeps: !isClosing || OwesSweep, stop).ConfigureAwait(false))
             {
                 _failures = 0;
-                await WaitForWorkAsync(closing).ConfigureAwait(false);
+                await (!isClosing ? WaitForWorkAsync(closing)
+                    : _delivery.IsSending && _own is null && !OwesSweep ? WaitForCommitAsync(SoonMs, stop)
+                    : Task.CompletedTask).ConfigureAwait(false);
             }
             else if (closing.IsCancellationRequested)
             {
@@ -78,20 +93,23 @@ internal sealed class OutboxRelay
             }
             else
             {
-                (_own, _sweep, _sweepDueMs, _sweepEarliestMs) = (null, null, 0, 0);
+                (_own, _sweep, _resumed, _sweepDueMs, _sweepEarliestMs) = (null, null, null, 0, 0);
                 await Database.Time.DelayAsync(Math.Min(PauseMsMin << Math.Min(_failures++, 5), PauseMsMax), closing)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 
-    private async Task WaitForWorkAsync(CancellationToken closing)
+    private Task WaitForWorkAsync(CancellationToken closing) => (_own ?? _sweep ?? _resumed) is null
+        ? WaitForCommitAsync(Math.Min(_sweepDueMs, Destinations.NextResumeMs) - NowMs, closing)
+        : Task.CompletedTask;
+
+    private async Task WaitForCommitAsync(long limitMs, CancellationToken cancel)
     {
-        if (_own is null && _sweep is null && _committed.Reader.Count == 0 && _sweepDueMs - NowMs is > 0 and var left)
+        if (_committed.IsEmpty && limitMs > 0)
         {
-            using Deadline due = new(TimeSpan.FromMilliseconds(left), Database.Time, closing);
-            await ((Task)_committed.Reader.WaitToReadAsync(due.Token).AsTask())
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            using Deadline due = new(TimeSpan.FromMilliseconds(limitMs), Database.Time, cancel);
+            await _committed.WaitAsync(due.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -123,16 +141,19 @@ internal sealed class OutboxRelay
 
     private async Task<bool> StepAsync(DbConnection connection, bool sweeps, CancellationToken stop)
     {
-        if ((!sweeps || await SweepAsync(connection, stop).ConfigureAwait(false))
-            && await SendOwnAsync(connection, stop).ConfigureAwait(false))
+        Destinations.EndPage(); // the last one may have failed
+        await EndCallsAsync(connection, stop).ConfigureAwait(false);
+        bool works = !sweeps || (await ResumeAsync(connection, stop).ConfigureAwait(false)
+            && await SweepAsync(connection, stop).ConfigureAwait(false));
+        if (works && await SendOwnAsync(connection, stop).ConfigureAwait(false))
         {
+            await EndCallsAsync(connection, stop).ConfigureAwait(false); // their notices may have been taken since
             return true;
         }
 
         // The broker is down. When it is back, nobody may be left who can prove that these have finished.
-        OutboxPass? pass = _own ?? TakeCommitted(kept: null);
-        while (pass is { IsOver: false }
-            && await Table.BeginPageAsync(connection, pass.After, pass.Last, stop).ConfigureAwait(false) is { } page)
+        OutboxPass? pass = _own ?? _committed.Take(kept: null);
+        while (pass is { IsOver: false } && await ReadAsync(connection, pass, stop).ConfigureAwait(false) is { } page)
         {
             await MarkAsync(connection, page.Where(pass.IsOfCommitted), stop).ConfigureAwait(false);
             await Table.EndPageAsync(connection, [], [], wasRead: true, stop).ConfigureAwait(false);
@@ -146,29 +167,45 @@ internal sealed class OutboxRelay
     private Task MarkAsync(DbConnection connection, IEnumerable<OutboxRow> finished, CancellationToken stop) =>
         Table.MarkFinishedAsync(connection, [.. finished.Where(row => row.Action.Length > 0)], stop);
 
-    /// <summary>Fills a batch with messages that need no read, and returns a pass over the others.</summary>
-    private OutboxPass? TakeCommitted(List<OutboxRow>? kept)
-    {
-        (HashSet<string> actions, long first, long last) = ([], long.MaxValue, 0);
-        while (actions.Count < CommittedMax && _committed.Reader.TryRead(out WrittenMessages? one))
-        {
-            if (one.Kept is { } rows && kept?.Count + rows.Count <= OutboxTable.PageRows)
-            {
-                kept!.AddRange(rows);
-                continue;
-            }
+    private Task<List<OutboxRow>?> ReadAsync(DbConnection connection, OutboxPass pass, CancellationToken stop) =>
+        Table.BeginPageAsync(connection, pass.After, pass.Last, pass.PageRows, stop);
 
-            actions.Add(one.Action);
-            (first, last) = (Math.Min(first, one.First!.Value), Math.Max(last, one.Last));
+    /// <summary>Stores what became of some rows, and commits.</summary>
+    private async Task EndAsync(
+        DbConnection connection, IEnumerable<OutboxRow> rows, Delivered result, bool wasRead, CancellationToken stop)
+    {
+        DeletedKeys deleted = Origin.Deleted;
+        _report.Add(result);
+        if (result.HasRecovered)
+        {
+            (_sweep, _sweepDueMs, _sweepEarliestMs, _owesSweep) = (null, 0, 0, true);
         }
 
-        return actions.Count == 0 ? null : new OutboxPass(first - 1, last, actions);
+        await Table.PostponeAsync(connection, result.UnderWay, UnderWaySeconds, stop).ConfigureAwait(false);
+        if (wasRead || result.Confirmed.Count + result.Rejected.Count > 0)
+        {
+            await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, wasRead, stop)
+                .ConfigureAwait(false);
+        }
+
+        deleted.Add(rows.Where(row => result.Confirmed.Contains(row.Seq)));
+    }
+
+    /// <summary>Stores the results of the calls that have outlasted their pages.</summary>
+    private async Task EndCallsAsync(DbConnection connection, CancellationToken stop)
+    {
+        while (_delivery.TakeFinished() is var (rows, result))
+        {
+            await EndAsync(connection, rows, result, wasRead: false, stop).ConfigureAwait(false);
+            await Table.PostponeAsync(connection, result.Untried(rows), 0, stop).ConfigureAwait(false);
+            _owesSweep |= result.Confirmed.Count > 0;
+        }
     }
 
     private async Task<bool> SendOwnAsync(DbConnection connection, CancellationToken stop)
     {
         List<OutboxRow> kept = [];
-        _own ??= TakeCommitted(kept);
+        _own ??= _committed.Take(kept);
         if (kept.Count > 0 && !await SendKeptAsync(connection, kept, stop).ConfigureAwait(false))
         {
             return false;
@@ -183,7 +220,7 @@ internal sealed class OutboxRelay
         _own = result is null || pass.IsOver ? null : pass;
         if (result is null || pass.HasLeftReady)
         {
-            _sweepDueMs = Math.Min(_sweepDueMs, _sweepEarliestMs);
+            (_sweepDueMs, _owesSweep) = (Math.Min(_sweepDueMs, _sweepEarliestMs), true);
         }
 
         return result?.Failure is null;
@@ -191,12 +228,35 @@ internal sealed class OutboxRelay
 
     private async Task<bool> SendKeptAsync(DbConnection connection, List<OutboxRow> rows, CancellationToken stop)
     {
-        Delivered result = await _delivery.SendAsync(rows, stop).ConfigureAwait(false);
-        await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, wasRead: false, stop)
+        Delivered result = await _delivery.SendAsync(rows.FindAll(row => Destinations.Admit(row, false)), stop)
             .ConfigureAwait(false);
-        await MarkAsync(connection, rows.Where(row => !result.Confirmed.Contains(row.Seq)), stop).ConfigureAwait(false);
-        Log(result);
+        await EndAsync(connection, rows, result, wasRead: false, stop).ConfigureAwait(false);
+        OutboxRow[] next =
+            [.. result.Untried(rows).Where(row => result.Failure is null && !Destinations.IsWaiting(row))];
+        _committed.Return(next);
+        await MarkAsync(connection, rows.Where(row => !result.Confirmed.Contains(row.Seq)).Except(next), stop)
+            .ConfigureAwait(false);
         return result.Failure is null;
+    }
+
+    /// <summary>A destination whose wait has ended goes on at once, however long a sweep takes.</summary>
+    private async Task<bool> ResumeAsync(DbConnection connection, CancellationToken stop)
+    {
+        if (Destinations.TakeResume() is { } seq)
+        {
+            _resumed = new OutboxPass(seq - 1, long.MaxValue, null) { IsResumed = true };
+        }
+
+        if (_resumed is not { } pass || !await Origin.ExistsAsync(connection, stop).ConfigureAwait(false))
+        {
+            _resumed = null;
+            return true;
+        }
+
+        await Origin.RenewAsync(connection, stop).ConfigureAwait(false);
+        Delivered? result = await SendPageAsync(connection, pass, stop).ConfigureAwait(false);
+        _resumed = result is { Confirmed.Count: > 0, HasRecovered: false } && !pass.IsOver ? pass : null;
+        return result?.Failure is null;
     }
 
     private async Task<bool> SweepAsync(DbConnection connection, CancellationToken stop)
@@ -205,6 +265,7 @@ internal sealed class OutboxRelay
         {
             (_sweepDueMs, _wastedMs) = (NowMs + SweepMs, 0);
             _sweep = await BeginSweepAsync(connection, stop).ConfigureAwait(false);
+            _owesSweep = false;
         }
 
         if (_sweep is not { } pass)
@@ -220,8 +281,10 @@ internal sealed class OutboxRelay
         }
 
         _whyUnproven = pass.WhyUnproven ?? (pass.IsOver ? null : _whyUnproven);
-        if (result is null || pass.IsOver)
+        if (_sweep is not null && (result is null || pass.IsOver))
         {
+            _owesSweep |= pass.IsOwed && (result is null || (pass.HasLeftReady && pass.HasSent));
+
             // Walking over a great many blocked or held rows takes at most a fifth of the time.
             (_sweep, _sweepEarliestMs) = (null, NowMs + Math.Clamp(4 * _wastedMs, SoonMs, SweepMsMax));
             _sweepDueMs = pass.HasLeftReady ? _sweepEarliestMs : Math.Max(_sweepDueMs, _sweepEarliestMs);
@@ -243,7 +306,7 @@ internal sealed class OutboxRelay
         if (Origin.IsBeatDue)
         {
             await Origin.BeatAsync(connection, _serverTimeMs, stop).ConfigureAwait(false);
-            if (_isEmpty || !await Origin.ExistsAsync(connection, stop).ConfigureAwait(false))
+            if ((_isEmpty && !_owesSweep) || !await Origin.ExistsAsync(connection, stop).ConfigureAwait(false))
             {
                 return null;
             }
@@ -256,13 +319,13 @@ internal sealed class OutboxRelay
         }
 
         await Origin.RenewAsync(connection, stop).ConfigureAwait(false);
-        return new OutboxPass(0, last, null);
+        return new OutboxPass(0, last, null) { IsOwed = _owesSweep };
     }
 
     /// <summary>Null if another process keeps the sender's lock.</summary>
     private async Task<Delivered?> SendPageAsync(DbConnection connection, OutboxPass pass, CancellationToken stop)
     {
-        if (await Table.BeginPageAsync(connection, pass.After, pass.Last, stop).ConfigureAwait(false) is not { } page)
+        if (await ReadAsync(connection, pass, stop).ConfigureAwait(false) is not { } page)
         {
             return null;
         }
@@ -280,53 +343,24 @@ internal sealed class OutboxRelay
                 .FirstOrDefault();
         }
 
-        HashSet<long> blocked = await Table.KeysBetweenAsync(
-            connection, [.. page.Where(isReady).Select(row => row.KeyHash).OfType<long>()],
-            pass.FirstPredecessorOf(page), pass.After, stop).ConfigureAwait(false);
-        List<OutboxRow> chosen = pass.Choose(page, blocked, isReady), fitting = OutboxPass.Fitting(chosen);
+        HashSet<long> keys = [.. page.Where(isReady).Select(row => row.KeyHash).OfType<long>()];
+        long first = Math.Max(pass.FirstPredecessorOf(page), keys.Select(Origin.Deleted.LastOf).DefaultIfEmpty().Min());
+        HashSet<long> blocked =
+            await Table.KeysBetweenAsync(connection, keys, first, pass.After, stop).ConfigureAwait(false);
+        List<OutboxRow> chosen = pass.Choose(page, blocked, isReady, Destinations);
+        List<OutboxRow> fitting = OutboxPass.Fitting(chosen);
         await Table.ReadBodiesAsync(connection, fitting, stop).ConfigureAwait(false);
         fitting.RemoveAll(row => row.Body is null); // discarded or sent since the page was read
         Delivered result = await _delivery.SendAsync(fitting, stop).ConfigureAwait(false);
 
         // A new row that only waits for its key is not worth a statement, if a scan can prove it.
-        bool NeedsMark(OutboxRow row) => isReady(row) && !result.Confirmed.Contains(row.Seq)
-            && (result.Failure is not null || row.AgeMs >= SweepMs
-                || OutboxAction.Parse(row.Action)?.Has(OutboxAction.InLog) == true);
-        await MarkAsync(connection, page.Where(NeedsMark), stop).ConfigureAwait(false);
-        await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, wasRead: true, stop)
-            .ConfigureAwait(false);
+        List<OutboxRow> marked = page.FindAll(row => isReady(row) && !result.Confirmed.Contains(row.Seq)
+            && (result.Failure is not null || Destinations.IsWaiting(row) || row.AgeMs >= SweepMs
+                || OutboxAction.Parse(row.Action)?.Has(OutboxAction.InLog) == true));
+        pass.HasLeftReady |= !pass.IsSweep && result.Untried(marked).Any(row => !Destinations.IsWaiting(row));
+        await MarkAsync(connection, marked, stop).ConfigureAwait(false);
+        await EndAsync(connection, fitting, result, wasRead: true, stop).ConfigureAwait(false);
         pass.Advance(page, chosen, result);
-        Log(result);
         return result;
-    }
-
-    private void Log(Delivered result)
-    {
-        bool hasAnswered = result.Confirmed.Count > 0 || result.Rejected.Exists(one => one.Thrown is null);
-        Exception? thrown = hasAnswered ? null : result.Rejected.Find(one => one.Row.Attempts == 0)?.Thrown;
-        if ((result.Failure ?? thrown) is { } failure)
-        {
-            bool isNew = SenderFailure is null;
-            SenderFailure = Printable.Clause(failure.Message);
-            if (isNew)
-            {
-                MessagingLog.SenderFailing(_logger, SenderFailure, failure);
-            }
-        }
-        else if (SenderFailure is not null && hasAnswered)
-        {
-            SenderFailure = null;
-            MessagingLog.SenderWorks(_logger);
-        }
-
-        if (result.Rejected.FindAll(one => one.Row.Attempts == 0) is [var first, ..] rejected)
-        {
-            MessagingLog.MessagesRejected(_logger, rejected.Count, Printable.Of(first.Row.Id), Printable.Of(first.Why));
-        }
-
-        if (result.Rejected.FindAll(one => one.Row.Attempts + 1 == OutboxTable.AttemptsMax) is [var one, ..] dead)
-        {
-            MessagingLog.DeadLetters(_logger, dead.Count, Printable.Of(one.Row.Id), Printable.Of(one.Why));
-        }
     }
 }

@@ -10,6 +10,7 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
 
     private readonly long _began = time.GetTimestamp();
     private List<OutboxRow>? _kept = [];
+    private HashSet<long>? _keys;
     private long _bytes;
     private int _statements;
 
@@ -28,6 +29,18 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
 
     /// <summary>A message with a key is reserved by its time of retry instead.</summary>
     public static bool IsReserved(OutboxRow row) => row is { KeyHash: null, AgeMs: >= 0 and < ReservedMs };
+
+    /// <summary>Returns the number of different keys with this one, or 0 for a message without a key.</summary>
+    public int CountKeys(long? keyHash)
+    {
+        if (keyHash is not { } hash)
+        {
+            return 0;
+        }
+
+        (_keys ??= []).Add(hash);
+        return _keys.Count;
+    }
 
     /// <summary>False if the rows have this action already.</summary>
     public bool TryChangeAction(string now)

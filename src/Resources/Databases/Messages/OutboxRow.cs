@@ -24,8 +24,13 @@ internal sealed class OutboxRow
     /// <summary>The hash of the application and the key; null without a key.</summary>
     public long? KeyHash { get; init; }
 
-    /// <summary>A JSON object.</summary>
+    /// <summary>A JSON object; or an array with a version, that object and the message's options.</summary>
     public string Headers { get; init; } = "";
+
+    public bool HasOptions => Headers.StartsWith('[');
+
+    /// <summary>Its destination together with its exchange, once that was needed.</summary>
+    public string? Route { get; set; }
 
     public long BodyBytes { get; init; }
 
@@ -48,7 +53,7 @@ internal sealed class OutboxRow
     public static string Columns(MessageSql sql) =>
         "seq, COALESCE(first_seq, seq), id, destination, message_key, key_hash, headers, octet_length(body), "
         + $"CASE WHEN octet_length(body) <= {InlineBytes} THEN body END, action, origin, {sql.AgeMs("created_at")}, "
-        + $"attempts, COALESCE(retry_at <= {sql.Now}, NOT dead)";
+        + $"attempts, COALESCE({sql.IsDue}, NOT dead)";
 
     public static OutboxRow Read(DbDataReader row) => new()
     {
@@ -73,7 +78,14 @@ internal sealed class OutboxRow
 /// <param name="Row">The message.</param>
 /// <param name="Why">What operators see.</param>
 /// <param name="Thrown">The sender's exception. It may stand for an outage, so even a dead letter is retried.</param>
-internal sealed record Rejection(OutboxRow Row, string Why, Exception? Thrown = null);
+internal sealed record Rejection(OutboxRow Row, string Why, Exception? Thrown = null)
+{
+    /// <summary>The sender has said "try later", so the message never becomes a dead letter.</summary>
+    public bool IsTemporary { get; init; }
+
+    /// <summary>The row's count after this attempt.</summary>
+    public int Attempts => IsTemporary ? Math.Min(Row.Attempts + 1, OutboxTable.AttemptsMax - 1) : Row.Attempts + 1;
+}
 
 /// <summary>The rows of an application that have one origin, and are all dead letters or all not.</summary>
 internal sealed record OutboxGroup(string Origin, bool IsDead, long Count, long OldestAgeMs);

@@ -12,10 +12,14 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
 {
     private readonly MessageSql _sql = outbox.Statements;
 
+    /// <summary>What identified the server's start when the origin was last read.</summary>
+    public string Start { get; private set; } = "";
+
     /// <summary>
     /// Returns the <see cref="Fingerprint"/> of the connection's database. A copy of the server's files looks like a
     /// restart. So the server's start takes the place of the machine, and all that locates it is in the address. Two
-    /// origins are then the same if the server has kept running, or has restarted in the same place.
+    /// origins are then the same if the server has kept running, or has restarted in the same place. If the
+    /// operator has told the server the ID of its volume, that ID is the place.
     /// </summary>
     public async Task<string> ReadOriginAsync(DbConnection connection, string[] address, CancellationToken cancel)
     {
@@ -23,11 +27,17 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
             connection,
             await store.OriginQueryAsync(connection, _sql.Outbox, _sql.Servers, cancel).ConfigureAwait(false),
             store.ReadOrigin, cancel).ConfigureAwait(false))[0];
-        (string start, string directory) = (await Sql.RowsAsync(
-            connection, _sql.ServerStart, row => (row.Text(0), row.Text(1)), cancel).ConfigureAwait(false))[0];
+        (Start, string directory, string volume, outbox.StoresUnicode) = (await Sql.RowsAsync(
+            connection, _sql.ServerStart, row => (row.Text(0), row.Text(1), row.Text(2), row.Number(3) != 0), cancel)
+            .ConfigureAwait(false))[0];
+        if (volume.StartsWith(MessageSql.Volume, StringComparison.Ordinal) && volume.Trim() != MessageSql.Volume)
+        {
+            return Fingerprint.Of(identity, Start, volume.Trim());
+        }
+
         bool isHere = machine.Length == 0 && address is [var host, ..] && ProgramDatabases.IsLocal(host);
         return Fingerprint.Of(
-            identity, start, string.Join('/', [isHere ? Dns.GetHostName() : machine, directory, .. address]));
+            identity, Start, string.Join('/', [isHere ? Dns.GetHostName() : machine, directory, .. address]));
     }
 
     public Task<List<OutboxServer>> ListAsync(DbConnection connection, CancellationToken cancel) => Sql.RowsAsync(

@@ -15,12 +15,18 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     /// <summary>The pause after a rejection doubles from one second, so the last attempt is after a minute.</summary>
     public const int AttemptsMax = 7;
 
+    /// <summary>Begins the stored reason of a message that the sender wants to try later.</summary>
+    public const string TryLater = "Try later: ";
+
     private const int ErrorCharsMax = 500;
 
     public MessageSql Statements => sql;
 
     public string Application { get; } =
         IsPlain(application) ? application : throw new ArgumentException("It needs escaping.", nameof(application));
+
+    /// <summary>False if the database's encoding may lack a character of a reason.</summary>
+    public bool StoresUnicode { get; set; }
 
     public string Own => $"application = '{Application}'";
 
@@ -45,14 +51,14 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     /// </summary>
     /// <exception cref="InvalidDataException">The lock's row was deleted.</exception>
     public async Task<List<OutboxRow>?> BeginPageAsync(
-        DbConnection connection, long after, long last, CancellationToken cancel)
+        DbConnection connection, long after, long last, int limit, CancellationToken cancel)
     {
         try
         {
             List<OutboxRow?> rows = await Sql.RowsAsync(
                 connection,
                 $"{sql.BeginSending}; {Lock}; SELECT {OutboxRow.Columns(sql)} FROM {sql.Outbox} "
-                + $"WHERE {Own} AND seq > {after} AND seq <= {last} ORDER BY seq LIMIT {PageRows}",
+                + $"WHERE {Own} AND seq > {after} AND seq <= {last} ORDER BY seq LIMIT {limit}",
                 row => row.FieldCount == 1 ? null : OutboxRow.Read(row), cancel).ConfigureAwait(false);
             return rows is [null, ..] ? [.. rows.OfType<OutboxRow>()]
                 : throw new InvalidDataException($"A row of {sql.Servers} was deleted.");
@@ -89,6 +95,19 @@ internal sealed class OutboxTable(MessageSql sql, string application)
             connection, $"UPDATE {sql.OutboxByNumber} SET action = '' WHERE {Numbered(rows.Select(row => row.Seq))}",
             cancel);
 
+    /// <summary>No sweep sends these rows before so many seconds have passed.</summary>
+    public async Task PostponeAsync(
+        DbConnection connection, IEnumerable<OutboxRow> rows, int seconds, CancellationToken cancel)
+    {
+        foreach (IGrouping<bool, long> alike in rows.GroupBy(row => row.HasOptions, row => row.Seq))
+        {
+            await Sql.ExecuteAsync(
+                connection,
+                $"UPDATE {sql.OutboxByNumber} SET retry_at = {sql.DueIn(seconds, alike.Key)} WHERE {Numbered(alike)}",
+                cancel).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Deletes the confirmed messages, counts an attempt for the rejected ones, and commits.</summary>
     /// <remarks>For rows that were not read, it also begins the transaction.</remarks>
     public Task EndPageAsync(
@@ -98,12 +117,12 @@ internal sealed class OutboxTable(MessageSql sql, string application)
         List<string> statements = wasRead ? [] : [sql.BeginSending];
         statements.AddRange(confirmed.Count == 0 ? [] : [sql.DeleteMessages(Numbered(confirmed))]);
         List<Parameter> reasons = [];
-        foreach (IGrouping<(int, string, bool), long> alike in
-            rejected.GroupBy(one => (one.Row.Attempts + 1, Storable(one.Why), one.Thrown is null), one => one.Row.Seq))
+        foreach (IGrouping<(int, string, bool, bool), long> alike in rejected.GroupBy(
+            one => (one.Attempts, Storable(one), one.Thrown is null, one.Row.HasOptions), one => one.Row.Seq))
         {
-            (int attempts, string why, bool isByBroker) = alike.Key;
+            (int attempts, string why, bool isByBroker, bool hasOptions) = alike.Key;
             string retry = attempts >= AttemptsMax && isByBroker ? "NULL"
-                : sql.InSeconds($"{1 << Math.Clamp(attempts - 1, 0, AttemptsMax - 1)}");
+                : sql.DueIn(1 << Math.Clamp(attempts - 1, 0, AttemptsMax - 1), hasOptions);
             statements.Add(
                 $"UPDATE {sql.OutboxByNumber} SET attempts = {attempts}, dead = {attempts >= AttemptsMax}, "
                 + $"retry_at = {retry}, error = @why{reasons.Count} WHERE {Numbered(alike)}");
@@ -148,7 +167,8 @@ internal sealed class OutboxTable(MessageSql sql, string application)
 
     public string Numbered(IEnumerable<long> numbers) => $"{Own} AND seq IN ({MessageSql.ListOf(numbers)})";
 
-    /// <summary>Any encoding of a database can store the result.</summary>
-    private static string Storable(string why) =>
-        string.Concat(why.Take(ErrorCharsMax).Select(c => c is >= ' ' and <= '~' ? c : char.IsControl(c) ? ' ' : '?'));
+    /// <summary>The reason as this database can store it.</summary>
+    private string Storable(Rejection rejection) => (rejection.IsTemporary ? TryLater : "") + string.Concat(
+        rejection.Why.EnumerateRunes().Take(ErrorCharsMax)
+            .Select(c => Rune.IsControl(c) ? " " : c.IsAscii || StoresUnicode ? $"{c}" : "?"));
 }

@@ -17,6 +17,7 @@ internal static class MariaDbCatalog
         "port" => 3306L,
         "hostname" => server.Machine,
         "datadir" => "/data",
+        "report_user" => "",
         "time_zone" => "SYSTEM",
         "sql_select_limit" => long.MaxValue,
         _ => throw new NotSupportedException($"There is no variable {name}."),

@@ -25,6 +25,8 @@ internal static class PostgreSqlCatalog
         "client_min_messages" => "notice",
         "server_version_num" => "150000",
         "max_prepared_transactions" => "100",
+        "server_encoding" => "UTF8",
+        "ccr.volume" => "",
         "port" => $"{server.Port}",
         "lock_timeout" or "idle_in_transaction_session_timeout" => "0",
         _ => throw new NotSupportedException($"There is no setting {name}."),
@@ -78,7 +80,7 @@ internal static class PostgreSqlCatalog
             "has_schema_privilege" or "has_table_privilege" or "has_database_privilege" => a[0] is null ? null : true,
             "pg_is_in_recovery" or "has_function_privilege" => false,
             "pg_current_snapshot" or "pg_current_wal_insert_lsn" or "pg_current_wal_lsn" or "obj_description" => null,
-            "age" => 0L,
+            "age" or "pg_advisory_xact_lock_shared" => 0L,
             "server_state" => $"{server.Started.Ticks}/{Values.Text(server.HasStandby)}/f/"
                 + Values.Text(server.HasStandby),
             "denied" => throw session.Error(ErrorCode.Denied),

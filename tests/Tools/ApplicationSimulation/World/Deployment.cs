@@ -44,6 +44,8 @@ internal sealed class Deployment : IServerClock
     /// <summary>How many replicas the supervisor keeps running.</summary>
     public int Size { get; set; }
 
+    public Broker Broker => field ??= new Broker(this);
+
     public bool HasFaults { get; set; }
 
     public bool TakesCalls { get; set; } = true;

@@ -62,6 +62,7 @@ internal sealed class Plan
         Faults = [.. Enum.GetValues<Fault>().Where(_ => random.Chance(0.6)).DefaultIfEmpty(Fault.Kill)];
         AwaitsCleanup = Scenario is Scenario.Ordinary or Scenario.StoreOutage && random.Chance(0.15);
         Trap = random.Pick([.. Enum.GetValues<Trap>().Where(Allows), Trap.None]);
+        HasConcurrentCalls = Outbox is not null && random.Chance(0.5);
     }
 
     public Scenario Scenario { get; }
@@ -78,6 +79,8 @@ internal sealed class Plan
     public bool DecidesInLog { get; }
 
     public string? Outbox { get; }
+
+    public bool HasConcurrentCalls { get; }
 
     public int Replicas { get; }
 
@@ -96,7 +99,7 @@ internal sealed class Plan
         $"{Scenario}{(HasLongOutage ? " with a long outage" : "")}: {Replicas} replicas, "
         + $"{string.Join(", ", Databases)}; {(DecidesInLog ? "the log decides" : "databases decide")}; "
         + (Outbox is null ? "no outbox" : $"with an outbox: {Outbox}") + (AwaitsCleanup ? "; awaits cleanup" : "")
-        + (Trap == Trap.None ? "" : $"; trap {Trap}");
+        + (HasConcurrentCalls ? "; concurrent calls" : "") + (Trap == Trap.None ? "" : $"; trap {Trap}");
 
     /// <summary>True if the description of the seed's plan has each of the texts that commas separate.</summary>
     public static bool Matches(int seed, string texts) => new Plan(new Random(seed)).ToString() is var plan

@@ -39,6 +39,8 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
 
     public bool HasUsedGeneric { get; set; }
 
+    bool IMessageSender.AcceptsConcurrentCalls => _world.Plan.HasConcurrentCalls;
+
     /// <summary>It exits in an orderly way after its current transactions.</summary>
     public void Stop() => _isStopping = true;
 
@@ -49,23 +51,15 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         _world.Scheduler.Kill(Process);
     }
 
-    async Task<IReadOnlyList<RejectedMessage>> IMessageSender.SendAsync(
+    Task<IReadOnlyList<RejectedMessage>> IMessageSender.SendAsync(
         IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken)
     {
-        await Deployment.PauseAsync(_world.Random.Seconds(0, 0.01));
         if (_clone?.Database == _world.Plan.Outbox)
         {
             _world.Scheduler.Fail($"Outbox: {Name} has sent a message from a clone.");
         }
 
-        bool fails = _world.HasFaults && _world.Random.Chance(0.15), isLost = fails && _world.Random.Chance(0.5);
-        foreach (long attempt in isLost ? [] : messages.Select(one => BitConverter.ToInt64(one.Body.Span)))
-        {
-            _world.Transcript.Event(Name, "message delivered", $"attempt {attempt}");
-            _world.Ledger.Delivered(attempt);
-        }
-
-        return fails ? throw new IOException("The broker does not answer.") : [];
+        return _world.Broker.TakeAsync(Name, messages, cancellationToken);
     }
 
     void ILogger.Log<TState>(

@@ -85,7 +85,7 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
         if (sends)
         {
             string? key = Random.Pick<string?>([null, "a", "b"]);
-            await ccr.Outbox.SendAsync("queue", BitConverter.GetBytes(attempt.Number), key, cancel);
+            await ccr.Outbox.SendAsync(Broker.MessageOf(attempt.Number, key), cancel);
             world.Ledger.Sent(attempt, key);
         }
 

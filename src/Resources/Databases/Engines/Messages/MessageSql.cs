@@ -14,11 +14,20 @@ internal abstract class MessageSql
     /// <summary>A sweep leaves a new message this long to its writer, if that may send it from memory.</summary>
     public const int ReservedSeconds = 1;
 
+    /// <summary>Goes before the ID that an operator has declared for the server's volume.</summary>
+    public const string Volume = "ccr-volume:";
+
     /// <summary>How long a replica waits for the one that is sending.</summary>
     protected const int LockTimeoutSeconds = 2;
 
     /// <summary>The server then ends the session of a sender that is paused or cut off.</summary>
     protected const int IdleTimeoutSeconds = 60;
+
+    /// <summary>
+    /// Version 0.3.0 knows no options. The time of retry of a row with options is stored this much later, so that
+    /// such a relay neither sends the row nor makes it a dead letter.
+    /// </summary>
+    private const int OptionsOffsetSeconds = 2_000_000_000;
 
     /// <summary>Goes before the name of a table.</summary>
     public abstract string Prefix { get; }
@@ -40,7 +49,14 @@ internal abstract class MessageSql
     /// <summary>The same in milliseconds since 1970.</summary>
     public abstract string NowMs { get; }
 
-    /// <summary>Returns what identifies the server's start, and its data directory if that is visible.</summary>
+    /// <summary>True if a row's time of retry has come, and null if it has none.</summary>
+    public string IsDue => $"retry_at <= {Now} OR (retry_at > {InSeconds($"{OptionsOffsetSeconds / 2}")} "
+        + $"AND retry_at <= {DueIn(0, hasOptions: true)})";
+
+    /// <summary>
+    /// Returns what identifies the server's start, its data directory if that is visible, the declared
+    /// <see cref="Volume"/>, and whether the database can store all of Unicode.
+    /// </summary>
     public abstract string ServerStart { get; }
 
     /// <summary>Begins a read-committed transaction that may write.</summary>
@@ -53,6 +69,10 @@ internal abstract class MessageSql
     public abstract string DeleteExpired { get; }
 
     public abstract string InSeconds(string seconds);
+
+    /// <summary>The value of retry_at for a row that is due in so many seconds.</summary>
+    public string DueIn(int seconds, bool hasOptions) =>
+        InSeconds($"{seconds + (hasOptions ? OptionsOffsetSeconds : 0)}");
 
     public abstract string AgeMs(string time);
 
@@ -72,8 +92,8 @@ internal abstract class MessageSql
     /// if no rollback to a savepoint can undo it, and no earlier message of its key is unsent.
     /// </summary>
     /// <param name="database">That of the connection string: a program may have said USE since.</param>
-    /// <param name="hasKey">The lock lasts until the commit, so a key's numbers are in commit order.</param>
-    public abstract string AddMessage(string database, bool hasKey);
+    /// <param name="message">A key's lock lasts until the commit, so its numbers are in commit order.</param>
+    public abstract string AddMessage(string database, MessageShape message);
 
     /// <summary><see cref="OutboxByNumber"/> for a session of the program, which may have said USE.</summary>
     public virtual string OutboxByNumberIn(string database) => OutboxByNumber;
@@ -96,11 +116,12 @@ internal abstract class MessageSql
         Task.CompletedTask;
 
     /// <summary>The columns and values of a new message. No sweep sends one with a key before the time.</summary>
-    protected string NewMessage(bool hasKey, string reservedUntil = "NULL") =>
-        "(application, id, destination, headers, body, action, origin, created_at"
-        + (hasKey ? ", first_seq, message_key, key_hash, retry_at" : "")
-        + $") VALUES (@application, @id, @destination, @headers, @body, @action, @origin, {Now}"
-        + (hasKey ? $", @first, @key, @hash, {reservedUntil})" : ")");
+    protected string NewMessage(MessageShape message, string reservedUntil = "NULL") =>
+        "(application, id, destination, headers, body, action, origin, created_at, retry_at"
+        + (message.HasKey ? ", first_seq, message_key, key_hash" : "")
+        + $") VALUES (@application, @id, @destination, @headers, @body, @action, @origin, {Now}, "
+        + (message.HasOptions ? DueIn(0, hasOptions: true) : reservedUntil)
+        + (message.HasKey ? ", @first, @key, @hash)" : ")");
 
     public static string ListOf(IEnumerable<long> numbers) =>
         string.Join(',', numbers.Select(one => one.ToString(CultureInfo.InvariantCulture)));
@@ -119,4 +140,12 @@ internal abstract class MessageSql
         byte[] bytes => Encoding.UTF8.GetString(bytes),
         var value => value as string,
     };
+}
+
+/// <summary>What the statement that adds a message depends on.</summary>
+/// <param name="Keys">0 if it has no key. Otherwise the number of different keys in its transaction so far.</param>
+/// <param name="HasOptions">See <see cref="OutboxRow.HasOptions"/>.</param>
+internal readonly record struct MessageShape(int Keys, bool HasOptions)
+{
+    public bool HasKey => Keys > 0;
 }

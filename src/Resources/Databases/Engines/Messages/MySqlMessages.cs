@@ -59,7 +59,8 @@ internal sealed class MySqlMessages : MessageSql
     /// <summary>Both terms use the time at which the statement began. Each product runs one of the comments.</summary>
     /// <remarks>The start is known only to the second, and a copy may start in the same one.</remarks>
     public override string ServerStart => """
-        SELECT CONCAT_WS('/', CAST(UNIX_TIMESTAMP() - variable_value AS SIGNED), @@hostname, @@datadir), @@datadir
+        SELECT CONCAT_WS('/', CAST(UNIX_TIMESTAMP() - variable_value AS SIGNED), @@hostname, @@datadir), @@datadir,
+            @@report_user, 1
         FROM /*!50700 performance_schema.global_status */ /*M! information_schema.global_status */
         WHERE variable_name = 'Uptime'
         """;
@@ -84,10 +85,10 @@ internal sealed class MySqlMessages : MessageSql
     public override string Create(string definitions, bool hasSchema) => definitions;
 
     /// <summary>The key's row has to change: XA PREPARE can release the locks of rows that have not.</summary>
-    public override string AddMessage(string database, bool hasKey) =>
-        (!hasKey ? ""
+    public override string AddMessage(string database, MessageShape message) =>
+        (!message.HasKey ? ""
             : $"INSERT INTO {In(database)}outbox_keys VALUES ({Bucket}, 1) ON DUPLICATE KEY UPDATE uses = uses + 1; ")
-        + $"INSERT INTO {In(database)}outbox {NewMessage(hasKey)}; SELECT LAST_INSERT_ID()";
+        + $"INSERT INTO {In(database)}outbox {NewMessage(message)}; SELECT LAST_INSERT_ID()";
 
     public override string OutboxByNumberIn(string database) => $"{In(database)}outbox FORCE INDEX (PRIMARY)";
 

@@ -33,6 +33,24 @@ internal sealed class PostgreSqlMessages : MessageSql
 
     private const string SerializationFailure = "40001", UniqueViolation = "23505", QueryCanceled = "57014";
 
+    private const string StartMicroseconds =
+        "(extract(epoch FROM pg_catalog.pg_postmaster_start_time()) * 1000000)::bigint";
+
+    /// <summary>Each key's lock comes with a shared one for all keys of the application.</summary>
+    private const string LockKey = "pg_catalog.pg_advisory_xact_lock(1128486450, @lock)",
+        ShareAllKeys = "pg_catalog.pg_advisory_xact_lock_shared(1128486451, @all)",
+        LockAllKeys = "pg_catalog.pg_advisory_xact_lock(1128486451, @all)";
+
+    /// <summary>The size of the server's lock table, which all sessions share.</summary>
+    private const string LocksMax = """
+        pg_catalog.current_setting('max_locks_per_transaction')::bigint
+            * (pg_catalog.current_setting('max_connections')::int
+                + pg_catalog.current_setting('max_prepared_transactions')::int)
+        """;
+
+    /// <summary>So many keys fit into any lock table.</summary>
+    private const int FewKeys = 100;
+
     public override string Prefix => "ccr.";
 
     public override MessageTables OutboxTables =>
@@ -44,9 +62,10 @@ internal sealed class PostgreSqlMessages : MessageSql
 
     public override string NowMs => $"(extract(epoch FROM {Now}) * 1000)::bigint";
 
-    public override string ServerStart => """
-        SELECT (extract(epoch FROM pg_catalog.pg_postmaster_start_time()) * 1000000)::bigint,
-            (SELECT setting FROM pg_catalog.pg_settings WHERE name = 'data_directory')
+    public override string ServerStart => $"""
+        SELECT {StartMicroseconds}, (SELECT setting FROM pg_catalog.pg_settings WHERE name = 'data_directory'),
+            concat('{Volume}', pg_catalog.current_setting('ccr.volume', true)),
+            pg_catalog.current_setting('server_encoding') IN ('UTF8', 'SQL_ASCII')
         """;
 
     public override string Begin => "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE";
@@ -67,9 +86,12 @@ internal sealed class PostgreSqlMessages : MessageSql
         """;
 
     /// <summary>Only at this level is the snapshot newer than the key's lock, and has all earlier messages.</summary>
+    /// <remarks>An old snapshot keeps the index entries of deleted rows. @deleted passes over them.</remarks>
     private string ReservedIfFirst => $"""
         CASE WHEN pg_catalog.current_setting('transaction_isolation') <> 'read committed' THEN NULL
-            WHEN (SELECT seq FROM ccr.outbox WHERE key_hash = @hash ORDER BY seq DESC LIMIT 1) IS NULL
+            WHEN (SELECT seq FROM ccr.outbox WHERE key_hash = @hash
+                AND seq > CASE WHEN {StartMicroseconds} = @start THEN @deleted ELSE 0 END
+                ORDER BY seq DESC LIMIT 1) IS NULL
             THEN {InSeconds($"{ReservedSeconds}")} END
         """;
 
@@ -93,11 +115,13 @@ internal sealed class PostgreSqlMessages : MessageSql
 
     /// <summary>Unlike an update of a row, an advisory lock fails no serializable transaction that waited.</summary>
     /// <remarks>Within a savepoint a row gets the ID of a subtransaction, so its age is negative.</remarks>
-    public override string AddMessage(string database, bool hasKey) => hasKey
-        ? "SELECT 0 FROM pg_catalog.pg_advisory_xact_lock(1128486450, @lock); "
-            + $"INSERT INTO ccr.outbox {NewMessage(hasKey, ReservedIfFirst)} "
-            + "RETURNING seq, CASE WHEN retry_at IS NULL THEN 1 ELSE pg_catalog.age(xmin) END"
-        : $"INSERT INTO ccr.outbox {NewMessage(hasKey)} RETURNING seq, pg_catalog.age(xmin)";
+    public override string AddMessage(string database, MessageShape message) => message switch
+    {
+        { HasKey: false } => $"INSERT INTO ccr.outbox {NewMessage(message)} RETURNING seq, pg_catalog.age(xmin)",
+        { HasOptions: true } => $"{LocksFor(message.Keys)}; INSERT INTO ccr.outbox {NewMessage(message)} RETURNING seq",
+        _ => $"{LocksFor(message.Keys)}; INSERT INTO ccr.outbox {NewMessage(message, ReservedIfFirst)} "
+            + "RETURNING seq, CASE WHEN retry_at IS NULL THEN 1 ELSE pg_catalog.age(xmin) END",
+    };
 
     public override string KeysBetween(IEnumerable<long> hashes, long first, long last) =>
         $"SELECT k FROM unnest(ARRAY[{ListOf(hashes)}]::bigint[]) k WHERE (SELECT seq FROM ccr.outbox "
@@ -137,4 +161,10 @@ internal sealed class PostgreSqlMessages : MessageSql
 
     public override bool IsTimeout(DbException error) => IsLockTimeout(error)
         || error is { InnerException: TimeoutException } or { SqlState: QueryCanceled, InnerException: null };
+
+    /// <summary>A transaction that has half of the server's lock table locks all keys at once, and no more.</summary>
+    private static string LocksFor(int keys) => keys <= FewKeys
+        ? $"SELECT 0 FROM {LockKey} WHERE {ShareAllKeys} IS NULL"
+        : $"SELECT 0 WHERE CASE WHEN @keys * 2 > {LocksMax} THEN {LockAllKeys} IS NULL "
+            + $"WHEN {LockKey} IS NULL THEN false ELSE {ShareAllKeys} IS NULL END";
 }
