@@ -2,7 +2,6 @@ using System.Text.Json;
 using Ccr.Messaging;
 using Dapper;
 using Microsoft.Extensions.Logging;
-using RabbitMQ.Client;
 
 namespace Ccr.Demo.Messages;
 
@@ -56,38 +55,16 @@ public sealed record Worker(Product Product, string Orders, string Stock, Uri Br
     /// <summary>Handles orders until the process should end.</summary>
     public async Task ConsumeAsync(CcrRuntime ccr, Func<Reply, Task> send)
     {
-        await using IConnection connection = await Queues.ConnectAsync(Broker);
-        await Queues.ConsumeAsync<Order>(connection, Queues.Orders, HandleAsync, concurrency: 4);
-        await ServeAsync();
-
-        async Task HandleAsync(string messageId, Order order)
+        RabbitMqConsumerOptions options =
+            new(Broker, Queues.Orders) { Name = "shop", Concurrency = 4, AttemptsMax = 1 };
+        await using RabbitMqConsumer consumer = new(ccr, options, async (message, _) =>
         {
-            while (true)
-            {
-                try
-                {
-                    await ccr.RunAsync(async cancel =>
-                    {
-                        if (await ccr.Inbox.TryAddAsync("shop", messageId, cancel))
-                        {
-                            await WriteAsync(ccr, order.Id);
-                            await send(new Reply(order.Id));
-                            order.ThrowIfDeclined();
-                        }
-                    });
-                    return;
-                }
-                catch (DeclinedException)
-                {
-                    return;
-                }
-                catch (Exception e)
-                {
-                    // Repeating is safe also after an unknown outcome, because the inbox has the answer.
-                    Console.WriteLine($"Order {order.Id} is repeated. {e.Message}");
-                    await Task.Delay(TimeSpan.FromMilliseconds(500));
-                }
-            }
-        }
+            Order order = JsonSerializer.Deserialize<Order>(message.Body.Span, JsonSerializerOptions.Web)!;
+            await WriteAsync(ccr, order.Id);
+            await send(new Reply(order.Id));
+            order.ThrowIfDeclined(); // rolls back, and moves the order to the error queue
+        });
+        await consumer.StartAsync(CancellationToken.None);
+        await ServeAsync();
     }
 }

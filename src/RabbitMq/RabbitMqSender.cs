@@ -1,4 +1,5 @@
-using System.Text;
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using Ccr.Resources.Xa;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
@@ -6,28 +7,26 @@ using RabbitMQ.Client.Exceptions;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Sends an outbox's messages to RabbitMQ. They are persistent and mandatory, and each waits for the broker's
-/// confirmation. The destination is the routing key, and the ID is the property message_id. It declares no queue.
+/// Sends an outbox's messages to RabbitMQ. They are persistent, and each waits for the broker's confirmation. The
+/// destination is the routing key, and the ID is the property message_id. It declares no queue.
 /// </summary>
 public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposable
 {
-    private const int ShortStringBytesMax = 255;
-    private const string ContentType = "content-type";
-    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
+    private const int IsolatedMax = 10_000, OwnChannelsMax = 100;
 
+    private readonly Lock _lock = new();
     private readonly IConnectionFactory _factory;
-    private IConnection? _connection;
-    private IChannel? _channel;
-    private volatile bool _isDisposed;
+    private readonly SemaphoreSlim _ownChannels = new(OwnChannelsMax);
+    private readonly CancellationTokenSource _disposing = new();
+
+    /// <summary>The routes that have closed a channel, or have hung. They do not use the shared one.</summary>
+    private readonly ConcurrentDictionary<(string Exchange, string Key), bool> _isolated = [];
+    private Task<BrokerConnection>? _connection;
 
     /// <summary>Creates a sender. It connects when it first sends, and again after a failure.</summary>
     /// <param name="broker">An address such as amqp://user:password@host:5672/vhost, or amqps://.</param>
     public RabbitMqSender(Uri broker)
-        : this(new ConnectionFactory
-        {
-            Uri = broker ?? throw new ArgumentNullException(nameof(broker)),
-            AutomaticRecoveryEnabled = false,
-        })
+        : this(BrokerConnection.FactoryOf(broker))
     {
     }
 
@@ -35,120 +34,197 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
     public RabbitMqSender(IConnectionFactory factory) =>
         _factory = factory ?? throw new ArgumentNullException(nameof(factory));
 
-    /// <summary>The exchange for all messages. With the default one, a destination is the name of a queue.</summary>
+    /// <summary>The exchange for messages that name none. With the default, a destination is a queue's name.</summary>
     public string Exchange { get; init; } = "";
+
+    /// <inheritdoc/>
+    public bool AcceptsConcurrentCalls => true;
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<RejectedMessage>> SendAsync(
         IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(messages);
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
-        IChannel? channel = null;
+        ObjectDisposedException.ThrowIf(_disposing.IsCancellationRequested, this);
+        (BrokerConnection? connection, long answers) = (null, 0);
         try
         {
-            channel = await OpenAsync(cancellationToken).ConfigureAwait(false);
-            RejectedMessage?[] results = await Task.WhenAll(
-                messages.Select(message => PublishAsync(channel, message, cancellationToken))).ConfigureAwait(false);
-            return [.. results.OfType<RejectedMessage>()];
+            connection = await ConnectAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+            connection.Blocked.ThrowIfCancellationRequested();
+            answers = connection.Answers;
+            using CancellationTokenSource either =
+                CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, connection.Blocked);
+            RejectedMessage[][] results = await Task.WhenAll(messages.GroupBy(RouteOf)
+                .Select(route => SendRouteAsync(connection, [.. route], either.Token))).ConfigureAwait(false);
+            return InOrderOf(messages, [.. results.SelectMany(one => one)]);
         }
-        catch (Exception) when (channel?.CloseReason is { ReplyCode: Constants.PreconditionFailed } reason)
+        catch (Exception e) when (connection?.Alarm is { } alarm)
         {
-            // One message has closed the channel, for example by its size. The broker does not say which.
-            if (messages is [{ } only])
-            {
-                return [new RejectedMessage(only, reason.ReplyText)];
-            }
-
-            int half = messages.Count / 2;
-            return
-            [
-                .. await SendAsync([.. messages.Take(half)], cancellationToken).ConfigureAwait(false),
-                .. await SendAsync([.. messages.Skip(half)], cancellationToken).ConfigureAwait(false),
-            ];
+            throw new IOException(alarm, e);
         }
         catch (Exception e)
         {
-            await CloseAsync().ConfigureAwait(false);
+            if (cancellationToken.IsCancellationRequested && connection?.Answers == answers)
+            {
+                _ = connection.DisposeAsync().AsTask(); // the whole connection may be dead
+            }
+
             cancellationToken.ThrowIfCancellationRequested();
-            throw new IOException(e.Message, e); // an outage, which counts against no message
+            throw new IOException(BrokerConnection.Describe(e), e); // an outage, which counts against no message
         }
     }
 
     /// <summary>Closes the connection. Dispose of the sender after the runtime that uses it.</summary>
     public async ValueTask DisposeAsync()
     {
-        _isDisposed = true;
-        await CloseAsync().ConfigureAwait(false);
+        await _disposing.CancelAsync().ConfigureAwait(false);
+        Task<BrokerConnection>? last;
+        lock (_lock)
+        {
+            (last, _connection) = (_connection, null);
+        }
+
+        await ((Task?)last ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (last is { IsCompletedSuccessfully: true })
+        {
+            await (await last.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
+        }
     }
 
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => Blocking.Run(DisposeAsync().AsTask());
 
-    private static bool IsTooLong(string text) => Encoding.UTF8.GetByteCount(text) > ShortStringBytesMax;
-
-    private async Task<RejectedMessage?> PublishAsync(
-        IChannel channel, OutboxMessage message, CancellationToken cancellation)
+    private static RejectedMessage[] InOrderOf(IReadOnlyList<OutboxMessage> messages, RejectedMessage[] rejected)
     {
-        string? type = message.Headers.GetValueOrDefault(ContentType);
-        if (message.Headers.Keys.Concat([message.Id, message.Destination, type ?? ""]).Any(IsTooLong))
+        ILookup<OutboxMessage, RejectedMessage> byMessage = rejected.ToLookup<RejectedMessage, OutboxMessage>(
+            one => one.Message, ReferenceEqualityComparer.Instance);
+        return rejected is [] ? [] : [.. messages.SelectMany(one => byMessage[one].Take(1))];
+    }
+
+    private static bool IsRefusal(IChannel channel) => channel.CloseReason is
+    {
+        ReplyCode: Constants.AccessRefused or Constants.NotFound or Constants.PreconditionFailed,
+    };
+
+    private (string Exchange, string Key) RouteOf(OutboxMessage message) =>
+        (message.Exchange ?? Exchange, message.Destination);
+
+    /// <summary>Concurrent calls share one attempt to connect.</summary>
+    private Task<BrokerConnection> ConnectAsync()
+    {
+        lock (_lock)
         {
-            return new RejectedMessage(message,
-                $"AMQP allows {ShortStringBytesMax} bytes for an ID, a routing key, a content type and a header name.");
+            if (_connection is { IsCompletedSuccessfully: true, Result: { IsOpen: false } closed })
+            {
+                _ = closed.DisposeAsync().AsTask();
+                _connection = null;
+            }
+
+            return _connection = _connection is null or { IsFaulted: true } or { IsCanceled: true }
+                ? BrokerConnection.OpenAsync(_factory, "Ccr outbox", _disposing.Token)
+                : _connection;
+        }
+    }
+
+    private async Task<RejectedMessage[]> SendRouteAsync(
+        BrokerConnection connection, OutboxMessage[] messages, CancellationToken cancellation)
+    {
+        (string, string) route = RouteOf(messages[0]);
+        if (!_isolated.ContainsKey(route))
+        {
+            IChannel shared = await connection.SharedChannelAsync(cancellation).ConfigureAwait(false);
+            try
+            {
+                return await PublishAsync(connection, shared, messages, cancellation).ConfigureAwait(false);
+            }
+            catch (Exception) when (IsRefusal(shared))
+            {
+                // One message has closed the channel, and the broker does not say which.
+            }
+            catch (OperationCanceledException)
+            {
+                Isolate(route); // a queue that does not confirm would in the end block the channel
+                throw;
+            }
         }
 
-        BasicProperties properties = new()
+        Isolate(route);
+        using SemaphoreLease turn = await _ownChannels.EnterAsync(cancellation).ConfigureAwait(false);
+        RejectedMessage[] rejected = await SendApartAsync(connection, messages, cancellation).ConfigureAwait(false);
+        _ = rejected is [] && _isolated.TryRemove(route, out _);
+        return rejected;
+    }
+
+    private void Isolate((string, string) route)
+    {
+        if (_isolated.Count >= IsolatedMax)
         {
-            Persistent = true,
-            MessageId = message.Id,
-            ContentType = type,
-            Headers = message.Headers.Where(header => header.Key != ContentType)
-                .ToDictionary(header => header.Key, object? (header) => header.Value),
-        };
+            _isolated.Clear();
+        }
+
+        _isolated[route] = true;
+    }
+
+    /// <summary>Sends messages of one route on a channel of their own, so that a refusal is theirs.</summary>
+    private async Task<RejectedMessage[]> SendApartAsync(
+        BrokerConnection connection, OutboxMessage[] messages, CancellationToken cancellation)
+    {
+        IChannel channel = await connection.CreateChannelAsync(cancellation).ConfigureAwait(false);
         try
         {
-            await channel.BasicPublishAsync(
-                Exchange, message.Destination, mandatory: true, properties, message.Body, cancellation)
-                .ConfigureAwait(false);
-            return null;
+            return await PublishAsync(connection, channel, messages, cancellation).ConfigureAwait(false);
         }
-        catch (PublishException e)
+        catch (Exception) when (IsRefusal(channel) && channel.CloseReason is { } reason
+            && (reason.ReplyCode != Constants.NotFound || messages[0].Exchange is not null))
         {
-            return new RejectedMessage(message, e.IsReturn
-                ? $"RabbitMQ has no queue for the routing key '{message.Destination}' at the exchange '{Exchange}'."
-                : "RabbitMQ did not accept the message (basic.nack). Its queue may be full, or may have no quorum.");
+            // A permission or an exchange can be added. A message that is too large stays so.
+            bool isOfRoute = reason.ReplyCode != Constants.PreconditionFailed;
+            int half = messages.Length / 2;
+            return isOfRoute || half == 0
+                ? [.. messages.Select(one => new RejectedMessage(one, reason.ReplyText) { TryLater = isOfRoute })]
+                :
+                [
+                    .. await SendApartAsync(connection, messages[..half], cancellation).ConfigureAwait(false),
+                    .. await SendApartAsync(connection, messages[half..], cancellation).ConfigureAwait(false),
+                ];
+        }
+        finally
+        {
+            BrokerConnection.Close(channel);
         }
     }
 
-    private async Task<IChannel> OpenAsync(CancellationToken cancellation)
+    private async Task<RejectedMessage[]> PublishAsync(
+        BrokerConnection connection, IChannel channel, OutboxMessage[] messages, CancellationToken cancellation)
     {
-        if (_channel is { IsOpen: true } open)
-        {
-            return open;
-        }
+        RejectedMessage?[] results = await Task.WhenAll(messages.Select(PublishOneAsync)).ConfigureAwait(false);
+        return [.. results.OfType<RejectedMessage>()];
 
-        await CloseAsync().ConfigureAwait(false);
-        IConnection connection = await _factory.CreateConnectionAsync("Ccr outbox", cancellation).ConfigureAwait(false);
-        _connection = connection;
-        CreateChannelOptions confirmed =
-            new(publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true);
-        return _channel = await connection.CreateChannelAsync(confirmed, cancellation).ConfigureAwait(false);
-    }
-
-    private async Task CloseAsync()
-    {
-        _channel = null;
-        if (Interlocked.Exchange(ref _connection, null) is { } connection)
+        async Task<RejectedMessage?> PublishOneAsync(OutboxMessage message)
         {
-            await EndAsync(connection).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        static async Task EndAsync(IConnection connection)
-        {
-            await using (connection.ConfigureAwait(false))
+            if (AmqpMessages.PropertiesOf(message) is not { } properties)
             {
-                await connection.AbortAsync(CloseTimeout).ConfigureAwait(false);
+                return new RejectedMessage(message, AmqpMessages.TooLong);
             }
+
+            (string exchange, string key) = RouteOf(message);
+            using Activity? span = AmqpMessages.StartSending(message);
+            RejectedMessage? rejected = null;
+            try
+            {
+                await channel.BasicPublishAsync(
+                    exchange, key, message.Mandatory, properties, message.Body, cancellation).ConfigureAwait(false);
+            }
+            catch (PublishException e)
+            {
+                string why = e.IsReturn
+                    ? $"RabbitMQ has no queue for the routing key '{key}' at the exchange '{exchange}'."
+                    : "RabbitMQ did not accept the message (basic.nack). Its queue may be full, or may have no quorum.";
+                rejected = new RejectedMessage(message, why) { TryLater = true };
+            }
+
+            connection.CountAnswer();
+            return rejected;
         }
     }
 }

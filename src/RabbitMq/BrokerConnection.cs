@@ -1,0 +1,116 @@
+using RabbitMQ.Client;
+
+namespace Ccr.Messaging;
+
+/// <summary>A connection to RabbitMQ. It knows whether the broker has an alarm, and when it last answered.</summary>
+internal sealed class BrokerConnection : IAsyncDisposable
+{
+    /// <summary>Messages that were published before a short alarm are confirmed after it, and need no repeat.</summary>
+    private static readonly TimeSpan AlarmPatience = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly IConnection _connection;
+    private volatile CancellationTokenSource _blocked = new();
+    private volatile string? _alarm;
+    private volatile bool _isClosed;
+    private Task<IChannel>? _shared;
+    private long _answers;
+
+    private BrokerConnection(IConnection connection)
+    {
+        _connection = connection;
+        connection.ConnectionBlockedAsync += (_, blocked) =>
+        {
+            _alarm = $"RabbitMQ has an alarm, and blocks publishers: {blocked.Reason}.";
+            _blocked.CancelAfter(AlarmPatience);
+            return Task.CompletedTask;
+        };
+        connection.ConnectionUnblockedAsync += (_, _) =>
+        {
+            CancellationTokenSource old = _blocked;
+            (_blocked, _alarm) = (new CancellationTokenSource(), null);
+            old.CancelAfter(Timeout.InfiniteTimeSpan);
+            return Task.CompletedTask;
+        };
+    }
+
+    public bool IsOpen => !_isClosed && _connection.IsOpen;
+
+    public string? Alarm => _alarm;
+
+    /// <summary>Cancelled when an alarm has lasted for some seconds.</summary>
+    public CancellationToken Blocked => _blocked.Token;
+
+    /// <summary>Counts the publishes that the broker has answered.</summary>
+    public long Answers => Volatile.Read(ref _answers);
+
+    /// <summary>Ccr reconnects by itself.</summary>
+    public static ConnectionFactory FactoryOf(Uri broker) =>
+        new() { Uri = broker ?? throw new ArgumentNullException(nameof(broker)), AutomaticRecoveryEnabled = false };
+
+    public static async Task<BrokerConnection> OpenAsync(
+        IConnectionFactory factory, string name, CancellationToken cancellation) =>
+        new(await factory.CreateConnectionAsync(name, cancellation).ConfigureAwait(false));
+
+    /// <summary>The client's outer message is the same for a wrong address and for a wrong password.</summary>
+    public static string Describe(Exception error)
+    {
+        List<string> messages = [];
+        for (Exception? cause = error; cause is not null; cause = cause.InnerException)
+        {
+            if (cause is not AggregateException && cause.Message.TrimEnd('.') is var text && !messages.Contains(text))
+            {
+                messages.Add(text);
+            }
+        }
+
+        return $"{string.Join(": ", messages)}.";
+    }
+
+    /// <summary>It does not wait, because a broker in trouble may not answer.</summary>
+    public static void Close(IChannel channel) => _ = Task.Run(() => channel.DisposeAsync().AsTask());
+
+    public void CountAnswer() => Interlocked.Increment(ref _answers);
+
+    /// <summary>A new channel whose publishes wait for the broker's confirmation.</summary>
+    public Task<IChannel> CreateChannelAsync(CancellationToken cancellation) => _connection.CreateChannelAsync(
+        new CreateChannelOptions(publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true),
+        cancellation);
+
+    /// <summary>The channel that all callers use. An error of one of them closes it, and it is replaced.</summary>
+    public Task<IChannel> SharedChannelAsync(CancellationToken cancellation)
+    {
+        lock (_lock)
+        {
+            if (_shared is { IsCompletedSuccessfully: true, Result: { IsOpen: false } closed })
+            {
+                Close(closed);
+                _shared = null;
+            }
+
+            _shared = _shared is null or { IsFaulted: true } or { IsCanceled: true }
+                ? CreateChannelAsync(CancellationToken.None)
+                : _shared;
+            return _shared.WaitAsync(cancellation);
+        }
+    }
+
+    /// <summary>It never throws, and waits for a second or two at most.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (!Interlocked.Exchange(ref _isClosed, true))
+        {
+            await Task.Run(EndAsync).WaitAsync(2 * CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task EndAsync()
+        {
+            await using (_connection.ConfigureAwait(false))
+            {
+                await _connection.AbortAsync(CloseTimeout).ConfigureAwait(false);
+            }
+        }
+    }
+}
