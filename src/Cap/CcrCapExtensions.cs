@@ -2,6 +2,7 @@ using Ccr.Messaging;
 using DotNetCore.CAP;
 using DotNetCore.CAP.Transport;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 
 namespace Ccr;
 
@@ -27,6 +28,8 @@ public static class CcrCapExtensions
     {
         public void AddServices(IServiceCollection services)
         {
+            services.AddSingleton(new CapDatabase(database))
+                .AddSingleton(typeof(IPostConfigureOptions<>), typeof(StorageConnection<>));
             Decorate<IDispatcher>(services, (provider, create) =>
                 new DeferringDispatcher(create(), provider.GetRequiredService<CcrRuntime>()));
             Decorate<ICapPublisher>(services, (provider, create) =>

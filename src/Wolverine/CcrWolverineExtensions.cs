@@ -12,7 +12,7 @@ public static class CcrWolverineExtensions
     /// </summary>
     /// <remarks>
     /// Use it in place of AutoApplyTransactions. Sagas, and handlers with Wolverine's own transactional middleware or
-    /// with [NonTransactional], get no Ccr transaction.
+    /// with [NonTransactional], get no Ccr transaction. A warning at the start names the first two kinds.
     /// </remarks>
     /// <param name="options">Wolverine's options.</param>
     /// <param name="database">Ccr's name for the database that has Wolverine's message store.</param>
@@ -20,7 +20,7 @@ public static class CcrWolverineExtensions
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentException.ThrowIfNullOrEmpty(database);
-        options.Policies.Add(new HandlerPolicy(database));
+        options.Policies.Add(new HandlerPolicy(database, options));
         options.MetadataRules.Add(new PublishRule(database));
         return options;
     }

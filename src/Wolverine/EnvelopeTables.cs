@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
+using System.Security.Cryptography;
+using System.Text;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.DependencyInjection;
 using Wolverine;
+using Wolverine.Configuration;
 using Wolverine.RDBMS;
 using Wolverine.Runtime;
 using static Wolverine.RDBMS.DatabaseConstants;
@@ -13,6 +16,7 @@ namespace Ccr.Messaging;
 internal sealed class EnvelopeTables(MessageBus bus, string database)
 {
     private readonly ConcurrentDictionary<Envelope, Func<bool>> _isUndone = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<Envelope> _added = new(ReferenceEqualityComparer.Instance);
 
     public CcrRuntime Ccr { get; } = bus.Runtime.Services.GetRequiredService<CcrRuntime>();
 
@@ -39,20 +43,16 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
     /// </summary>
     public async Task<bool> TryMarkHandledAsync(Envelope envelope, CancellationToken cancellation)
     {
-        DurabilitySettings settings = bus.Runtime.Options.Durability;
-        Envelope handled = Envelope.ForPersistedHandled(envelope, DateTimeOffset.UtcNow, settings);
-        string table = Store.TableNameFor(IncomingTable), row = $"{Id} = @id"
-            + (settings.MessageIdentity == MessageIdentity.IdOnly ? "" : $" AND {ReceivedAt} = @uri");
-        (string, object)[] values =
-            [("id", envelope.Id), ("uri", envelope.Destination!.ToString()), ("keep", handled.KeepUntil!)];
-        string mark = $"UPDATE {table} SET {Status} = '{EnvelopeStatus.Handled}', {KeepUntil} = @keep "
-            + $"WHERE {row} AND {Status} <> '{EnvelopeStatus.Handled}'";
-        if (await RunAsync(mark, values, one => one.ExecuteNonQueryAsync(cancellation)).ConfigureAwait(false) > 0)
+        InboxRow row = RowOf(envelope);
+        string mark = $"UPDATE {row.Table} SET {Status} = '{EnvelopeStatus.Handled}', {KeepUntil} = @keep "
+            + $"WHERE {row.Stored} AND {Status} <> '{EnvelopeStatus.Handled}'";
+        if (await RunAsync(mark, row.Values, one => one.ExecuteNonQueryAsync(cancellation)).ConfigureAwait(false) > 0)
         {
             return true;
         }
 
-        if (await RunAsync($"SELECT 1 FROM {table} WHERE {row}", values, one => one.ExecuteScalarAsync(cancellation))
+        string find = $"SELECT 1 FROM {row.Table} WHERE {row.Stored} OR {row.Added}";
+        if (await RunAsync(find, row.Values, one => one.ExecuteScalarAsync(cancellation))
             .ConfigureAwait(false) is not null)
         {
             return false;
@@ -60,13 +60,25 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
 
         try
         {
-            await AddIncomingAsync(handled).ConfigureAwait(false); // the listener has no durable inbox
+            await AddIncomingAsync(row.Handled).ConfigureAwait(false); // the listener has no durable inbox
+            _added.Add(envelope);
             return true;
         }
         catch (DbException e) when (e.SqlState is "23505" or "23000")
         {
             throw new ConcurrentDuplicateException(envelope.Id, e);
         }
+    }
+
+    /// <summary>Undoes <see cref="TryMarkHandledAsync"/> for a message that is to be handled again.</summary>
+    public Task UnmarkAsync(Envelope envelope, CancellationToken cancellation)
+    {
+        InboxRow row = RowOf(envelope);
+        return RunAsync(
+            _added.Remove(envelope) ? $"DELETE FROM {row.Table} WHERE {row.Added}"
+                : $"UPDATE {row.Table} SET {Status} = '{EnvelopeStatus.Incoming}', {KeepUntil} = NULL "
+                    + $"WHERE {row.Stored}",
+            row.Values, one => one.ExecuteNonQueryAsync(cancellation));
     }
 
     /// <summary>Leaves to Wolverine's recovery those of these messages that were committed.</summary>
@@ -79,6 +91,29 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
                 $"UPDATE {table} SET {OwnerId} = 0 WHERE {Id} = @id", [("id", envelope.Id)],
                 one => one.ExecuteNonQueryAsync(cancellation)).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>
+    /// By default the ID alone identifies a row. But one event can reach several listeners of an application. So the
+    /// row for a listener without a durable inbox has an ID that is derived from the message's and from that listener.
+    /// </summary>
+    private InboxRow RowOf(Envelope envelope)
+    {
+        DurabilitySettings settings = bus.Runtime.Options.Durability;
+        Envelope handled = Envelope.ForPersistedHandled(envelope, DateTimeOffset.UtcNow, settings);
+        string uri = envelope.Destination!.ToString();
+        bool isByIdOnly = settings.MessageIdentity == MessageIdentity.IdOnly;
+        bool isDerived = isByIdOnly && !envelope.WasPersistedInInbox
+            && bus.Runtime.Endpoints.EndpointFor(envelope.Destination)?.Mode != EndpointMode.Durable;
+        if (isDerived)
+        {
+            handled.Id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{envelope.Id} {uri}")).AsSpan(0, 16));
+        }
+
+        string here = isByIdOnly && !isDerived ? "" : $" AND {ReceivedAt} = @uri";
+        return new InboxRow(
+            Store.TableNameFor(IncomingTable), $"({Id} = @id{here})", $"({Id} = @added{here})", handled,
+            [("id", envelope.Id), ("added", handled.Id), ("uri", uri), ("keep", handled.KeepUntil!)]);
     }
 
     /// <summary>Wolverine builds a command of the driver, which accepts no managed connection.</summary>
@@ -113,6 +148,10 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
             return await run(command).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Has conditions for the row that Wolverine has stored, and for the one that Ccr adds.</summary>
+    private sealed record InboxRow(
+        string Table, string Stored, string Added, Envelope Handled, (string Name, object Value)[] Values);
 
     /// <summary>RunAsync retries it, and the next attempt finds the row.</summary>
     private sealed class ConcurrentDuplicateException(Guid id, DbException inner)

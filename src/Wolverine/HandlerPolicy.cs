@@ -1,36 +1,48 @@
 using System.Reflection;
+using System.Transactions;
+using Ccr.Client;
 using JasperFx;
 using JasperFx.CodeGeneration;
 using JasperFx.CodeGeneration.Frames;
-using JasperFx.CodeGeneration.Model;
-using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
-using Wolverine.Attributes;
+using Microsoft.Extensions.Logging;
+using Wolverine;
 using Wolverine.Configuration;
-using Wolverine.Persistence;
+using Wolverine.Middleware;
 using Wolverine.Persistence.Sagas;
-using Wolverine.Runtime;
 using Wolverine.Runtime.Agents;
 using Wolverine.Runtime.Handlers;
 
 namespace Ccr.Messaging;
 
-/// <summary>Adds <see cref="HandlerTransaction"/> to the code that Wolverine generates for each handler.</summary>
-internal sealed class HandlerPolicy(string database) : IHandlerPolicy
+/// <summary>
+/// Adds <see cref="HandlerTransaction"/> to the code that Wolverine generates for each handler, and warns of each
+/// feature that cannot work in it.
+/// </summary>
+internal sealed class HandlerPolicy(string database, WolverineOptions options) : IHandlerPolicy
 {
     public void Apply(IReadOnlyList<HandlerChain> chains, GenerationRules rules, IServiceContainer container)
     {
         _ = container.Services.GetRequiredService<CcrRuntime>().Database(database); // a wrong name fails the start
+        ILogger logger = container.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.Wolverine");
+        PrivateUse.Report(WolverinePrivateApi.Table, Warn, Warn);
         rules.ReferenceAssembly(typeof(HandlerPolicy).Assembly);
-        foreach (HandlerChain chain in chains.Where(one => one is not SagaChain && !IsOfWolverine(one.MessageType)))
+        foreach (HandlerChain chain in chains.Where(one => !IsOfWolverine(one.MessageType)))
         {
-            bool isTransactional = !chain.HasAttribute<NonTransactionalAttribute>();
-            chain.Middleware.Insert(0, new TransactionFrame(chain, isTransactional));
-            if (isTransactional)
+            HandlerPlan plan = new(chain, container, options, logger);
+            plan.TakeOverStorageActions();
+            if (plan.IsTransactional && !plan.WarnIfOwnTransaction())
             {
-                chain.Postprocessors.Add(new SaveFrame(chain, container));
+                WarnOfLimits(plan, logger);
+            }
+
+            if (chain is not SagaChain)
+            {
+                AddFrames(plan);
             }
         }
+
+        void Warn(string text) => WolverineLog.WolverineHasChanged(logger, text);
     }
 
     private static bool IsOfWolverine(Type message) =>
@@ -39,59 +51,46 @@ internal sealed class HandlerPolicy(string database) : IHandlerPolicy
     private static bool IsOfWolverine(Assembly assembly) =>
         assembly.GetName().Name is "Wolverine" or "Wolverine.RDBMS";
 
-    /// <summary>Known only when the code is generated: attributes and other policies are applied later.</summary>
-    private static bool HasOwnTransaction(HandlerChain chain) =>
-        chain.IsTransactional || chain.Postprocessors.OfType<FlushOutgoingMessages>().Any()
-        || chain.Tags.ContainsKey("uses_efcore_transaction");
-
-    /// <summary>The rest of the handler becomes a lambda, so a middleware's early return also commits.</summary>
-    private sealed class TransactionFrame(HandlerChain handler, bool isTransactional) : AsyncFrame
+    /// <summary>OnException methods stay outside the transaction, so that it is rolled back before they run.</summary>
+    private static void AddFrames(HandlerPlan plan)
     {
-        private Variable _context = null!, _cancellation = null!;
-
-        public override IEnumerable<Variable> FindVariables(IMethodVariables chain) =>
-        [
-            _context = chain.FindVariable(typeof(MessageContext)),
-            _cancellation = chain.FindVariable(typeof(CancellationToken)),
-        ];
-
-        public override void GenerateCode(GeneratedMethod method, ISourceWriter writer)
+        HandlerChain chain = plan.Chain;
+        Frame? catches = chain.Middleware.OfType<TryCatchFinallyFrame>().FirstOrDefault();
+        chain.Middleware.Insert(0, new TransactionFrame(plan));
+        if (catches is not null)
         {
-            if (HasOwnTransaction(handler))
-            {
-                Next?.GenerateCode(method, writer);
-                return;
-            }
+            chain.Middleware.Remove(catches);
+            chain.Middleware.Insert(0, catches);
+        }
 
-            string begins = isTransactional ? "true" : "false", token = _cancellation.Usage;
-            writer.Write($"BLOCK:await global::{typeof(HandlerTransaction).FullName}."
-                + $"{nameof(HandlerTransaction.RunAsync)}({_context.Usage}, {begins}, async {token} =>");
-            Next?.GenerateCode(method, writer);
-            writer.FinishBlock($", {token}).ConfigureAwait(false);");
+        if (plan.IsTransactional)
+        {
+            chain.Postprocessors.Add(new SaveFrame(plan));
+            chain.PostCommitPostprocessors.Insert(0, new AfterCommitFrame(plan));
         }
     }
 
-    /// <summary>Saves each DbContext of the handler, as Wolverine's own middleware does for a single one.</summary>
-    private sealed class SaveFrame(HandlerChain handler, IServiceContainer container) : AsyncFrame
+    private static void WarnOfLimits(HandlerPlan plan, ILogger logger)
     {
-        private Variable[] _contexts = [];
-        private Variable _cancellation = null!;
-
-        public override IEnumerable<Variable> FindVariables(IMethodVariables chain)
+        if (plan.Chain.Deduplication is not null || plan.Has("DeduplicatedAttribute"))
         {
-            _contexts = HasOwnTransaction(handler) ? [] : [.. handler.ServiceDependencies(container, Type.EmptyTypes)
-                .Where(type => type.IsAssignableTo(typeof(DbContext))).Distinct().Select(chain.FindVariable)];
-            return [.. _contexts, _cancellation = chain.FindVariable(typeof(CancellationToken))];
+            WolverineLog.FeatureIsLimited(
+                logger, plan.Name, "[Deduplicated]",
+                "Wolverine stores its claim outside the Ccr transaction. Use Ccr's inbox with that ID instead.");
         }
 
-        public override void GenerateCode(GeneratedMethod method, ISourceWriter writer)
+        if (plan.Chain.AncillaryStoreType is not null || plan.Has("StorageAttribute") || plan.HasTenantContext)
         {
-            foreach (Variable context in _contexts)
-            {
-                writer.Write($"await {context.Usage}.SaveChangesAsync({_cancellation.Usage}).ConfigureAwait(false);");
-            }
+            WolverineLog.FeatureIsLimited(
+                logger, plan.Name, "a store of a tenant, or an ancillary store",
+                "That store is not part of the Ccr transaction.");
+        }
 
-            Next?.GenerateCode(method, writer);
+        if (TransactionManager.MaximumTimeout is { Ticks: > 0 } limit && plan.TimeoutSeconds > limit.TotalSeconds)
+        {
+            WolverineLog.FeatureIsLimited(
+                logger, plan.Name, $"a timeout of {plan.TimeoutSeconds} s",
+                $"Its transaction ends after TransactionManager.MaximumTimeout, which is {limit.TotalSeconds} s.");
         }
     }
 }

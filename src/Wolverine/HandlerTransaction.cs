@@ -1,9 +1,11 @@
 using System.ComponentModel;
 using System.Transactions;
 using Ccr.Client;
+using Microsoft.Extensions.DependencyInjection;
 using Wolverine;
 using Wolverine.Persistence.Durability;
 using Wolverine.Runtime;
+using IsolationLevel = System.Data.IsolationLevel;
 
 namespace Ccr.Messaging;
 
@@ -15,11 +17,15 @@ public sealed class HandlerTransaction
     private readonly Envelope _incoming;
     private readonly EnvelopeTables _tables;
     private readonly Func<CancellationToken, Task> _handle;
+    private readonly CcrRunOptions _options;
+    private readonly DateTimeOffset? _scheduled;
     private TransactionOutbox? _published, _inDoubt;
+    private DateTimeOffset? _rescheduled;
 
-    private HandlerTransaction(MessageContext context, Func<CancellationToken, Task> handle)
+    private HandlerTransaction(MessageContext context, CcrRunOptions options, Func<CancellationToken, Task> handle)
     {
-        (_context, _incoming, _handle) = (context, context.Envelope!, handle);
+        (_context, _incoming, _options, _handle) = (context, context.Envelope!, options, handle);
+        _scheduled = _incoming.ScheduledTime;
         _tables = new(context, context.Runtime.Options.MetadataRules.OfType<PublishRule>().First().Database);
     }
 
@@ -33,16 +39,47 @@ public sealed class HandlerTransaction
     /// <param name="isTransactional">False for a handler that begins its transactions itself, or has none.</param>
     /// <param name="handle">The handler with its middleware.</param>
     /// <param name="cancellationToken">Rolls the transaction back.</param>
-    public static async Task RunAsync(
+    public static Task RunAsync(
         MessageContext context, bool isTransactional, Func<CancellationToken, Task> handle,
+        CancellationToken cancellationToken) =>
+        RunCoreAsync(context, isTransactional ? new CcrRunOptions() : null, handle, cancellationToken);
+
+    /// <summary>The same for a transactional handler with its own settings.</summary>
+    /// <param name="context">The handler's context.</param>
+    /// <param name="timeoutSeconds">Wolverine's limit for the handler. It can only lengthen the transaction's.</param>
+    /// <param name="isolation">The transaction's isolation level.</param>
+    /// <param name="handle">The handler with its middleware.</param>
+    /// <param name="cancellationToken">Rolls the transaction back.</param>
+    public static Task RunAsync(
+        MessageContext context, long timeoutSeconds, IsolationLevel isolation, Func<CancellationToken, Task> handle,
+        CancellationToken cancellationToken)
+    {
+        TimeSpan timeout = TimeSpan.FromSeconds(timeoutSeconds), usual = TransactionManager.DefaultTimeout;
+        CcrRunOptions options = new()
+        {
+            IsolationLevel = isolation,
+            Timeout = timeout > usual && usual != TimeSpan.Zero ? timeout : null,
+        };
+        return RunCoreAsync(context, options, handle, cancellationToken);
+    }
+
+    /// <summary>Runs the AfterCommit methods of a handler and of its middleware when Ccr has committed.</summary>
+    public static void AfterCommit(MessageContext context, Func<Task> methods)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        context.Runtime.Services.GetRequiredService<CcrRuntime>().AfterCommit(methods);
+    }
+
+    private static async Task RunCoreAsync(
+        MessageContext context, CcrRunOptions? options, Func<CancellationToken, Task> handle,
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(handle);
         try
         {
-            await (isTransactional
-                ? new HandlerTransaction(context, handle).RunAsync(cancellationToken)
+            await (options is not null
+                ? new HandlerTransaction(context, options, handle).RunAsync(cancellationToken)
                 : handle(cancellationToken)).ConfigureAwait(false);
         }
         finally
@@ -55,7 +92,7 @@ public sealed class HandlerTransaction
     {
         if (!IsReceived)
         {
-            await _tables.Ccr.RunAsync(AttemptAsync, cancellation).ConfigureAwait(false);
+            await _tables.Ccr.RunAsync(AttemptAsync, _options, cancellation).ConfigureAwait(false);
             return;
         }
 
@@ -64,14 +101,22 @@ public sealed class HandlerTransaction
         using IDisposable nothing = CcrAmbient.EnterNothing();
         try
         {
-            await _tables.Ccr.RunAsync(AttemptAsync, cancellation).ConfigureAwait(false);
+            await _tables.Ccr.RunAsync(AttemptAsync, _options, cancellation).ConfigureAwait(false);
         }
         catch (CcrOutcomeUnknownException unknown) when (HasInbox)
         {
             await ResolveAsync(unknown, cancellation).ConfigureAwait(false);
         }
 
-        _incoming.Status = EnvelopeStatus.Handled;
+        if (_rescheduled is { } time)
+        {
+            await _context.ReScheduleAsync(time).ConfigureAwait(false);
+        }
+        else if (_incoming.ScheduledTime == _scheduled)
+        {
+            _incoming.Status = EnvelopeStatus.Handled;
+        }
+
         _published?.ReturnReply(_context);
     }
 
@@ -81,7 +126,7 @@ public sealed class HandlerTransaction
         _inDoubt = _published;
         try
         {
-            await _tables.Ccr.RunAsync(AttemptAsync, cancellation).ConfigureAwait(false);
+            await _tables.Ccr.RunAsync(AttemptAsync, _options, cancellation).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -89,22 +134,55 @@ public sealed class HandlerTransaction
         }
     }
 
-    private async Task AttemptAsync(CancellationToken cancellation)
+    /// <summary>Returns false if the message was handled, or a member of its batch was.</summary>
+    private async Task<bool> TryMarkHandledAsync(CancellationToken cancellation)
     {
-        _published = null;
-        if (HasInbox && !await _tables.TryMarkHandledAsync(_incoming, cancellation).ConfigureAwait(false))
+        Envelope[] members = WolverinePrivateApi.MembersOf(_incoming) ?? [_incoming];
+        List<Envelope> fresh = [];
+        foreach (Envelope member in members)
         {
-            await _tables.DisownAsync(_inDoubt?.Envelopes ?? [], cancellation).ConfigureAwait(false);
-            return;
+            if (member.Destination is null || await _tables.TryMarkHandledAsync(member, cancellation)
+                .ConfigureAwait(false))
+            {
+                fresh.Add(member);
+            }
         }
 
+        // The batch cannot be taken apart. Its new members are sent again, and form another one.
+        foreach (Envelope member in fresh.Count < members.Length ? fresh : [])
+        {
+            DeliveryOptions same = new() { TenantId = member.TenantId, GroupId = member.GroupId };
+            member.Headers.ToList().ForEach(header => same.Headers[header.Key] = header.Value);
+            await _context.EndpointFor(member.Destination ?? _incoming.Destination!).SendAsync(member.Message!, same)
+                .ConfigureAwait(false);
+        }
+
+        return fresh.Count == members.Length;
+    }
+
+    private async Task AttemptAsync(CancellationToken cancellation)
+    {
+        (_published, _rescheduled, _incoming.ScheduledTime) = (null, null, _scheduled);
         try
         {
+            if (HasInbox && !await TryMarkHandledAsync(cancellation).ConfigureAwait(false))
+            {
+                await _tables.DisownAsync(_inDoubt?.Envelopes ?? [], cancellation).ConfigureAwait(false);
+                return;
+            }
+
+            using DeferringChannel? channel = HasInbox ? DeferringChannel.Install(_context) : null;
             await _handle(cancellation).ConfigureAwait(false);
+            _rescheduled = channel?.Requested;
         }
         finally
         {
             _published = TransactionOutbox.Detach(_context);
+        }
+
+        if (HasInbox && (_rescheduled is not null || _incoming.ScheduledTime != _scheduled))
+        {
+            await _tables.UnmarkAsync(_incoming, cancellation).ConfigureAwait(false);
         }
 
         if (IsReceived && _incoming.ReplyRequested is not null)

@@ -1,0 +1,42 @@
+using System.Data.Common;
+using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Ccr.Messaging;
+
+/// <summary>Ccr's name for the database of CAP's tables.</summary>
+internal sealed record CapDatabase(string Name);
+
+/// <summary>
+/// Gives CAP's storage the connections of Ccr's database if it has no others. UseEntityFramework looks for them in the
+/// provider's options, where a context with UseCcr has none. Each storage has its options in a package of its own.
+/// </summary>
+internal sealed class StorageConnection<TOptions>(IServiceProvider services) : IPostConfigureOptions<TOptions>
+    where TOptions : class
+{
+    public void PostConfigure(string? name, TOptions options)
+    {
+        Type type = typeof(TOptions);
+        if (type.Assembly.GetName().Name?.StartsWith("DotNetCore.CAP.", StringComparison.Ordinal) != true
+            || type.BaseType?.Name != "EFOptions" || type.GetProperty("ConnectionString") is not { } text)
+        {
+            return;
+        }
+
+        PropertyInfo? source = type.GetProperty("DataSource");
+        if (text.GetValue(options) is null or "" && source?.GetValue(options) is null)
+        {
+            DbDataSource own = services.GetRequiredService<CcrRuntime>()
+                .Database(services.GetRequiredService<CapDatabase>().Name).Source;
+            if (source?.PropertyType.IsInstanceOfType(own) == true)
+            {
+                source.SetValue(options, own);
+            }
+            else
+            {
+                text.SetValue(options, own.ConnectionString);
+            }
+        }
+    }
+}

@@ -1,0 +1,125 @@
+using JasperFx.CodeGeneration;
+using JasperFx.CodeGeneration.Frames;
+using JasperFx.CodeGeneration.Model;
+using Microsoft.EntityFrameworkCore;
+using Wolverine.Runtime;
+
+namespace Ccr.Messaging;
+
+/// <summary>Generates a part of a handler's method, which has these two arguments.</summary>
+internal abstract class HandlerFrame : AsyncFrame
+{
+    protected static readonly string Transaction = $"global::{typeof(HandlerTransaction).FullName}";
+
+    private Variable _context = null!, _cancellation = null!;
+
+    protected string Context => _context.Usage;
+
+    protected string Token => _cancellation.Usage;
+
+    public override IEnumerable<Variable> FindVariables(IMethodVariables chain) =>
+    [
+        _context = chain.FindVariable(typeof(MessageContext)),
+        _cancellation = chain.FindVariable(typeof(CancellationToken)),
+    ];
+}
+
+/// <summary>The rest of the handler becomes a lambda, so a middleware's early return also commits.</summary>
+internal sealed class TransactionFrame(HandlerPlan plan) : HandlerFrame
+{
+    private Variable? _events;
+
+    public override IEnumerable<Variable> FindVariables(IMethodVariables chain) => plan.EventList is { } list
+        ? [.. base.FindVariables(chain), _events = chain.FindVariable(list)]
+        : base.FindVariables(chain);
+
+    public override void GenerateCode(GeneratedMethod method, ISourceWriter writer)
+    {
+        if (plan.HasOwnTransaction)
+        {
+            plan.WarnIfOwnTransaction();
+            Next?.GenerateCode(method, writer);
+            return;
+        }
+
+        // [Idempotent] would add the inbox row that the transaction has, on another connection.
+        for (Frame? frame = this; frame is not null && plan.IsTransactional; frame = frame.Next)
+        {
+            while (frame.Next is MethodCall { Method.Name: nameof(MessageContext.PersistHandledAsync) } repeated)
+            {
+                frame.Next = repeated.Next;
+            }
+        }
+
+        string settings = plan.IsTransactional
+            ? $"{plan.TimeoutSeconds}, global::System.Data.IsolationLevel.{plan.Isolation}"
+            : "false";
+        writer.Write(_events is null ? "" : $"var ccrEvents = {_events.Usage}.Count;");
+        writer.Write($"BLOCK:await {Transaction}.{nameof(HandlerTransaction.RunAsync)}({Context}, {settings}, "
+            + $"async {Token} =>");
+        if (_events is { Usage: var events })
+        {
+            writer.Write($"{events}.RemoveRange(ccrEvents, {events}.Count - ccrEvents);"); // those of a failed attempt
+        }
+
+        Next?.GenerateCode(method, writer);
+        writer.FinishBlock($", {Token}).ConfigureAwait(false);");
+    }
+}
+
+/// <summary>Saves each DbContext and publishes its domain events, as Wolverine's middleware does for one.</summary>
+internal sealed class SaveFrame(HandlerPlan plan) : HandlerFrame
+{
+    private Variable[] _contexts = [];
+    private Variable? _scrapers;
+
+    public override IEnumerable<Variable> FindVariables(IMethodVariables chain)
+    {
+        _contexts = plan.HasOwnTransaction ? [] : [.. plan.Contexts.Select(chain.FindVariable)];
+        _scrapers = _contexts.Length > 0 && plan.Scrapers is { } type ? chain.FindVariable(type) : null;
+        return [.. base.FindVariables(chain), .. _contexts, .. _scrapers is null ? [] : (Variable[])[_scrapers]];
+    }
+
+    public override void GenerateCode(GeneratedMethod method, ISourceWriter writer)
+    {
+        if (_contexts.Length > 0)
+        {
+            const string Linq = "global::System.Linq.Enumerable";
+            writer.Write($"var ccrContexts = {Linq}.ToList({Linq}.Distinct({Linq}.OfType<global::{typeof(DbContext)}>("
+                + $"new object[] {{ {string.Join(", ", _contexts.Select(one => one.Usage))} }})));");
+            writer.Write("BLOCK:foreach (var ccrContext in ccrContexts)");
+            writer.Write($"await ccrContext.SaveChangesAsync({Token}).ConfigureAwait(false);");
+            if (_scrapers is not null)
+            {
+                // One of them publishes a scoped list, whatever context it gets.
+                writer.Write($"BLOCK:foreach (var ccrScraper in {_scrapers.Usage})");
+                writer.Write("BLOCK:if (ccrContext == ccrContexts[0] "
+                    + "|| ccrScraper is not global::Wolverine.EntityFrameworkCore.OutgoingDomainEventsScraper)");
+                writer.Write($"await ccrScraper.ScrapeEvents(ccrContext, {Context}).ConfigureAwait(false);");
+                writer.FinishBlock();
+                writer.FinishBlock();
+            }
+
+            writer.FinishBlock();
+        }
+
+        Next?.GenerateCode(method, writer);
+    }
+}
+
+/// <summary>The AfterCommit methods that follow become a callback of the transaction.</summary>
+internal sealed class AfterCommitFrame(HandlerPlan plan) : HandlerFrame
+{
+    public override void GenerateCode(GeneratedMethod method, ISourceWriter writer)
+    {
+        if (plan.HasOwnTransaction || plan.Chain.PostCommitPostprocessors.Count == 1)
+        {
+            Next?.GenerateCode(method, writer);
+            return;
+        }
+
+        writer.Write($"BLOCK:{Transaction}.{nameof(HandlerTransaction.AfterCommit)}({Context}, async () =>");
+        Next?.GenerateCode(method, writer);
+        writer.FinishBlock(");");
+    }
+}

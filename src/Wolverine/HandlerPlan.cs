@@ -1,0 +1,135 @@
+using System.Data;
+using System.Reflection;
+using JasperFx;
+using JasperFx.CodeGeneration.Frames;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Wolverine;
+using Wolverine.Attributes;
+using Wolverine.Persistence;
+using Wolverine.Persistence.Sagas;
+using Wolverine.Runtime.Handlers;
+
+namespace Ccr.Messaging;
+
+/// <summary>
+/// What one handler needs from its transaction. The types of Wolverine's EF Core package are found by name, because a
+/// reference to it would give every application EF Core's design tools.
+/// </summary>
+internal sealed class HandlerPlan(
+    HandlerChain chain, IServiceContainer container, WolverineOptions options, ILogger logger)
+{
+    private const string EfCoreTag = "uses_efcore_transaction", EfCore = "Wolverine.EntityFrameworkCore";
+
+    /// <summary>The frames of Wolverine's transaction on a single DbContext.</summary>
+    private static readonly string[] EfCoreFrames =
+    [
+        "EnrollDbContextInTransaction", "EnlistDbContextInOutbox", "CommitEfCoreEnvelopeTransaction",
+        "CommitTransactionOpenedByTheOutbox", "FlushOutboxAfterCommit", "ScrapeDomainEvents",
+    ];
+
+    private Type? _contextOfActions;
+    private bool _hasWarned;
+
+    public HandlerChain Chain => chain;
+
+    public string Name => string.Join(", ", chain.Handlers.Select(one => $"{one.HandlerType.Name}.{one.Method.Name}"));
+
+    public bool IsTransactional => !chain.HasAttribute<NonTransactionalAttribute>();
+
+    public long TimeoutSeconds => chain.ExecutionTimeoutInSeconds
+        ?? Attributes.OfType<MessageTimeoutAttribute>().FirstOrDefault()?.TimeoutInSeconds
+        ?? (long)Math.Clamp(Math.Ceiling(options.DefaultExecutionTimeout.TotalSeconds), 0, int.MaxValue);
+
+    public IsolationLevel Isolation =>
+        Attributes.OfType<CcrTransactionAttribute>().FirstOrDefault()?.IsolationLevel ?? IsolationLevel.Unspecified;
+
+    /// <summary>The handler's DbContexts, and the interfaces through which it uses one.</summary>
+    public IEnumerable<Type> Contexts => Dependencies.Where(type => IsContext(type) || IsAbstraction(type))
+        .Concat(_contextOfActions is null ? [] : [_contextOfActions]).Distinct();
+
+    public bool HasTenantContext => EfCoreType("Internals.IDbContextBuilder`1") is { } builder
+        && Dependencies.Any(type => IsContext(type) && container.HasRegistrationFor(builder.MakeGenericType(type)));
+
+    /// <summary>The type of the services that publish domain events, if there are any.</summary>
+    public Type? Scrapers => EfCoreType("IDomainEventScraper") is { } type && container.HasRegistrationFor(type)
+        ? typeof(IEnumerable<>).MakeGenericType(type)
+        : null;
+
+    /// <summary>The scoped list of domain events, if the handler uses it.</summary>
+    public Type? EventList => Dependencies.FirstOrDefault(type => type == EfCoreType("OutgoingDomainEvents"));
+
+    /// <summary>Certain only when the code is generated: attributes and other policies are applied later.</summary>
+    public bool HasOwnTransaction => chain.IsTransactional || chain.Postprocessors.OfType<FlushOutgoingMessages>().Any()
+        || (chain.Tags.ContainsKey(EfCoreTag) && _contextOfActions is null);
+
+    private IEnumerable<Type> Dependencies => chain.ServiceDependencies(container, Type.EmptyTypes);
+
+    /// <summary>Those of a method come before those of its class, and of the message.</summary>
+    private IEnumerable<Attribute> Attributes => chain.Handlers
+        .SelectMany(one => one.Method.GetCustomAttributes().Concat(one.HandlerType.GetCustomAttributes()))
+        .Concat(chain.MessageType.GetCustomAttributes());
+
+    /// <summary>The feature by which the program has asked for Wolverine's transaction, or null.</summary>
+    private string? OwnFeature => chain is SagaChain ? "its saga"
+        : Attributes.OfType<TransactionalAttribute>().Any() ? "[Transactional]"
+        : chain.IsTransactional && options.Policies.Any(one => one.GetType().Name == "AutoApplyTransactions")
+        ? "AutoApplyTransactions"
+        : null;
+
+    public bool Has(string attribute) => Attributes.Any(one => one.GetType().Name == attribute);
+
+    /// <summary>A returned storage action brings Wolverine's transaction with it. Ccr's takes its place.</summary>
+    public void TakeOverStorageActions()
+    {
+        MethodCall? save = chain.Postprocessors.OfType<MethodCall>().FirstOrDefault(
+            call => IsContext(call.HandlerType) && call.Method.Name == nameof(DbContext.SaveChangesAsync));
+        if (IsTransactional && OwnFeature is null && save is not null && chain.Middleware.Exists(IsOfEfCore)
+            && UsesCcr(save.HandlerType))
+        {
+            (_contextOfActions, chain.IsTransactional) = (save.HandlerType, false);
+            chain.Middleware.RemoveAll(IsOfEfCore);
+            chain.Postprocessors.RemoveAll(frame => frame == save || IsOfEfCore(frame));
+        }
+
+        static bool IsOfEfCore(Frame frame) => EfCoreFrames.Contains(frame.GetType().Name);
+    }
+
+    /// <summary>Returns true if the handler keeps Wolverine's transaction. It is logged once.</summary>
+    public bool WarnIfOwnTransaction()
+    {
+        string? feature = OwnFeature ?? (!HasOwnTransaction ? null
+            : chain.Tags.ContainsKey(EfCoreTag) ? "Wolverine's transaction on a DbContext that lacks UseCcr"
+            : "Wolverine's transactional middleware");
+        if (feature is not null && !_hasWarned && IsTransactional && chain.Handlers.Count > 0)
+        {
+            _hasWarned = true;
+            WolverineLog.HandlerHasOwnTransaction(logger, Name, feature);
+        }
+
+        return feature is not null;
+    }
+
+    private static Type? EfCoreType(string name) => Type.GetType($"{EfCore}.{name}, {EfCore}");
+
+    private static bool IsContext(Type type) => type.IsAssignableTo(typeof(DbContext));
+
+    private bool IsAbstraction(Type type) => type.IsInterface && !typeof(DbContext).IsAssignableTo(type)
+        && container.FindMatchingServices(service => IsContext(service) && service.IsAssignableTo(type)).Count > 0;
+
+    private bool UsesCcr(Type context)
+    {
+        using IServiceScope scope = container.Services.CreateScope();
+        try
+        {
+            return scope.ServiceProvider.GetService(context) is DbContext made && made.GetService<IDbContextOptions>()
+                .Extensions.Any(one => one.GetType().Assembly.GetName().Name == "Ccr.EntityFrameworkCore");
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return false; // it may need a message's scope, and then keeps Wolverine's transaction with a warning
+        }
+    }
+}
