@@ -1,3 +1,4 @@
+using Ccr.Protocol;
 using RabbitMQ.Client;
 
 namespace Ccr.Messaging;
@@ -60,13 +61,14 @@ internal sealed class BrokerConnection : IAsyncDisposable
         List<string> messages = [];
         for (Exception? cause = error; cause is not null; cause = cause.InnerException)
         {
-            if (cause is not AggregateException && cause.Message.TrimEnd('.') is var text && !messages.Contains(text))
+            if (cause is not AggregateException && Printable.Clause(cause.Message) is var text
+                && !messages.Contains(text))
             {
                 messages.Add(text);
             }
         }
 
-        return $"{string.Join(": ", messages)}.";
+        return $"{string.Join(": ", messages)}.".ReplaceLineEndings(" ");
     }
 
     /// <summary>It does not wait, because a broker in trouble may not answer.</summary>

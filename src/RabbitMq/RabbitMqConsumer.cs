@@ -236,7 +236,7 @@ public sealed class RabbitMqConsumer : IHostedService, IHealthCheck, IAsyncDispo
             }
             else if (attempts == 1)
             {
-                ConsumerLog.HandlerFailed(_logger, _options.Queue, Printable.Of(message.Id), failure.Error);
+                ConsumerLog.HandlerFailed(_logger, Printable.Of(message.Id), _options.Queue, failure.Error);
             }
 
             await PauseAsync(failure.IsOutage ? outages++ : attempts - 1, over).ConfigureAwait(false);

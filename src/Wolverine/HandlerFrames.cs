@@ -42,15 +42,6 @@ internal sealed class TransactionFrame(HandlerPlan plan) : HandlerFrame
             return;
         }
 
-        // [Idempotent] would add the inbox row that the transaction has, on another connection.
-        for (Frame? frame = this; frame is not null && plan.IsTransactional; frame = frame.Next)
-        {
-            while (frame.Next is MethodCall { Method.Name: nameof(MessageContext.PersistHandledAsync) } repeated)
-            {
-                frame.Next = repeated.Next;
-            }
-        }
-
         string settings = plan.IsTransactional
             ? $"{plan.TimeoutSeconds}, global::System.Data.IsolationLevel.{plan.Isolation}"
             : "false";
@@ -103,7 +94,15 @@ internal sealed class SaveFrame(HandlerPlan plan) : HandlerFrame
             writer.FinishBlock();
         }
 
-        Next?.GenerateCode(method, writer);
+        // [Idempotent] would add the inbox row that the transaction has, on another connection.
+        Frame? next = Next;
+        while (!plan.HasOwnTransaction
+            && next is MethodCall { Method.Name: nameof(MessageContext.PersistHandledAsync) })
+        {
+            next = next.Next;
+        }
+
+        next?.GenerateCode(method, writer);
     }
 }
 

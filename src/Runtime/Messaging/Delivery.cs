@@ -19,12 +19,12 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
 
     private readonly SenderCalls _calls = new(createSender, time);
     private readonly BatchSize _size = new();
-    private readonly List<(Task<CallResult> Result, bool GoesAlone, bool IsOnly)> _underWay = [];
+    private readonly List<(Task<CallResult> Call, bool GoesAlone, bool IsOnly)> _underWay = [];
     private int _failures;
 
     public Destinations Destinations { get; } = new(time);
 
-    /// <summary>Is told when <see cref="TakeFinished"/> has a result.</summary>
+    /// <summary>Is told when <see cref="TakeFinishedAsync"/> has a result.</summary>
     public Action? CallFinished { get; set; }
 
     /// <summary>True while a call that is expected to succeed has not been taken.</summary>
@@ -56,14 +56,14 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     }
 
     /// <summary>Returns what became of a call that has outlasted its page, or null.</summary>
-    public (OutboxRow[] Rows, Delivered Result)? TakeFinished()
+    public async ValueTask<(OutboxRow[] Rows, Delivered Result)?> TakeFinishedAsync()
     {
-        if (_underWay.FindIndex(one => one.Result.IsCompleted) is not (>= 0 and int index))
+        if (_underWay.FindIndex(one => one.Call.IsCompleted) is not (>= 0 and int index))
         {
             return null;
         }
 
-        (CallResult call, Delivered result) = (_underWay[index].Result.Result, new());
+        (CallResult call, Delivered result) = (await _underWay[index].Call.ConfigureAwait(false), new());
         Destinations.Of(call.Rows[0]).IsBusy &= !_underWay[index].IsOnly;
         _underWay.RemoveAt(index);
         Take(call, result);

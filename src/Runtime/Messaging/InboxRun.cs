@@ -20,14 +20,21 @@ internal sealed class InboxRun
     private readonly CcrRuntime _ccr;
     private readonly Inbox _inbox;
     private readonly string _consumer;
-    private readonly CcrRunOptions? _options;
+    private readonly CcrRunOptions _options;
 
     /// <exception cref="ArgumentException">The consumer's name is empty or too long.</exception>
     /// <exception cref="InvalidOperationException">The program has no inbox.</exception>
     public InboxRun(CcrRuntime ccr, string consumer, CcrRunOptions? options)
     {
         MessageLimits.CheckName(consumer, "consumer's name", nameof(consumer));
-        (_ccr, _inbox, _consumer, _options) = (ccr, ccr.Inbox, consumer, options);
+        (_ccr, _inbox, _consumer) = (ccr, ccr.Inbox, consumer);
+
+        // The caller waits through an outage, with longer pauses, and reports it.
+        _options = (options ?? CcrRunOptions.Default) with
+        {
+            ShouldRetry = (error, isTransient) =>
+                !IsOutage(error) && (options?.ShouldRetry?.Invoke(error, isTransient) ?? isTransient),
+        };
     }
 
     /// <summary>Returns null if the message has taken effect, now or earlier. It never throws.</summary>

@@ -194,7 +194,7 @@ internal sealed class OutboxRelay
     /// <summary>Stores the results of the calls that have outlasted their pages.</summary>
     private async Task EndCallsAsync(DbConnection connection, CancellationToken stop)
     {
-        while (_delivery.TakeFinished() is var (rows, result))
+        while (await _delivery.TakeFinishedAsync().ConfigureAwait(false) is var (rows, result))
         {
             await EndAsync(connection, rows, result, wasRead: false, stop).ConfigureAwait(false);
             await Table.PostponeAsync(connection, result.Untried(rows), 0, stop).ConfigureAwait(false);

@@ -38,7 +38,8 @@ internal sealed partial class PreparedQuery
 
         try
         {
-            _proposal ??= Make(Proposal, new("", Array.Empty<Guid>()), new("", $"{ProposalMax.TotalMilliseconds:F0}ms"));
+            _proposal ??=
+                Make(Proposal, new("", Array.Empty<Guid>()), new("", $"{ProposalMax.TotalMilliseconds:F0}ms"));
         }
         catch (DbException)
         {

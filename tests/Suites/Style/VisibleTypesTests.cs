@@ -39,7 +39,8 @@ public sealed partial class VisibleTypesTests
         "DatabasesServiceCollectionExtensions", "DatabasesOptions", "DatabaseOptions",
 
         // Brokers and message libraries
-        "CcrWolverineExtensions", "CcrCapExtensions", "RabbitMqSender",
+        "CcrWolverineExtensions", "CcrCapExtensions", "CcrTransactionAttribute", "CcrRabbitMqExtensions",
+        "RabbitMqSender", "RabbitMqConsumer", "RabbitMqConsumerOptions", "ReceivedMessage", "IRabbitMqHandler",
 
         // Clusters
         "CcrClusterExtensions", "ClusterOptions",

@@ -8,7 +8,7 @@ internal enum Trap
 {
     None,
 
-    /// <summary>A participant and the replica die after the decision, and the participant stays down for long.</summary>
+    /// <summary>A participant and the replica die after the decision, and that server stays down for long.</summary>
     SilentParticipant,
 
     /// <summary>Scans are answered late, and the second phase is slow.</summary>
