@@ -63,6 +63,10 @@ public sealed class RabbitMqBroker : IAsyncDisposable
         _server = await StartAsync("rabbitmq-server", _port);
     }
 
+    /// <summary>Runs rabbitmqctl.</summary>
+    public Task ControlAsync(params string[] arguments) => ServerProcess.RunAsync(
+        true, [.. WithEnvironment, $"ERL_FLAGS={ErlangFlags}", $"{_programs}/rabbitmqctl", "-q", .. arguments]);
+
     /// <summary>Kill -9.</summary>
     public Task KillAsync() => _server!.KillAllAsync();
 

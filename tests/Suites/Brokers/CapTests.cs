@@ -1,10 +1,13 @@
 using System.Text.Json;
 using System.Transactions;
+using Dapper;
 using DotNetCore.CAP;
 using DotNetCore.CAP.Messages;
 using DotNetCore.CAP.Transport;
+using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Npgsql;
 
 namespace Ccr.Brokers.Tests;
 
@@ -65,6 +68,51 @@ public sealed class CapTests(CapShop shop) : IClassFixture<CapShop>
         Assert.Equal("1", await StoredAsync(id));
     }
 
+    /// <summary>CAP's own transaction is that of a driver's connection.</summary>
+    [Theory]
+    [InlineData("async", true)]
+    [InlineData("async", false)]
+    [InlineData("delayed", true)]
+    [InlineData("delayed", false)]
+    public async Task Rows_and_messages_are_the_same_as_with_the_librarys_own_transaction(string how, bool commits)
+    {
+        int own = shop.NextId(), joined = shop.NextId(), last = shop.NextId();
+        await using (NpgsqlConnection connection = new(shop.Server.ConnectionString("orders")))
+        {
+            using ICapTransaction transaction = connection.BeginTransaction(Publisher);
+            await connection.ExecuteAsync($"INSERT INTO sales VALUES ({own})");
+            await PublishAsync(how, own);
+            await (commits ? transaction.CommitAsync() : transaction.RollbackAsync());
+        }
+
+        await Record.ExceptionAsync(() => shop.Ccr.RunAsync(async _ =>
+        {
+            await shop.SellAsync("orders", joined, commitFails: !commits);
+            await PublishAsync(how, joined);
+        }));
+
+        await PublishAsync(how, last);
+        await Task.WhenAll((commits ? [own, joined] : (int[])[last]).Select(id => shop.UntilArrivedAsync(id, 1)));
+        Assert.Equal(shop.Arrived(own), shop.Arrived(joined));
+        Assert.Equal(await StoredAsync(own), await StoredAsync(joined));
+        Assert.Equal(commits ? "1 0" : "0 0", await shop.RowsAsync(joined));
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task The_storage_can_be_that_of_a_context_with_UseCcr()
+    {
+        CapShop other = new() { UsesContext = true };
+        await other.InitializeAsync();
+        ICapPublisher publisher = other.Application.Services.GetRequiredService<ICapPublisher>();
+
+        await other.Ccr.RunAsync(cancel => publisher.PublishAsync("sold", 1, cancellationToken: cancel));
+
+        await other.UntilArrivedAsync(1, 1);
+        Assert.Equal(["sold 0 0"], other.Arrived(1));
+        await other.DisposeAsync();
+    }
+
     private async Task PublishAsync(string how, int id)
     {
         switch (how)
@@ -95,6 +143,8 @@ public sealed class CapTests(CapShop shop) : IClassFixture<CapShop>
 
 public sealed class CapShop : Shop, ITransport, IConsumerClientFactory
 {
+    public bool UsesContext { get; init; }
+
     public BrokerAddress BrokerAddress => new("recorder", "none");
 
     public async Task<OperateResult> SendAsync(TransportMessage message)
@@ -109,7 +159,10 @@ public sealed class CapShop : Shop, ITransport, IConsumerClientFactory
     protected override void Configure(HostApplicationBuilder builder) => builder.Services
         .AddSingleton(new CapMessageQueueMakerService("recorder"))
         .AddSingleton<ITransport>(this).AddSingleton<IConsumerClientFactory>(this)
-        .AddCap(cap => cap.UsePostgreSql(Orders).UseCcrTransactions("orders"));
+        .AddDbContext<OrdersContext>((provider, options) =>
+            options.UseNpgsql().UseCcr(provider.GetRequiredService<CcrRuntime>().Database("orders")))
+        .AddCap(cap => (UsesContext ? cap.UseEntityFramework<OrdersContext>() : cap.UsePostgreSql(Orders))
+            .UseCcrTransactions("orders"));
 
     /// <summary>CAP creates its tables and starts its dispatcher in the background.</summary>
     protected override async Task StartAsync()

@@ -1,0 +1,134 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Ccr.Demo.Messages;
+using Ccr.Messaging;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using RabbitMQ.Client;
+
+namespace Ccr.Brokers.Tests;
+
+/// <summary>The hosted consumer, on a quorum queue with the default delivery limit.</summary>
+[Collection(nameof(SharedBroker))]
+[Trait("Category", "Long")]
+public sealed class RabbitMqConsumerTests(SharedBroker shared) : Shop, IAsyncLifetime
+{
+    private readonly string _queue = $"orders-{Guid.NewGuid():N}";
+    private readonly ConcurrentQueue<ReceivedMessage> _calls = [];
+    private Func<ReceivedMessage, Task> _afterWork = _ => Task.CompletedTask;
+    private Uri _broker = null!;
+
+    async Task IAsyncLifetime.InitializeAsync()
+    {
+        _broker = (await shared.GetAsync()).Address;
+        await Queues.CreateAsync(_broker, _queue);
+        await InitializeAsync();
+    }
+
+    [Fact]
+    public async Task An_outage_of_a_database_is_no_attempt_and_a_duplicate_has_no_effect()
+    {
+        await PublishAsync("1", "1");
+        await UntilAsync(async () => await RowsAsync(1) == "1 1");
+        Gate.Shut();
+        await PublishAsync("2", "2");
+        await PublishAsync("1", "1");
+        await PublishAsync(new string('3', 255), "3");
+
+        await UntilAsync(async () => (await HealthAsync()).Contains("waits", StringComparison.Ordinal));
+        Gate.Open();
+
+        await UntilAsync(async () => await RowsAsync(3) == "1 1" && await HealthAsync() == "Healthy ");
+        Assert.Equal("1 1, 1 1", $"{await RowsAsync(1)}, {await RowsAsync(2)}");
+    }
+
+    [Fact]
+    public async Task A_message_that_keeps_failing_or_has_no_ID_is_kept_in_the_error_queue()
+    {
+        _afterWork = message => message.Id == "bad" ? throw new FormatException("Nö") : Task.CompletedTask;
+        await PublishAsync("bad", "1");
+        await PublishAsync(null, "2");
+        await PublishAsync("good", "3");
+
+        await UntilAsync(async () => await RowsAsync(3) == "1 1");
+
+        await UntilAsync(
+            async () => await HealthAsync() == $"Degraded The error queue {_queue}.error has messages: 2.");
+        await using IConnection connection = await Queues.ConnectAsync(_broker);
+        BasicGetResult kept = (await (await connection.CreateChannelAsync()).BasicGetAsync($"{_queue}.error", true))!;
+        Assert.Equal(
+            "FormatException: Nö.", Encoding.UTF8.GetString((byte[])kept.BasicProperties.Headers!["ccr-error"]!));
+        Assert.Equal(("0 0", 2), (await RowsAsync(1), _calls.Count(one => one.Id == "bad")));
+    }
+
+    [Fact]
+    public async Task A_stop_finishes_the_running_handler_and_leaves_the_other_messages()
+    {
+        TaskCompletionSource release = new();
+        _afterWork = _ => release.Task;
+        await PublishAsync("1", "1");
+        await PublishAsync("2", "2");
+        await UntilAsync(() => Task.FromResult(!_calls.IsEmpty));
+
+        Task stop = Application.Services.GetServices<IHostedService>()
+            .Single(one => one.GetType().Assembly == typeof(RabbitMqConsumer).Assembly).StopAsync(default);
+        release.SetResult();
+        await stop;
+
+        Assert.Equal("1 1, 0 0", $"{await RowsAsync(1)}, {await RowsAsync(2)}");
+        await using IConnection connection = await Queues.ConnectAsync(_broker);
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await UntilAsync(async () => await channel.MessageCountAsync(_queue) == 1);
+    }
+
+    [Fact]
+    public async Task More_restarts_than_the_delivery_limit_lose_no_message()
+    {
+        string other = $"{_queue}-other";
+        await Queues.CreateAsync(_broker, other);
+        await PublishAsync("1", "1", other);
+        for (int start = 0; start <= 25; start++)
+        {
+            TaskCompletionSource<string> got = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            await using RabbitMqConsumer consumer = new(Ccr, new(_broker, other), (message, cancel) =>
+            {
+                got.TrySetResult(message.RoutingKey);
+                return new TaskCompletionSource().Task.WaitAsync(cancel);
+            });
+            await consumer.StartAsync(default);
+
+            Assert.Equal(other, await got.Task.WaitAsync(TimeSpan.FromSeconds(30)));
+            await consumer.StopAsync(new CancellationToken(canceled: true));
+        }
+    }
+
+    protected override void Configure(HostApplicationBuilder builder) => builder.Services.AddSingleton(this)
+        .AddCcr(ccr => ccr.AddInbox("orders")).AddRabbitMqConsumer<Selling>(new(_broker, _queue) { AttemptsMax = 2 });
+
+    private async Task<string> HealthAsync()
+    {
+        HealthReportEntry entry = (await Application.Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(check => check.Name == $"ccr-consumer-{_queue}")).Entries.Single().Value;
+        return $"{entry.Status} {entry.Description}";
+    }
+
+    private async Task PublishAsync(string? id, string body, string? queue = null)
+    {
+        await using IConnection connection = await Queues.ConnectAsync(_broker);
+        await using IChannel channel = await connection.CreateChannelAsync(new(true, true));
+        await channel.BasicPublishAsync(
+            "", queue ?? _queue, true, new BasicProperties { MessageId = id }, Encoding.UTF8.GetBytes(body));
+    }
+
+    public sealed class Selling(RabbitMqConsumerTests test) : IRabbitMqHandler
+    {
+        public async Task HandleAsync(ReceivedMessage message, CancellationToken cancellationToken)
+        {
+            test._calls.Enqueue(message);
+            await test.SellAsync("orders", message.Body.Span[0] - '0');
+            await test.SellAsync("stock", message.Body.Span[0] - '0');
+            await test._afterWork(message);
+        }
+    }
+}
