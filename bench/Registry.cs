@@ -55,6 +55,7 @@ internal static class Registry
         new RestartsBenchmark(),
         new OutboxBenchmark(),
         new BacklogBenchmark(),
+        new TroubleBenchmark(),
         new PauseBenchmark(),
         new RuntimeBenchmark(),
         new GoBenchmark(),
