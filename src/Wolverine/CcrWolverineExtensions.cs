@@ -21,6 +21,7 @@ public static class CcrWolverineExtensions
         ArgumentNullException.ThrowIfNull(options);
         ArgumentException.ThrowIfNullOrEmpty(database);
         options.Policies.Add(new HandlerPolicy(database, options));
+        options.Policies.Add(new EndpointPolicy());
         options.MetadataRules.Add(new PublishRule(database));
         return options;
     }

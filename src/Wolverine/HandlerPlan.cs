@@ -9,6 +9,7 @@ using Microsoft.Extensions.Logging;
 using Wolverine;
 using Wolverine.Attributes;
 using Wolverine.Persistence;
+using Wolverine.Persistence.Durability;
 using Wolverine.Persistence.Sagas;
 using Wolverine.Runtime.Handlers;
 
@@ -31,7 +32,7 @@ internal sealed class HandlerPlan(
     ];
 
     private Type? _contextOfActions;
-    private bool _hasWarned;
+    private bool _hasWarned, _hasContextWithoutCcr;
 
     public HandlerChain Chain => chain;
 
@@ -50,8 +51,12 @@ internal sealed class HandlerPlan(
     public IEnumerable<Type> Contexts => Dependencies.Where(type => IsContext(type) || IsAbstraction(type))
         .Concat(_contextOfActions is null ? [] : [_contextOfActions]).Distinct();
 
-    public bool HasTenantContext => EfCoreType("Internals.IDbContextBuilder`1") is { } builder
-        && Dependencies.Any(type => IsContext(type) && container.HasRegistrationFor(builder.MakeGenericType(type)));
+    /// <summary>True if the handler uses a message store or a context of a tenant, or an ancillary store.</summary>
+    public bool HasOtherStore => chain.AncillaryStoreType is not null || Has(nameof(StorageAttribute))
+        || container.Services.GetServices<IMessageStore>().Any(store => store is MultiTenantedMessageStore)
+        || container.Services.GetServices<AncillaryMessageStore>().Any(store => Contexts.Contains(store.MarkerType))
+        || (EfCoreType("Internals.IDbContextBuilder`1") is { } builder && Dependencies.Any(
+            type => IsContext(type) && container.HasRegistrationFor(builder.MakeGenericType(type))));
 
     /// <summary>The type of the services that publish domain events, if there are any.</summary>
     public Type? Scrapers => EfCoreType("IDomainEventScraper") is { } type && container.HasRegistrationFor(type)
@@ -86,8 +91,13 @@ internal sealed class HandlerPlan(
     {
         MethodCall? save = chain.Postprocessors.OfType<MethodCall>().FirstOrDefault(
             call => IsContext(call.HandlerType) && call.Method.Name == nameof(DbContext.SaveChangesAsync));
-        if (IsTransactional && OwnFeature is null && save is not null && chain.Middleware.Exists(IsOfEfCore)
-            && UsesCcr(save.HandlerType))
+        if (!IsTransactional || OwnFeature is not null || save is null || !chain.Middleware.Exists(IsOfEfCore))
+        {
+            return;
+        }
+
+        _hasContextWithoutCcr = !UsesCcr(save.HandlerType);
+        if (!_hasContextWithoutCcr)
         {
             (_contextOfActions, chain.IsTransactional) = (save.HandlerType, false);
             chain.Middleware.RemoveAll(IsOfEfCore);
@@ -98,10 +108,11 @@ internal sealed class HandlerPlan(
     }
 
     /// <summary>Returns true if the handler keeps Wolverine's transaction. It is logged once.</summary>
-    public bool WarnIfOwnTransaction()
+    /// <param name="attribute">An attribute that will add that transaction when the code is generated.</param>
+    public bool WarnIfOwnTransaction(string? attribute = null)
     {
-        string? feature = OwnFeature ?? (!HasOwnTransaction ? null
-            : chain.Tags.ContainsKey(EfCoreTag) ? "Wolverine's transaction on a DbContext that lacks UseCcr"
+        string? feature = OwnFeature ?? attribute ?? (!HasOwnTransaction ? null
+            : _hasContextWithoutCcr ? "Wolverine's transaction on a DbContext that lacks UseCcr"
             : "Wolverine's transactional middleware");
         if (feature is not null && !_hasWarned && IsTransactional && chain.Handlers.Count > 0)
         {

@@ -27,14 +27,21 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
         ILogger logger = container.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.Wolverine");
         PrivateUse.Report(WolverinePrivateApi.Table, Warn, Warn);
         rules.ReferenceAssembly(typeof(HandlerPolicy).Assembly);
+        HandlerGraph graph = container.Services.GetRequiredService<HandlerGraph>();
         foreach (HandlerChain chain in chains.Where(one => !IsOfWolverine(one.MessageType)))
         {
             HandlerPlan plan = new(chain, container, options, logger);
             plan.TakeOverStorageActions();
-            if (plan.IsTransactional && !plan.WarnIfOwnTransaction())
+
+            // Wolverine runs these callbacks after all policies, also those that were added after this one.
+            graph.ConfigureHandlerForMessage(chain.MessageType, _ =>
             {
-                WarnOfLimits(plan, logger);
-            }
+                if (plan.IsTransactional
+                    && !plan.WarnIfOwnTransaction(TransactionAttributes.Find(chain, graph, rules, container)))
+                {
+                    WarnOfLimits(plan, logger);
+                }
+            });
 
             if (chain is not SagaChain)
             {
@@ -79,7 +86,7 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
                 "Wolverine stores its claim outside the Ccr transaction. Use Ccr's inbox with that ID instead.");
         }
 
-        if (plan.Chain.AncillaryStoreType is not null || plan.Has("StorageAttribute") || plan.HasTenantContext)
+        if (plan.HasOtherStore)
         {
             WolverineLog.FeatureIsLimited(
                 logger, plan.Name, "a store of a tenant, or an ancillary store",

@@ -97,8 +97,6 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     /// <summary>How long the other destinations wait for a concurrent call.</summary>
     private static TimeSpan PatienceFor(OutboxRow[] rows) => PageTime + (rows.Length * TimeOfRow);
 
-    private static bool HaveOneRoute(OutboxRow[] rows) => !rows.DistinctBy(MessageHeaders.RouteOf).Skip(1).Any();
-
     private async Task SendBatchAsync(List<OutboxRow> left, Delivered result, long start, CancellationToken stop)
     {
         (bool isSplit, TimeSpan limit) = (false, PageTime);
@@ -113,7 +111,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
             HashSet<OutboxRow> tried = [.. calls.SelectMany(rows => rows)];
             foreach (CallResult call in await CallAsync(calls, result, stop).ConfigureAwait(false))
             {
-                if (call is { Failure: not null, HasHung: false } && !HaveOneRoute(call.Rows))
+                if (call is { Failure: not null, HasHung: false } && !MessageHeaders.HaveOneRoute(call.Rows))
                 {
                     // The error may be that of one destination.
                     (isSplit, limit) = (true, time.GetElapsedTime(start) + (SenderCalls.Timeout / 3));
@@ -224,7 +222,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
 
     private void Fail(CallResult call, Delivered result)
     {
-        if (!HaveOneRoute(call.Rows))
+        if (!MessageHeaders.HaveOneRoute(call.Rows))
         {
             result.Outage = call.Failure;
             return;

@@ -81,6 +81,8 @@ internal static class MessageHeaders
     public static string RouteOf(OutboxRow row) => row.Route ??=
         row.HasOptions && Decode(row)?.Exchange is { } exchange ? $"{row.Destination} at {exchange}" : row.Destination;
 
+    public static bool HaveOneRoute(OutboxRow[] rows) => !rows.DistinctBy(RouteOf).Skip(1).Any();
+
     private static OutboxMessage WithOptions(OutboxMessage message, JsonElement options) => message with
     {
         Exchange = options.GetProperty(Exchange).GetString(),

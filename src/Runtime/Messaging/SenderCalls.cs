@@ -67,7 +67,7 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
                 await CallOrRejectAsync(rows, result, timeout, stop).ConfigureAwait(false);
             }
             catch (Exception e) when (rows.Length > 1 && MayBeOfMessage(e, stop) && !HasHung(e, start)
-                && !rows.DistinctBy(MessageHeaders.RouteOf).Skip(1).Any())
+                && MessageHeaders.HaveOneRoute(rows))
             {
                 (result.WasTraced, start) = (true, time.GetTimestamp());
                 await SendSinglyAsync(result, stop).ConfigureAwait(false);

@@ -31,7 +31,8 @@ await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr =>
     _ = settings["OnePhase"] is { } hosted ? ccr.AddOnePhasePostgreSql(hosted) : ccr;
 #endif
 #if MESSAGES
-    _ = settings["Outbox"] is { } outbox ? ccr.AddOutbox(outbox, new StuckSender()) : ccr;
+    _ = settings["Outbox"] is not { } outbox ? ccr
+        : ccr.AddOutbox(outbox, settings["Sent"] is { } sent ? new FileSender(sent) : new StuckSender());
 #endif
 #if CLUSTER
     _ = settings["Etcd"] is { } etcd ? ccr.UseCluster(etcd, cluster => cluster.LeaseMs = 3_000) : ccr;

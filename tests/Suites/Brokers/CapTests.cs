@@ -1,12 +1,7 @@
-using System.Text.Json;
 using System.Transactions;
 using Dapper;
 using DotNetCore.CAP;
-using DotNetCore.CAP.Messages;
-using DotNetCore.CAP.Transport;
-using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Npgsql;
 
 namespace Ccr.Brokers.Tests;
@@ -98,6 +93,30 @@ public sealed class CapTests(CapShop shop) : IClassFixture<CapShop>
         Assert.Equal(commits ? "1 0" : "0 0", await shop.RowsAsync(joined));
     }
 
+    /// <summary>The subscriber writes both databases with RunAsync, and its result goes to the callback.</summary>
+    [Fact]
+    public async Task A_callback_gets_the_same_answer_as_with_the_librarys_own_transaction()
+    {
+        int own = shop.NextId(), undone = shop.NextId(), joined = shop.NextId();
+        await using (NpgsqlConnection connection = new(shop.Server.ConnectionString("orders")))
+        {
+            using ICapTransaction transaction = connection.BeginTransaction(Publisher);
+            await Publisher.PublishAsync("ask", own, "answer");
+            await transaction.CommitAsync();
+        }
+
+        await Assert.ThrowsAsync<InvalidDataException>(() => shop.Ccr.RunAsync(async cancel =>
+        {
+            await Publisher.PublishAsync("ask", undone, "answer", cancel);
+            throw new InvalidDataException();
+        }));
+        await shop.Ccr.RunAsync(cancel => Publisher.PublishAsync("ask", joined, "answer", cancel));
+
+        await Task.WhenAll(shop.UntilArrivedAsync(own, 1), shop.UntilArrivedAsync(joined, 1));
+        Assert.Equal(["answer 1 1", "answer 1 1"], [.. shop.Arrived(own), .. shop.Arrived(joined)]);
+        Assert.Equal(("0 0", 0), (await shop.RowsAsync(undone), shop.Arrived(undone).Length));
+    }
+
     [Fact]
     [Trait("Category", "Long")]
     public async Task The_storage_can_be_that_of_a_context_with_UseCcr()
@@ -139,35 +158,4 @@ public sealed class CapTests(CapShop shop) : IClassFixture<CapShop>
 
     private Task<string> StoredAsync(int id) =>
         shop.Server.ScalarAsync($"SELECT count(*) FROM cap.published WHERE \"Name\" = 'sold.{id}'", "orders");
-}
-
-public sealed class CapShop : Shop, ITransport, IConsumerClientFactory
-{
-    public bool UsesContext { get; init; }
-
-    public BrokerAddress BrokerAddress => new("recorder", "none");
-
-    public async Task<OperateResult> SendAsync(TransportMessage message)
-    {
-        await ArriveAsync(JsonSerializer.Deserialize<int>(message.Body.Span), "sold");
-        return OperateResult.Success;
-    }
-
-    public Task<IConsumerClient> CreateAsync(string groupName, byte groupConcurrent) =>
-        throw new NotSupportedException("There is no subscriber.");
-
-    protected override void Configure(HostApplicationBuilder builder) => builder.Services
-        .AddSingleton(new CapMessageQueueMakerService("recorder"))
-        .AddSingleton<ITransport>(this).AddSingleton<IConsumerClientFactory>(this)
-        .AddDbContext<OrdersContext>((provider, options) =>
-            options.UseNpgsql().UseCcr(provider.GetRequiredService<CcrRuntime>().Database("orders")))
-        .AddCap(cap => (UsesContext ? cap.UseEntityFramework<OrdersContext>() : cap.UsePostgreSql(Orders))
-            .UseCcrTransactions("orders"));
-
-    /// <summary>CAP creates its tables and starts its dispatcher in the background.</summary>
-    protected override async Task StartAsync()
-    {
-        await base.StartAsync();
-        await UntilAsync(() => Task.FromResult(Seen.Lines("CAP started").Length > 0));
-    }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Text;
 using Ccr.Demo.Messages;
 using Ccr.Messaging;
@@ -103,7 +104,36 @@ public sealed class RabbitMqConsumerTests(SharedBroker shared) : Shop, IAsyncLif
         }
     }
 
-    protected override void Configure(HostApplicationBuilder builder) => builder.Services.AddSingleton(this)
+    [Fact]
+    public async Task More_handlers_than_a_pool_has_connections_handle_each_message_once()
+    {
+        const int Messages = 1_000;
+        string other = $"{_queue}-other";
+        await Queues.CreateAsync(_broker, other);
+        await using IConnection connection = await Queues.ConnectAsync(_broker);
+        await using IChannel channel = await connection.CreateChannelAsync();
+        for (int i = 0; i < 2 * Messages; i++)
+        {
+            await channel.BasicPublishAsync("", other, true, new BasicProperties { MessageId = $"{i / 2}" }, default);
+        }
+
+        await using RabbitMqConsumer consumer = new(
+            Ccr, new(_broker, other) { Concurrency = 300, AttemptsMax = 1 }, async (message, _) =>
+            {
+                await SellAsync("orders", int.Parse(message.Id, CultureInfo.InvariantCulture));
+                await SellAsync("stock", 0);
+            });
+        await consumer.StartAsync(default);
+
+        await UntilAsync(async () => await channel.MessageCountAsync(other) == 0
+            && await Server.ScalarAsync("SELECT count(DISTINCT id) FROM sales", "orders") == $"{Messages}");
+        HealthCheckResult health = await consumer.CheckHealthAsync(new());
+        await consumer.StopAsync(default);
+        Assert.Equal($"1 {Messages}", await RowsAsync(0));
+        Assert.Equal(HealthStatus.Healthy, health.Status);
+    }
+
+    protected override void Configure(IHostApplicationBuilder builder) => builder.Services.AddSingleton(this)
         .AddCcr(ccr => ccr.AddInbox("orders")).AddRabbitMqConsumer<Selling>(new(_broker, _queue) { AttemptsMax = 2 });
 
     private async Task<string> HealthAsync()

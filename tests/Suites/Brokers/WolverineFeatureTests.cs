@@ -26,6 +26,8 @@ public sealed class WolverineFeatureTests(FeatureShop ccr, OwnTransactionShop ow
     [InlineData(typeof(Committing), 8, "1 0: after 1 0")]
     [InlineData(typeof(Committing), -8, "0 0: ")]
     [InlineData(typeof(Local), 9, "1 0: ")]
+    [InlineData(typeof(Starting), 10, "1 0: sent 1 0")]
+    [InlineData(typeof(Starting), -10, "0 0: ")]
     public async Task A_feature_has_the_same_result_in_both_transactions(Type message, int id, string expected)
     {
         string[] results = await Task.WhenAll(((FeatureShop[])[own, ccr]).Select(async shop =>
@@ -37,6 +39,25 @@ public sealed class WolverineFeatureTests(FeatureShop ccr, OwnTransactionShop ow
         }));
 
         Assert.Equal([expected, expected], results);
+    }
+
+    [Theory]
+    [InlineData("own", 11, "1 0: sent 1 0")]
+    [InlineData("own", -11, "0 0: ")]
+    [InlineData("invoked", 12, "1 0: sent 1 0")]
+    [InlineData("invoked", -12, "0 0: ")]
+    public async Task An_HTTP_endpoint_has_the_same_result_with_both(string path, int id, string expected)
+    {
+        using HttpClient client = new();
+        foreach (FeatureShop shop in (FeatureShop[])[own, ccr])
+        {
+            using HttpResponseMessage response =
+                await client.PostAsync(new Uri($"{shop.Application.Urls.Single()}/{path}/{id}"), null);
+            await (id > 0 ? shop.UntilArrivedAsync(id, 1) : DrainAsync(shop));
+
+            Assert.Equal(id > 0, response.IsSuccessStatusCode);
+            Assert.Equal(expected, $"{await shop.RowsAsync(id)}: {string.Join(", ", shop.Arrived(id))}");
+        }
     }
 
     [Fact]
@@ -87,9 +108,13 @@ public sealed class WolverineFeatureTests(FeatureShop ccr, OwnTransactionShop ow
     }
 
     [Fact]
-    public void The_start_names_the_handlers_that_keep_their_own_transaction() => Assert.Equal(
-        ["The handler Work.Handle gets no Ccr transaction, because of [Transactional]."],
-        ccr.Seen.Lines("no Ccr transaction").Select(line => line.Split(": ", 2)[1].Trim()));
+    public void The_start_names_the_handlers_and_endpoints_that_get_no_Ccr_transaction() => Assert.Equal(
+        [
+            "ItemEndpoints.Own: being an endpoint, and no message handler",
+            "ItemEndpoints.Unsaved: being an endpoint, and no message handler",
+            "Purchase.Handle: its saga", "Purchase.Start: its saga", "Work.Handle: [Transactional]",
+        ],
+        WarningShop.WarningsOf(ccr));
 
     [Fact]
     public void Wolverine_has_the_private_members_that_the_manual_names()

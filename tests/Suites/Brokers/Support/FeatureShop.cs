@@ -8,8 +8,10 @@ using Microsoft.Extensions.Hosting;
 using Wolverine;
 using Wolverine.Attributes;
 using Wolverine.EntityFrameworkCore;
+using Wolverine.Http;
 using Wolverine.Persistence;
 using Wolverine.Postgresql;
+using Wolverine.RDBMS;
 
 namespace Ccr.Brokers.Tests.Features;
 
@@ -59,6 +61,44 @@ public sealed record Repeated(int Id);
 public sealed record Configured(int Id);
 
 public sealed record Local(int Id);
+
+public sealed record Starting(int Id);
+
+public sealed record Finishing(int Id);
+
+/// <summary>It leaves the rows to a handler. A negative ID fails its start.</summary>
+public sealed class Purchase : Saga
+{
+    public int Id { get; set; }
+
+    public static (Purchase, Finishing) Start(Starting starting) => starting.Id < 0
+        ? throw new InvalidDataException("No such purchase")
+        : (new Purchase { Id = starting.Id }, new Finishing(starting.Id));
+
+    public Plain Handle(Finishing finishing)
+    {
+        MarkCompleted();
+        return new Plain(finishing.Id);
+    }
+}
+
+public static class ItemEndpoints
+{
+    [WolverinePost("/own/{id}")]
+    [Transactional]
+    [EmptyResponse]
+    public static Note Own(int id, ItemsContext orders) => new(orders.Add(new Item(id)).Entity.Id, "sent");
+
+    [WolverinePost("/invoked/{id}")]
+    public static Task InvokedAsync(int id, IMessageBus bus) => bus.InvokeAsync(new Plain(id));
+
+    [WolverinePost("/unsaved/{id}")]
+    public static void Unsaved(int id, ItemsContext orders) => orders.Add(new Item(id));
+
+    [WolverineGet("/count")]
+    [NonTransactional]
+    public static Task<int> CountAsync(ItemsContext orders) => orders.Items.CountAsync();
+}
 
 public static class CatchingMiddleware
 {
@@ -153,9 +193,9 @@ public class FeatureShop : Shop
     public Task SellApartAsync(int id) =>
         id < 0 ? Task.CompletedTask : Server.ExecuteAsync($"INSERT INTO sales VALUES ({id})", "stock");
 
-    protected override void Configure(HostApplicationBuilder builder)
+    protected override void Configure(IHostApplicationBuilder builder)
     {
-        builder.Services.AddSingleton<FeatureShop>(this).AddScoped<IItems, ItemsContext>()
+        builder.Services.AddRouting().AddWolverineHttp().AddSingleton<FeatureShop>(this).AddScoped<IItems, ItemsContext>()
             .AddDbContextWithWolverineIntegration<ItemsContext>(
                 (provider, options) => _ = !UsesCcr ? options.UseNpgsql(Orders)
                     : options.UseNpgsql().UseCcr(provider.GetRequiredService<CcrRuntime>().Database("orders")),
@@ -164,6 +204,8 @@ public class FeatureShop : Shop
         {
             options.ApplicationAssembly = typeof(FeatureShop).Assembly;
             options.Discovery.DisableConventionalDiscovery().IncludeType(typeof(Work)).IncludeType(typeof(CommitWork));
+            options.Discovery.IncludeType<Purchase>();
+            options.AddSagaType<Purchase>();
             options.PersistMessagesWithPostgresql(Orders, "wolverine");
             options.UseEntityFrameworkCoreTransactions().WithDbContextAbstraction<IItems, ItemsContext>();
             options.PublishDomainEventsFromEntityFrameworkCore<Item>(item => item.Events);
@@ -189,6 +231,7 @@ public class FeatureShop : Shop
     protected override async Task StartAsync()
     {
         await Server.ExecuteAsync("ALTER TABLE sales ADD CHECK (id > 0)", "orders");
+        Application.MapWolverineEndpoints();
         await base.StartAsync();
     }
 }

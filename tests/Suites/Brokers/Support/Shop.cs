@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Data.Common;
 using Ccr.Runtime.Tests;
 using Dapper;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -26,7 +28,7 @@ public abstract class Shop : IAsyncLifetime
 
     public Observer Seen { get; } = new();
 
-    public IHost Application { get; private set; } = null!;
+    public WebApplication Application { get; private set; } = null!;
 
     public CcrRuntime Ccr => Application.Services.GetRequiredService<CcrRuntime>();
 
@@ -42,7 +44,8 @@ public abstract class Shop : IAsyncLifetime
         }
 
         Gate = new TcpProxy(Server.Port);
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         builder.Services.AddSingleton(this).AddSingleton<ILoggerFactory>(Seen).AddCcr(ccr => ccr.UseLog(_folder)
             .AddPostgreSql("orders", $"{Orders};Port={Gate.Port};SSL Mode=Disable;GSS Encryption Mode=Disable")
             .AddPostgreSql("stock", $"{Orders};Database=stock"));
@@ -54,7 +57,7 @@ public abstract class Shop : IAsyncLifetime
     public async Task DisposeAsync()
     {
         await Application.StopAsync();
-        Application.Dispose();
+        await Application.DisposeAsync();
         Seen.Dispose();
         Gate.Dispose();
         await Server.DisposeAsync();
@@ -112,7 +115,7 @@ public abstract class Shop : IAsyncLifetime
 
     public Task UntilArrivedAsync(int id, int count) => UntilAsync(() => Task.FromResult(Arrived(id).Length >= count));
 
-    protected abstract void Configure(HostApplicationBuilder builder);
+    protected abstract void Configure(IHostApplicationBuilder builder);
 
     protected virtual Task StartAsync() => Application.StartAsync();
 }

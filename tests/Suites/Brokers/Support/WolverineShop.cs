@@ -80,7 +80,7 @@ public sealed class WolverineShop : Shop
     public async Task NoteStatusAsync(int id, Guid envelope) => Statuses.Enqueue((id, await Server.ScalarAsync(
         $"SELECT status FROM wolverine.wolverine_incoming_envelopes WHERE id = '{envelope}'", "orders")));
 
-    protected override void Configure(HostApplicationBuilder builder)
+    protected override void Configure(IHostApplicationBuilder builder)
     {
         builder.Services.AddSingleton(this).AddDbContextWithWolverineIntegration<OrdersContext>(
             (provider, options) =>
