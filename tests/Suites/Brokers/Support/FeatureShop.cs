@@ -195,7 +195,8 @@ public class FeatureShop : Shop
 
     protected override void Configure(IHostApplicationBuilder builder)
     {
-        builder.Services.AddRouting().AddWolverineHttp().AddSingleton<FeatureShop>(this).AddScoped<IItems, ItemsContext>()
+        builder.Services.AddRouting().AddWolverineHttp().AddSingleton<FeatureShop>(this)
+            .AddScoped<IItems, ItemsContext>()
             .AddDbContextWithWolverineIntegration<ItemsContext>(
                 (provider, options) => _ = !UsesCcr ? options.UseNpgsql(Orders)
                     : options.UseNpgsql().UseCcr(provider.GetRequiredService<CcrRuntime>().Database("orders")),
