@@ -20,7 +20,6 @@ public sealed class AtomicAction : IAsyncDisposable
         Id = id;
         State = new ActionState(id);
         AtManager = new ActionAtManager(this, session, lease, timeout);
-        AtServers = new ActionAtServers(this);
         Enlisted = new EnlistedBranches(AtManager.Enlisted);
         _opening = new SingleFlight(State.Lock, sharesFailure: true);
     }
@@ -56,7 +55,16 @@ public sealed class AtomicAction : IAsyncDisposable
 
     internal ActionAtManager AtManager { get; }
 
-    internal ActionAtServers AtServers { get; }
+    internal ActionAtServers AtServers
+    {
+        get
+        {
+            lock (State.Lock)
+            {
+                return field ??= new ActionAtServers(this);
+            }
+        }
+    }
 
     internal EnlistedBranches Enlisted { get; }
 

@@ -7,7 +7,7 @@ namespace Ccr.Client;
 /// </param>
 internal sealed class SingleFlight(Lock guard, bool sharesFailure)
 {
-    private Dictionary<string, TaskCompletionSource>? _underWay;
+    private Flight? _underWay;
 
     /// <summary>What is there already; else what is got now.</summary>
     /// <param name="name">What is wanted.</param>
@@ -20,7 +20,8 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
     {
         while (true)
         {
-            TaskCompletionSource? others = null, mine = null;
+            Flight? mine = null;
+            Task? others = null;
             lock (guard)
             {
                 if (find() is { } found)
@@ -28,24 +29,32 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
                     return found;
                 }
 
-                if (_underWay?.TryGetValue(name, out others) != true)
+                Flight? same = _underWay;
+                while (same is not null && same.Name != name)
                 {
-                    mine = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                    (_underWay ??= new Dictionary<string, TaskCompletionSource>(StringComparer.Ordinal))
-                        .Add(name, mine);
+                    same = same.Next;
+                }
+
+                if (same is null)
+                {
+                    _underWay = mine = new Flight(name) { Next = _underWay };
+                }
+                else
+                {
+                    others = (same.Over ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
                 }
             }
 
             if (mine is not null)
             {
-                return await GetFirstAsync(name, get, mine).ConfigureAwait(false);
+                return await GetFirstAsync(mine, get).ConfigureAwait(false);
             }
 
-            await others!.Task.WaitAsync(cancellation).ConfigureAwait(false);
+            await others!.WaitAsync(cancellation).ConfigureAwait(false);
         }
     }
 
-    private async ValueTask<T> GetFirstAsync<T>(string name, Func<ValueTask<T>> get, TaskCompletionSource over)
+    private async ValueTask<T> GetFirstAsync<T>(Flight flight, Func<ValueTask<T>> get)
     {
         Exception? failure = null;
         try
@@ -61,18 +70,35 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
         {
             lock (guard)
             {
-                _underWay!.Remove(name);
+                ref Flight? link = ref _underWay;
+                while (link != flight)
+                {
+                    link = ref link!.Next;
+                }
+
+                link = flight.Next;
             }
 
             if (failure is null)
             {
-                over.SetResult(); // the others find it, or get it themselves
+                flight.Over?.SetResult(); // the others find it, or get it themselves
             }
             else
             {
-                over.SetException(failure);
-                _ = over.Task.Exception; // seen, also when nobody waits
+                flight.Over?.SetException(failure);
+                _ = flight.Over?.Task.Exception; // seen, also when nobody waits any more
             }
         }
+    }
+
+    /// <summary>A list, because few are under way at a time, and usually one.</summary>
+    private sealed class Flight(string name)
+    {
+        public Flight? Next;
+
+        public string Name => name;
+
+        /// <summary>Null until a second caller waits.</summary>
+        public TaskCompletionSource? Over { get; set; }
     }
 }

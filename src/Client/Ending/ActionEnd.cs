@@ -30,7 +30,20 @@ internal sealed class ActionEnd
         await _action.Client.Commits.EnterAsync().ConfigureAwait(false);
         try
         {
-            return _phases.End(await DecideAsync(answer, cancellation).ConfigureAwait(false));
+            CcrOutcome? ended = null;
+            if (WhyNot() is { } why)
+            {
+                ended = await _phases.UndoAsync(why).ConfigureAwait(false);
+            }
+            else if (_action.AtManager.IsUnknown)
+            {
+                ended = await _alone.TryAsync(cancellation).ConfigureAwait(false)
+                    ?? await new EndByDatabase(_action, _phases, _alone).TryAsync(answer, cancellation)
+                        .ConfigureAwait(false);
+            }
+
+            return _phases.End(ended
+                ?? await new EndByManager(_action, _phases).CloseAsync(answer, cancellation).ConfigureAwait(false));
         }
         catch (CcrOutcomeUnknownException)
         {
@@ -59,23 +72,6 @@ internal sealed class ActionEnd
             : await _action.AtManager.RollbackAsync(cancellation).ConfigureAwait(false));
     }
 
-    private async Task<CcrOutcome> DecideAsync(CloseAnswer answer, CancellationToken cancellation)
-    {
-        if (_action.Enlisted.All.Count > 0
-            && (_action.State.RollbackOnly ?? _action.AtManager.WhyLost ?? _action.Enlisted.EndedByApplication)
-            is { } why)
-        {
-            return await _phases.UndoAsync(why).ConfigureAwait(false);
-        }
-
-        CcrOutcome? ended = null;
-        if (_action.AtManager.IsUnknown)
-        {
-            ended = await _alone.TryAsync(cancellation).ConfigureAwait(false)
-                ?? await new EndByDatabase(_action, _phases, _alone).TryAsync(answer, cancellation)
-                    .ConfigureAwait(false);
-        }
-
-        return ended ?? await new EndByManager(_action, _phases).CloseAsync(answer, cancellation).ConfigureAwait(false);
-    }
+    private Refusal? WhyNot() => _action.Enlisted.All.Count == 0 ? null
+        : _action.State.RollbackOnly ?? _action.AtManager.WhyLost ?? _action.Enlisted.EndedByApplication;
 }

@@ -9,14 +9,24 @@ namespace Ccr.Client;
 internal sealed class EndAlone(AtomicAction action, EnlistedPhases phases)
 {
     /// <summary>Null: several branches have changed something, and nothing was done yet.</summary>
-    public async Task<CcrOutcome?> TryAsync(CancellationToken cancellation)
+    public ValueTask<CcrOutcome?> TryAsync(CancellationToken cancellation)
     {
         IReadOnlyList<IApplicationBranch> all = action.Enlisted.All;
-        if (all is [{ IsReadOnly: false } only])
+        int writers = 0;
+        for (int i = 0; i < all.Count; i++)
         {
-            return await CommitAsync(only, cancellation).ConfigureAwait(false);
+            writers += all[i].IsReadOnly ? 0 : 1;
         }
 
+        // Several writers are asked whether they have changed anything only where that has paid lately.
+        return (all.Count, writers) is (1, 1) ? new(CommitAsync(all[0], cancellation)!)
+            : writers > 1 && !action.Client.ReadOnly.Expects(action.Enlisted.Databases) ? default
+            : TryWithReadersAsync(cancellation);
+    }
+
+    private async ValueTask<CcrOutcome?> TryWithReadersAsync(CancellationToken cancellation)
+    {
+        IReadOnlyList<IApplicationBranch> all = action.Enlisted.All;
         List<IApplicationBranch> writers = await FindWritersAsync(cancellation).ConfigureAwait(false);
         if (writers.Count > 1)
         {
@@ -99,12 +109,11 @@ internal sealed class EndAlone(AtomicAction action, EnlistedPhases phases)
     public static Refusal RolledBackBy(IApplicationBranch branch) =>
         new(RefusalCode.Resource, $"{branch.Database} rolled the branch back.");
 
-    /// <summary>The branches that may have changed something; they are asked where that has paid lately.</summary>
+    /// <summary>The branches that may have changed something.</summary>
     private async Task<List<IApplicationBranch>> FindWritersAsync(CancellationToken cancellation)
     {
         List<IApplicationBranch> writers = [.. action.Enlisted.All.Where(b => !b.IsReadOnly)];
-        string databases = action.Enlisted.Databases;
-        if (writers.Count < 2 || !action.Client.ReadOnly.Expects(databases))
+        if (writers.Count < 2)
         {
             return writers;
         }
@@ -114,7 +123,7 @@ internal sealed class EndAlone(AtomicAction action, EnlistedPhases phases)
         writers = [.. writers.Where((_, i) => changed[i])];
         if (writers.Count < changed.Length)
         {
-            action.Client.ReadOnly.Seen(databases);
+            action.Client.ReadOnly.Seen(action.Enlisted.Databases);
         }
 
         return writers;

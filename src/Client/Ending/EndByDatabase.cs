@@ -69,19 +69,13 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
         ?? (action.Enlisted.FindDecider()?.Database == onePhase.Database ? null : new Refusal(
             RefusalCode.RetryLater, $"The other branches would not lead recovery to {onePhase.Database}."));
 
-    private async Task<CcrOutcome> CommitAsync(CloseAnswer answer)
+    private Task<CcrOutcome> CommitAsync(CloseAnswer answer)
     {
-        action.Enlisted.IsOverdueAsync = IsOverdueAsync;
+        action.Enlisted.Overdue = (Overdue, action.Client.Time);
         CcrOutcome decided = CcrOutcome.Committed([]);
         return answer == CloseAnswer.Done
-            ? await phases.CarryOutAsync(decided).ConfigureAwait(false)
-            : phases.CarryOutLater(decided);
-    }
-
-    private async Task<bool> IsOverdueAsync(Task ending)
-    {
-        await ending.WaitAsync(Overdue, action.Client.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return !ending.IsCompleted;
+            ? phases.CarryOutAsync(decided)
+            : Task.FromResult(phases.CarryOutLater(decided));
     }
 
     /// <summary>The database has refused, or its answer was lost and could be had later, or not at all.</summary>

@@ -20,13 +20,15 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     public bool HasReady => _ready.Count > 0;
 
     /// <summary>The names of their databases.</summary>
-    public string Databases => string.Join(' ', _branches.Select(b => b.Database));
+    public string Databases => _branches is [var first, var second]
+        ? $"{first.Database} {second.Database}"
+        : string.Join(' ', _branches.Select(b => b.Database));
 
     /// <inheritdoc cref="IRegisteredBranch.IsRecovered"/>
     public bool AreRecovered => _branches.TrueForAll(b => b.IsReadOnly || b is IRegisteredBranch { IsRecovered: true });
 
     /// <summary>Set once a database has decided to commit: the manager hears of a second phase that is late.</summary>
-    public Func<Task, Task<bool>>? IsOverdueAsync { get; set; }
+    public (TimeSpan After, TimeProvider Clock)? Overdue { get; set; }
 
     /// <inheritdoc cref="ISessionBranch.EndedByApplication"/>
     public Refusal? EndedByApplication
@@ -67,8 +69,7 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     {
         foreach (IApplicationBranch branch in _branches)
         {
-            if (branch is IDecidingBranch { IsReadOnly: false } decider
-                && _branches.TrueForAll(b => b == branch || b.IsReadOnly || decider.DecidesFor(b)))
+            if (branch is IDecidingBranch { IsReadOnly: false } decider && DecidesForAll(decider))
             {
                 return decider;
             }
@@ -93,13 +94,15 @@ internal sealed class EnlistedBranches(EnlistedReport report)
             return why; // the rollback reports the damage
         }
 
-        List<(ApplicationBranch, BranchEnd)> over = [];
+        List<(ApplicationBranch, BranchEnd)>? over = null;
         _ready.Clear();
-        (IApplicationBranch, ApplicationVote)[] votes = await SideBySideAsync(
-            branch => branch.VoteAsync(cancellation)).ConfigureAwait(false);
+        IApplicationBranch[] asked = [.. _branches];
+        Task<ApplicationVote>[] votes = StartAll(static (branch, cancel) => branch.VoteAsync(cancel), cancellation);
+        await WhenAll(votes).ConfigureAwait(false);
         _branches.Clear();
-        foreach ((IApplicationBranch branch, ApplicationVote vote) in votes)
+        for (int i = 0; i < asked.Length; i++)
         {
+            (IApplicationBranch branch, ApplicationVote vote) = (asked[i], await votes[i].ConfigureAwait(false));
             switch (vote.Kind)
             {
                 case ApplicationVoteKind.Ready:
@@ -110,18 +113,18 @@ internal sealed class EnlistedBranches(EnlistedReport report)
                     break;
                 case ApplicationVoteKind.Refused:
                     why ??= vote.Why;
-                    over.Add((Named(branch, branch.Note), BranchEnd.RolledBack));
+                    (over ??= []).Add((Named(branch, branch.Note), BranchEnd.RolledBack));
                     break;
                 default:
                     // It may be prepared: the manager watches until its backend is gone, and rolls it back.
                     why ??= vote.Why;
                     await branch.LeaveAsync().ConfigureAwait(false);
-                    over.Add((Named(branch, branch.Note), BranchEnd.HandedOver));
+                    (over ??= []).Add((Named(branch, branch.Note), BranchEnd.HandedOver));
                     break;
             }
         }
 
-        report.TellOver(over);
+        report.TellOver(over ?? Enumerable.Empty<(ApplicationBranch, BranchEnd)>());
         return why;
     }
 
@@ -140,10 +143,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <returns>True: the decision was commit.</returns>
     public async Task<bool?> RollbackPresumedAsync()
     {
-        (IApplicationBranch, BranchEnd End)[] ends = await SideBySideAsync(
-            static branch => branch.EndAsync(commits: false)).ConfigureAwait(false);
-        _branches.Clear();
-        report.TellOver(Named(ends).Where(e => e.End.Outcome == DoneOutcome.HandedOver));
+        (ApplicationBranch, BranchEnd End)[] ends = await TakeEndsAsync(StartEnds(commits: false))
+            .ConfigureAwait(false);
+        report.TellOver(ends.Where(e => e.End.Outcome == DoneOutcome.HandedOver));
         return ends.Any(e => e.End.Outcome == DoneOutcome.Committed) ? true
             : ends.Any(e => e.End is { Outcome: DoneOutcome.RolledBack, WasGone: false }) ? false
             : null;
@@ -165,37 +167,79 @@ internal sealed class EnlistedBranches(EnlistedReport report)
 
     private async Task<IReadOnlyList<Damage>> EndAsync(DoneOutcome decided)
     {
-        Task<(IApplicationBranch, BranchEnd)[]> ending = SideBySideAsync(
-            branch => branch.EndAsync(commits: decided == DoneOutcome.Committed));
-        if (IsOverdueAsync is { } isOverdue && await isOverdue(ending).ConfigureAwait(false))
+        Task<BranchEnd>[] calls = StartEnds(commits: decided == DoneOutcome.Committed);
+        Task all = WhenAll(calls);
+        if (Overdue is var (after, clock))
         {
-            report.TellCommitted(_ready);
+            await all.WaitAsync(after, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!all.IsCompleted)
+            {
+                report.TellCommitted(_ready);
+            }
         }
 
-        (IApplicationBranch, BranchEnd)[] ends = await ending.ConfigureAwait(false);
-        _branches.Clear();
-        return report.TellEnds([.. Named(ends)], decided, isCommitted: decided == DoneOutcome.Committed);
+        await all.ConfigureAwait(false);
+        return report.TellEnds(
+            await TakeEndsAsync(calls).ConfigureAwait(false), decided, isCommitted: decided == DoneOutcome.Committed);
     }
 
-    private async Task<(IApplicationBranch, T)[]> SideBySideAsync<T>(Func<IApplicationBranch, ValueTask<T>> call)
+    private static Task WhenAll(Task[] calls) => calls is [Task only] ? only : Task.WhenAll(calls);
+
+    private bool DecidesForAll(IDecidingBranch decider)
     {
-        // All are started before the first is waited for.
-        ValueTask<T>[] calls = [.. _branches.Select(call)];
-        var results = new (IApplicationBranch, T)[calls.Length];
+        foreach (IApplicationBranch branch in _branches)
+        {
+            if (branch != decider && !branch.IsReadOnly && !decider.DecidesFor(branch))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private Task<BranchEnd>[] StartEnds(bool commits) =>
+        StartAll(static (branch, commits) => branch.EndAsync(commits), commits);
+
+    /// <summary>The calls run in parallel. None of them throws.</summary>
+    private Task<T>[] StartAll<TState, T>(Func<IApplicationBranch, TState, Task<T>> call, TState state)
+    {
+        Task<T>[] calls = new Task<T>[_branches.Count];
         for (int i = 0; i < calls.Length; i++)
         {
-            results[i] = (_branches[i], await calls[i].ConfigureAwait(false));
+            calls[i] = call(_branches[i], state);
         }
 
-        return results;
+        return calls;
     }
 
-    private IEnumerable<(ApplicationBranch Branch, BranchEnd End)> Named(
-        IEnumerable<(IApplicationBranch Branch, BranchEnd End)> ends) => ends.Select(e => (Latest(e.Branch), e.End));
+    /// <summary>Waits for the ends, and removes the branches.</summary>
+    private async ValueTask<(ApplicationBranch, BranchEnd)[]> TakeEndsAsync(Task<BranchEnd>[] calls)
+    {
+        var ends = new (ApplicationBranch, BranchEnd)[calls.Length];
+        for (int i = 0; i < calls.Length; i++)
+        {
+            BranchEnd end = await calls[i].ConfigureAwait(false);
+            ends[i] = (Latest(_branches[i]), end);
+        }
+
+        _branches.Clear();
+        return ends;
+    }
 
     /// <summary>With what its database said when it was prepared: by that the manager finds out its end.</summary>
-    private ApplicationBranch Latest(IApplicationBranch branch) =>
-        _ready.Find(ready => ready.Branch == branch.Branch) ?? Named(branch, branch.Note);
+    private ApplicationBranch Latest(IApplicationBranch branch)
+    {
+        foreach (ApplicationBranch ready in _ready)
+        {
+            if (ready.Branch == branch.Branch)
+            {
+                return ready;
+            }
+        }
+
+        return Named(branch, branch.Note);
+    }
 
     private static ApplicationBranch Named(IApplicationBranch branch, string note) =>
         new(branch.Database, branch.Branch, note);

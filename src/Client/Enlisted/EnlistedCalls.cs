@@ -10,8 +10,7 @@ namespace Ccr.Client;
 internal static class EnlistedCalls
 {
     /// <summary>The vote of a branch; one that only read is ended by it.</summary>
-    public static async ValueTask<ApplicationVote> VoteAsync(
-        this IApplicationBranch branch, CancellationToken cancellation)
+    public static async Task<ApplicationVote> VoteAsync(this IApplicationBranch branch, CancellationToken cancellation)
     {
         try
         {
@@ -41,7 +40,7 @@ internal static class EnlistedCalls
         }
     }
 
-    public static async ValueTask<BranchEnd> EndAsync(this IApplicationBranch branch, bool commits)
+    public static async Task<BranchEnd> EndAsync(this IApplicationBranch branch, bool commits)
     {
         try
         {

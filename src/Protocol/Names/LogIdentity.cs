@@ -8,6 +8,16 @@ public readonly record struct LogIdentity(UInt128 Value)
     /// <summary>Octets on the wire and in the log.</summary>
     public const int Octets = 16;
 
+    // Code that uses a field of UInt128 cannot be precompiled (ReadyToRun), because its alignment may change.
+    private readonly ulong _upper = (ulong)(Value >> 64), _lower = (ulong)Value;
+
+    /// <summary>The bits as a number.</summary>
+    public UInt128 Value
+    {
+        get => new(_upper, _lower);
+        init => (_upper, _lower) = ((ulong)(value >> 64), (ulong)value);
+    }
+
     /// <summary>Reads 16 octets, big-endian.</summary>
     public static LogIdentity Read(ReadOnlySpan<byte> octets) =>
         new(System.Buffers.Binary.BinaryPrimitives.ReadUInt128BigEndian(octets));

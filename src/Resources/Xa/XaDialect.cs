@@ -180,13 +180,15 @@ public abstract partial class XaDialect : ISessionDialect
             await end().ConfigureAwait(false);
             return EndResult.Done;
         }
-        catch (Exception thrown) when (Sql.FirstOf(thrown) is var e)
+        catch (Exception e)
         {
-            return e is DbException error && IsUnknownBranch(error)
-                ? EndResult.Absent(Translate(e), e)
-                : EndResult.Unknown(Translate(e), e);
+            return EndAfter(Sql.FirstOf(e));
         }
     }
+
+    private protected EndResult EndAfter(Exception e) => e is DbException error && IsUnknownBranch(error)
+        ? EndResult.Absent(Translate(e), e)
+        : EndResult.Unknown(Translate(e), e);
 
     internal Refusal EndedBefore(Exception exception) => new(RefusalCode.AssociationLost,
         $"{Product} closed the session before the commit, so nothing was committed: retry as a new transaction. "

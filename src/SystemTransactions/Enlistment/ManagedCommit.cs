@@ -19,7 +19,7 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
         {
             bool waits = Thread.CurrentThread.IsThreadPoolThread
                 && EnlistedDrivers.Known?.MayWaitForOutcome(scope.Transaction) is true;
-            Task commit = CommitAsync(hasDriver);
+            Task commit = scope.Committing = CommitAsync(hasDriver);
             if (waits)
             {
                 Blocking.Run(Task.WhenAny(commit)); // a callback of the runtime must not throw
@@ -61,9 +61,14 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
             {
                 await UndoAsync(scope.ExplainDriver()).ConfigureAwait(false);
             }
-            else if (await DecideAsync().ConfigureAwait(false) is { } outcome)
+            else
             {
-                Answer(outcome);
+                Task<CcrOutcome> closing = scope.Action.CloseAsync(owner.Options.Answer);
+                await ((Task)closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (await OutcomeAsync(closing).ConfigureAwait(false) is { } outcome)
+                {
+                    Answer(outcome);
+                }
             }
         }
         finally
@@ -73,11 +78,11 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
     }
 
     /// <summary>Null: the runtime is answered already, or never will be.</summary>
-    private async Task<CcrOutcome?> DecideAsync()
+    private async ValueTask<CcrOutcome?> OutcomeAsync(Task<CcrOutcome> closed)
     {
         try
         {
-            return await scope.Action.CloseAsync(owner.Options.Answer).ConfigureAwait(false);
+            return await closed.ConfigureAwait(false);
         }
         catch (CcrOutcomeUnknownException e) when (e.Database is not null || !scope.Action.IsOfScope)
         {

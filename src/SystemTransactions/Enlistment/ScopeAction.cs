@@ -40,6 +40,12 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <summary>Completes when the commit or the rollback has finished here.</summary>
     public Task Ended => _ended.Task;
 
+    /// <summary>
+    /// In managed mode, the commit once it has begun. It ends after <see cref="Ended"/>, and outside the runtime's
+    /// callbacks. So its waiter may continue on the same thread.
+    /// </summary>
+    public Task? Committing { get; set; }
+
     /// <summary>Null until the commit begins.</summary>
     public ScopeAnswer? Answer { get; private set; }
 

@@ -30,9 +30,12 @@ internal sealed class TransactionRun(
     public async Task RunAsync()
     {
         SavedContexts.Watch();
-        TimeProvider time = owner.Options.Time;
-        await RetryLoop.RunAsync(NextAsync, time == Backoff.Time ? Backoff : Backoff with { Time = time }, cancellation)
-            .ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        if (await AttemptAsync(retries: 0).ConfigureAwait(false))
+        {
+            await RetryAsync().ConfigureAwait(false);
+        }
+
         if (_attempt!.Failure is { } failure)
         {
             _watch?.GiveUp();
@@ -64,7 +67,7 @@ internal sealed class TransactionRun(
             }
 
             IAsyncResult commit = transaction.BeginCommit(null, null);
-            await scope.Ended.ConfigureAwait(false);
+            await (scope.Committing ?? scope.Ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (scope.IsEnlisted && !commit.IsCompleted)
             {
                 throw new CcrOutcomeUnknownException(
@@ -94,7 +97,10 @@ internal sealed class TransactionRun(
         }
     }
 
-    private ValueTask<bool> NextAsync(int retries) => _wasVictim ? RetryVictimAsync(retries) : AttemptAsync(retries);
+    /// <summary>The loop begins only after a failure, so that a first attempt does not pay for it.</summary>
+    private Task RetryAsync() => RetryLoop.RunAsync(
+        retries => retries == 0 ? new(true) : _wasVictim ? RetryVictimAsync(retries) : AttemptAsync(retries),
+        owner.Options.Time == Backoff.Time ? Backoff : Backoff with { Time = owner.Options.Time }, cancellation);
 
     /// <summary>
     /// Victims are retried one at a time. On a contended row they would otherwise deadlock with each other again and

@@ -178,7 +178,7 @@ public static class XaActions
         }
 
         XaOpenOptions asked = OptionsFor(database, options);
-        if (asked.Isolation == System.Data.IsolationLevel.Unspecified)
+        if (asked.Isolation == System.Data.IsolationLevel.Unspecified && action.Isolation != asked.Isolation)
         {
             asked = asked with { Isolation = action.Isolation };
         }

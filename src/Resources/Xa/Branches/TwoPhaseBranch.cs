@@ -26,7 +26,10 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
     {
         try
         {
-            (_name, Branch.Name) = (Dialect.NativeName(name), name);
+            // A branch that names no decider is usually never prepared. A counter's name always has room.
+            bool isLeftOut = Dialect.NamesAtPrepare && name is { DecidedBy: 0 } && name.Action.Owner.Node
+                == name.Manager.Node && name.Action.Suffix.TryGetCounter(out _, out _);
+            (_name, Branch.Name) = (isLeftOut ? "" : Dialect.NativeName(name), name);
         }
         catch (XaNameException) when (name.DecidedBy != 0)
         {
@@ -53,6 +56,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
             return ApplicationVote.Refused((await LostAsync().ConfigureAwait(false)).Why!);
         }
 
+        _name = _name is "" ? Dialect.NativeName(Branch.Name) : _name;
         PrepareResult result = await Dialect
             .PrepareOwnAsync(Inner, _name, Branch.Mode, Database.Sessions, cancellation).ConfigureAwait(false);
         switch (result.Vote)
@@ -146,7 +150,8 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
     }
 
     public Task<Refusal?> CopyShownByAsync(Exception? error) =>
-        TakenNames.OfBranchAsync(Branch.Action, Database, Inner, _name, error);
+        TakenNames.OfBranchAsync(
+            Branch.Action, Database, Inner, _name is "" ? Dialect.NativeName(Branch.Name) : _name, error);
 
     /// <summary>
     /// MySQL and MariaDB keep no outcome of a one-phase commit, so a session that is known to be closed must not get

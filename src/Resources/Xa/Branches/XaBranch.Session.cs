@@ -130,6 +130,16 @@ public sealed partial class XaBranch
         return IsConnected;
     }
 
+    private async ValueTask<ApplicationVote> FinishAndPrepareAsync(CancellationToken cancellation) =>
+        await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
+            ? ApplicationVote.Refused(failed)
+            : await Preparable.PrepareAsync(cancellation).ConfigureAwait(false);
+
+    private async ValueTask<AloneEnd> FinishAndDecideAsync(CancellationToken cancellation) =>
+        await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
+            ? new AloneEnd(false, failed)
+            : await _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation).ConfigureAwait(false);
+
     /// <summary>If the statement fails, the branch is rolled back, and the result says why.</summary>
     private async ValueTask<Refusal?> RunFinalStatementAsync(CancellationToken cancellation)
     {

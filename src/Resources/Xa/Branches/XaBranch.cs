@@ -156,17 +156,10 @@ public sealed partial class XaBranch
     }
 
     /// <inheritdoc/>
-    public async ValueTask<ApplicationVote> PrepareAsync(CancellationToken cancellation)
-    {
-        if (Stage == BranchStage.Prepared)
-        {
-            return ApplicationVote.Ready(ServerIds.ToString()); // the decider has declined, so the log decides
-        }
-
-        return await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
-            ? ApplicationVote.Refused(failed)
-            : await Preparable.PrepareAsync(cancellation).ConfigureAwait(false);
-    }
+    public ValueTask<ApplicationVote> PrepareAsync(CancellationToken cancellation) =>
+        Stage == BranchStage.Prepared ? new(ApplicationVote.Ready(ServerIds.ToString())) // the decider has declined
+        : Connection.FinalStatement is null && TwoPhase is { } branch ? branch.PrepareAsync(cancellation)
+        : FinishAndPrepareAsync(cancellation);
 
     /// <inheritdoc/>
     public ValueTask<DoneEnd> CommitAsync(CancellationToken cancellation) => Preparable.CommitAsync(cancellation);
@@ -206,10 +199,9 @@ public sealed partial class XaBranch
         && Where.TwoPhase?.MayLoseOnePhase(Inner) != true;
 
     /// <inheritdoc/>
-    public async ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation) =>
-        await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
-            ? new AloneEnd(false, failed)
-            : await _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation).ConfigureAwait(false);
+    public ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation) => Connection.FinalStatement is null
+        ? _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation)
+        : FinishAndDecideAsync(cancellation);
 
     Task<bool> IObservableBranch.IsFinishedAsync() => PreparedCheck.IsGoneAsync(
         Where, found => Name.Action.Equals(found.Managed?.Action) && Branch.Equals(found.Managed?.Branch));

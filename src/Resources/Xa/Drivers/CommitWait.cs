@@ -11,7 +11,6 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal sealed class CommitWait
 {
-    private readonly Lock _lock = new();
     private readonly DbConnection _connection;
     private bool _isOver;
     private bool _hasClosed;
@@ -23,8 +22,12 @@ internal sealed class CommitWait
     /// <param name="seconds">The timeout that the driver would have used; 0: none.</param>
     /// <param name="run">Executes the statement, without a timeout and without a token.</param>
     /// <param name="cancel">Ends the wait.</param>
-    public static async Task RunAsync(DbConnection connection, int seconds, Func<Task> run, CancellationToken cancel)
+    /// <param name="statement">Is disposed of at the end.</param>
+    public static async Task RunAsync(
+        DbConnection connection, int seconds, Func<Task> run, CancellationToken cancel, IDisposable? statement = null)
     {
+        using IDisposable? used = statement;
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         cancel.ThrowIfCancellationRequested();
         CommitWait wait = new(connection);
         StandbyWarnings? warnings = StandbyWarnings.Listen(connection);
@@ -45,7 +48,7 @@ internal sealed class CommitWait
         }
         finally
         {
-            lock (wait._lock)
+            lock (wait)
             {
                 wait._isOver = true; // the connection may be somebody else's from now on
             }
@@ -70,7 +73,7 @@ internal sealed class CommitWait
     {
         get
         {
-            lock (_lock)
+            lock (this)
             {
                 return _hasClosed;
             }
@@ -80,7 +83,7 @@ internal sealed class CommitWait
     private static void Close(object? state)
     {
         CommitWait wait = (CommitWait)state!;
-        lock (wait._lock)
+        lock (wait)
         {
             if (!wait._isOver && DriverTraits.SocketOf(wait._connection) is { } socket)
             {

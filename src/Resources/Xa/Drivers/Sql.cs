@@ -57,40 +57,32 @@ internal static class Sql
     }
 
     /// <summary>Executes statements that prepare or commit. See <see cref="CommitWait"/>.</summary>
-    internal static async Task CommitAsync(
+    internal static Task CommitAsync(
         DbConnection connection, string text, CancellationToken cancel, bool blocks = false)
     {
-        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        using DbCommand command = CommandOf(connection, text);
+        DbCommand command = CommandOf(connection, text);
         (int seconds, command.CommandTimeout) = (command.CommandTimeout, 0);
-        await CommitWait.RunAsync(
+        return CommitWait.RunAsync(
             connection, seconds,
             () => blocks
                 ? Task.FromResult(command.ExecuteNonQuery())
                 : command.ExecuteNonQueryAsync(CancellationToken.None),
-            cancel).ConfigureAwait(false);
+            cancel, command);
     }
 
-    /// <summary>The same for a batch, which <paramref name="run"/> executes without a token.</summary>
+    /// <summary>The same for a batch that <paramref name="run"/> executes without a token. Disposes of it.</summary>
     internal static Task CommitAsync(DbConnection connection, DbBatch batch, Func<Task> run, CancellationToken cancel)
     {
-        int seconds = batch.Timeout;
-        batch.Timeout = 0;
-        return CommitWait.RunAsync(connection, seconds, run, cancel);
+        (int seconds, batch.Timeout) = (batch.Timeout, 0);
+        return CommitWait.RunAsync(connection, seconds, run, cancel, batch);
     }
 
     /// <summary>The same for statements that are sent together, and run also when an earlier one fails.</summary>
-    internal static Task CommitEachAsync(DbConnection connection, string[] statements, CancellationToken cancel) =>
-        statements is [string only]
-            ? CommitAsync(connection, only, cancel)
-            : CommitBatchAsync(connection, statements, cancel);
-
-    private static async Task CommitBatchAsync(DbConnection connection, string[] statements, CancellationToken cancel)
+    internal static Task CommitEachAsync(DbConnection connection, string[] statements, CancellationToken cancel)
     {
-        using DbBatch batch = BatchOf(connection, statements);
+        DbBatch batch = BatchOf(connection, statements);
         DriverTraits.AnswerOneByOne(batch);
-        await CommitAsync(connection, batch, () => batch.ExecuteNonQueryAsync(CancellationToken.None), cancel)
-            .ConfigureAwait(false);
+        return CommitAsync(connection, batch, () => batch.ExecuteNonQueryAsync(CancellationToken.None), cancel);
     }
 
     internal static DbBatch BatchOf(DbConnection connection, params ReadOnlySpan<string> statements)

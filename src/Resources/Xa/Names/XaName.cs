@@ -113,18 +113,18 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
     /// <summary>The gid.</summary>
     public override string ToString() => ToGid();
 
-    private string Gid() => $"{GidHead}{ActionPart()}/{BranchPart()}";
+    private string Gid() => BranchPart($"{GidHead}{NameText.Of(Action.Owner)}/{NameText.Of(Action.Suffix)}/");
 
     private string ActionPart() => $"{NameText.Of(Action.Owner)}/{NameText.Of(Action.Suffix)}";
 
-    private string BranchPart()
+    private string BranchPart(string head = "")
     {
         AeTitle node = AeTitle.Of(Manager.Node);
         string initiator = Branch.Initiator.Equals(node) ? NameText.Same : NameText.Of(Branch.Initiator);
         string at = Action.Owner.Equals(node) ? NameText.Same : Manager.Node.Value;
         string decider = DecidedBy == 0 ? "" : $"/{NameText.Of(DecidedBy)}";
         string origin = DecidedBy != 0 && DeciderOrigin is { } known ? $"/{StandaloneHead}{NameText.Of(known)}" : "";
-        return $"{at}/{initiator}/{LogPart()}/{NameText.Of(Branch.Suffix)}{decider}{origin}";
+        return $"{head}{at}/{initiator}/{LogPart()}/{NameText.Of(Branch.Suffix)}{decider}{origin}";
     }
 
     private string LogPart()

@@ -28,7 +28,7 @@ internal sealed class OpenTransaction(object owner)
     public List<PoolTicket> Tickets { get; } = new(2);
 
     /// <summary>The tickets of inner transactions, which must end before this one continues.</summary>
-    public List<PoolTicket> InnerTickets { get; } = [];
+    public List<PoolTicket> InnerTickets => field ??= [];
 
     /// <summary>As the deadlock detector saw it last.</summary>
     public bool WaitsForLock { get; set; }

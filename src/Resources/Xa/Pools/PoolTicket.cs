@@ -55,8 +55,21 @@ internal sealed class PoolTicket
         || (State == TicketState.Opening && Pool.NowMs - AdmittedAtMs > OpeningMs);
 
     /// <summary>True if other connections stay in use while it waits.</summary>
-    public bool HoldsOthers =>
-        Outer.Length > 0 || Transaction.Tickets.Exists(other => other != this && other.State != TicketState.Queued);
+    public bool HoldsOthers
+    {
+        get
+        {
+            foreach (PoolTicket other in Transaction.Tickets)
+            {
+                if (other != this && other.State != TicketState.Queued)
+                {
+                    return true;
+                }
+            }
+
+            return Outer.Length > 0;
+        }
+    }
 
     /// <summary>Gives the connection back to the driver, and its place to the next ticket.</summary>
     /// <param name="connection">The connection.</param>

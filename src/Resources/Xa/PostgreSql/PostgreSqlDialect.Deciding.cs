@@ -13,36 +13,51 @@ public sealed partial class PostgreSqlDialect
     /// <inheritdoc/>
     public override Task<OnePhaseResult> DecideAsync(
         DbConnection connection, Guid action, DriverUse use = default, CancellationToken cancel = default) =>
-        DecideAsync(connection, action, use, mayDecline: false, cancel);
+        DecideAsync(connection, action, use, server: null, cancel);
 
-    internal override IDecisionStore DecisionsOf(Func<DbConnection> make) =>
-        new PostgreSqlDecisions(DecideOrDeclineAsync);
+    internal override IDecisionStore DecisionsOf(Func<DbConnection> make)
+    {
+        DecidingServer server = new();
+        return new PostgreSqlDecisions(
+            (connection, action, use, cancel) => DecideAsync(connection, action, use, server, cancel));
+    }
 
-    /// <summary>See <see cref="OnePhaseResult.IsDeclined"/>.</summary>
-    private Task<OnePhaseResult> DecideOrDeclineAsync(
-        DbConnection connection, Guid action, DriverUse use, CancellationToken cancel) =>
-        DecideAsync(connection, action, use, mayDecline: true, cancel);
-
+    /// <summary>Only with a server may the result be <see cref="OnePhaseResult.IsDeclined"/>.</summary>
     private async Task<OnePhaseResult> DecideAsync(
-        DbConnection connection, Guid action, DriverUse use, bool mayDecline, CancellationToken cancel)
+        DbConnection connection, Guid action, DriverUse use, DecidingServer? server, CancellationToken cancel)
     {
         BranchNote note = new(DriverTraits.BackendOf(connection), 0);
+        bool isCommitted = false;
         try
         {
             if (use.KeepsStatements && connection.CanCreateBatch)
             {
                 await DecideAsKeptAsync(connection, action, cancel).ConfigureAwait(false);
             }
-            else
+            else if (server is null || !connection.CanCreateBatch)
             {
                 await Sql.CommitAsync(connection, DecisionTable.Decide(action), cancel).ConfigureAwait(false);
+            }
+            else
+            {
+                DecidingServer.Commit commit = new(server, connection, action);
+                await commit.RunAsync(cancel).ConfigureAwait(false);
+                isCommitted = true;
+                if (commit.MayMissStandbys)
+                {
+                    await PostgreSqlStandbys.AwaitAsync(connection, cancel).ConfigureAwait(false);
+                }
             }
 
             return new OnePhaseResult(OnePhaseOutcome.Committed, note, Refusal.None, null);
         }
+        catch (Exception e) when (isCommitted)
+        {
+            return new OnePhaseResult(OnePhaseOutcome.Unknown, note, Translate(e), e);
+        }
         catch (Exception e)
         {
-            if (mayDecline && PostgreSqlDecisions.FaultIn(e) != TableFault.None
+            if (server is not null && PostgreSqlDecisions.FaultIn(e) != TableFault.None
                 && await IsStillOpenAsync(connection).ConfigureAwait(false))
             {
                 return new OnePhaseResult(OnePhaseOutcome.Unknown, note, Translate(e), e) { IsDeclined = true };
@@ -92,7 +107,7 @@ public sealed partial class PostgreSqlDialect
     /// <summary>The same by statements that the connection has prepared.</summary>
     private static async Task DecideAsKeptAsync(DbConnection connection, Guid action, CancellationToken cancel)
     {
-        using DbBatch batch = Sql.BatchOf(connection, DecisionTable.DecideByParameter);
+        DbBatch batch = Sql.BatchOf(connection, DecisionTable.DecideByParameter);
         DbParameter key = batch.BatchCommands[1].CreateParameter();
         (key.DbType, key.Value) = (DbType.Guid, action);
         batch.BatchCommands[1].Parameters.Add(key);

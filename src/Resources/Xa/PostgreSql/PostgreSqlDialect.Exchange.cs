@@ -21,6 +21,7 @@ public sealed partial class PostgreSqlDialect
             + "pg_catalog.current_setting('synchronous_commit'), pg_catalog.current_setting('client_min_messages')";
 
         private readonly int _backend = DriverTraits.BackendOf(connection);
+        private DbBatch _batch = null!;
         private ulong _xid;
 
         internal BranchNote Note => new(_backend, _xid);
@@ -54,86 +55,88 @@ public sealed partial class PostgreSqlDialect
         internal bool IsEndedBefore(Exception e) => connection.State != ConnectionState.Open
             && (Sql.WasNotSent(e) || (!IsNumberKnown && DriverTraits.IsServersOwn(e)));
 
-        internal async Task RunAsync(string order, bool oneByOne, CancellationToken cancel)
+        internal Task RunAsync(string order, bool oneByOne, CancellationToken cancel)
         {
             if (!connection.CanCreateBatch)
             {
-                await AskAloneAsync(cancel).ConfigureAwait(false);
-                await Sql.CommitAsync(connection, order, cancel, Use.Blocks).ConfigureAwait(false);
-                return;
+                return RunApartAsync(order, cancel);
             }
 
-            using DbBatch batch = Sql.BatchOf(connection, StatementsFor(order));
+            _batch = BatchFor(order);
             if (oneByOne)
             {
-                DriverTraits.AnswerOneByOne(batch);
+                DriverTraits.AnswerOneByOne(_batch);
             }
 
-            if (Use.KeepsStatements)
-            {
-                await PrepareAsync(batch, cancel).ConfigureAwait(false);
-            }
-
-            await Sql.CommitAsync(connection, batch, () => ExecuteAsync(batch), cancel).ConfigureAwait(false);
+            return Use.KeepsStatements
+                ? RunPreparedAsync(cancel)
+                : Sql.CommitAsync(connection, _batch, ExecuteAsync, cancel);
         }
 
         /// <summary>
         /// PostgreSQL 18 makes a batch an implicit transaction, which PREPARE accepts. So its success would not prove
         /// that the branch was still open. SAVEPOINT fails there.
         /// </summary>
-        private string[] StatementsFor(string order) =>
+        private DbBatch BatchFor(string order) =>
             (Hints is not null && string.CompareOrdinal(connection.ServerVersion, "18") >= 0, Pins) switch
             {
-                (false, false) => [Asked, order],
-                (false, true) => [Asked, order, "BEGIN"],
-                (true, false) => [Asked, "SAVEPOINT ccr", order],
-                (true, true) => [Asked, "SAVEPOINT ccr", order, "BEGIN"],
+                (false, false) => Sql.BatchOf(connection, Asked, order),
+                (false, true) => Sql.BatchOf(connection, Asked, order, "BEGIN"),
+                (true, false) => Sql.BatchOf(connection, Asked, "SAVEPOINT ccr", order),
+                (true, true) => Sql.BatchOf(connection, Asked, "SAVEPOINT ccr", order, "BEGIN"),
             };
 
-        private async Task ExecuteAsync(DbBatch batch)
+        private Task ExecuteAsync()
         {
             // Also where the thread waits: for a synchronous call Npgsql has another thread send all but the first
             // statement, and the order leaves later.
-            Task<DbDataReader> asked = batch.ExecuteReaderAsync(CancellationToken.None);
+            Task<DbDataReader> asked = _batch.ExecuteReaderAsync(CancellationToken.None);
             if (Use.Blocks)
             {
                 Read(Blocking.Run(new ValueTask<DbDataReader>(asked)));
+                return Task.CompletedTask;
             }
-            else
-            {
-                await ReadAsync(await asked.ConfigureAwait(false), CancellationToken.None).ConfigureAwait(false);
-            }
+
+            return ReadAsync(asked, CancellationToken.None);
         }
 
-        private async Task AskAloneAsync(CancellationToken cancel)
+        /// <summary>For a driver without batches.</summary>
+        private async Task RunApartAsync(string order, CancellationToken cancel)
         {
-            using DbCommand command = Sql.CommandOf(connection, Asked);
+            using (DbCommand command = Sql.CommandOf(connection, Asked))
+            {
+                if (Use.Blocks)
+                {
+                    Read(command.ExecuteReader());
+                }
+                else
+                {
+                    await ReadAsync(command.ExecuteReaderAsync(cancel), cancel).ConfigureAwait(false);
+                }
+            }
+
+            await Sql.CommitAsync(connection, order, cancel, Use.Blocks).ConfigureAwait(false);
+        }
+
+        /// <summary>Where the connection has the statements already, nothing is sent to prepare them.</summary>
+        private async Task RunPreparedAsync(CancellationToken cancel)
+        {
             if (Use.Blocks)
             {
-                Read(command.ExecuteReader());
+                _batch.Prepare();
             }
             else
             {
-                await ReadAsync(await command.ExecuteReaderAsync(cancel).ConfigureAwait(false), cancel)
-                    .ConfigureAwait(false);
-            }
-        }
-
-        /// <summary>For good: where the connection has the statements already, nothing is sent.</summary>
-        private Task PrepareAsync(DbBatch batch, CancellationToken cancel)
-        {
-            if (!Use.Blocks)
-            {
-                return batch.PrepareAsync(cancel);
+                await _batch.PrepareAsync(cancel).ConfigureAwait(false);
             }
 
-            batch.Prepare();
-            return Task.CompletedTask;
+            await Sql.CommitAsync(connection, _batch, ExecuteAsync, cancel).ConfigureAwait(false);
         }
 
         // Each result is waited for: an error of the order stands in the last.
-        private async Task ReadAsync(DbDataReader reader, CancellationToken cancel)
+        private async Task ReadAsync(Task<DbDataReader> asked, CancellationToken cancel)
         {
+            DbDataReader reader = await asked.ConfigureAwait(false);
             await using (reader.ConfigureAwait(false))
             {
                 await reader.ReadAsync(cancel).ConfigureAwait(false);

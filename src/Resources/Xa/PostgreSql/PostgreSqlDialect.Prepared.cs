@@ -22,9 +22,10 @@ public sealed partial class PostgreSqlDialect
         DbConnection connection, string branch, CancellationToken cancel = default) =>
         EndPreparedAsync(connection, branch, false, default, cancel);
 
-    internal override Task<EndResult> EndPreparedAsync(
-        DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel) =>
-        EndAsync(async () =>
+    internal override async Task<EndResult> EndPreparedAsync(
+        DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel)
+    {
+        try
         {
             try
             {
@@ -41,7 +42,14 @@ public sealed partial class PostgreSqlDialect
             {
                 await PostgreSqlStandbys.AwaitAsync(connection, cancel).ConfigureAwait(false);
             }
-        });
+
+            return EndResult.Done;
+        }
+        catch (Exception e)
+        {
+            return EndAfter(Sql.FirstOf(e));
+        }
+    }
 
     internal override Task AwaitStandbysAsync(DbConnection connection, CancellationToken cancel) =>
         PostgreSqlStandbys.AwaitIfAnyAsync(connection, cancel);
@@ -58,12 +66,18 @@ public sealed partial class PostgreSqlDialect
     private static Task SendEndAsync(
         DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel)
     {
-        string name = LiteralOf(branch), end = $"{(commits ? "COMMIT" : "ROLLBACK")} PREPARED {name}";
-        string[] statements = !session.HasOtherRole || !connection.CanCreateBatch ? [end] :
+        string end = WithName(commits ? "COMMIT PREPARED " : "ROLLBACK PREPARED ", branch);
+        bool changesRole = session.HasOtherRole && connection.CanCreateBatch;
+        if (!changesRole && !session.IsPinned)
+        {
+            return Sql.CommitAsync(connection, end, cancel);
+        }
+
+        string[] statements = !changesRole ? [end] :
         [
             "SELECT pg_catalog.set_config('ccr.role', pg_catalog.current_setting('role'), false)",
             "SELECT pg_catalog.set_config('role', owner::text, false) FROM pg_catalog.pg_prepared_xacts "
-                + $"WHERE gid = {name}",
+                + $"WHERE gid = {LiteralOf(branch)}",
             end,
             "SELECT pg_catalog.set_config('role', pg_catalog.current_setting('ccr.role'), false)",
         ];

@@ -14,16 +14,19 @@ public sealed partial class PostgreSqlDialect
         """;
 
     /// <summary>The lock is the session's, and comes before BEGIN: a query would fix the snapshot.</summary>
-    internal override async Task<DbTransaction?> BeginTaggedAsync(
+    internal override Task<DbTransaction?> BeginTaggedAsync(
         DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode, string? tag,
+        CancellationToken cancel) =>
+        NeedsLock(connection, tag) && Locking("lock", tag!) is var query
+        && !DriverTraits.TrySendWithNext(connection, query)
+            ? BeginAfterAsync(query, connection, branch, isolation, mode, cancel)
+            : BeginAsync(connection, branch, isolation, mode, cancel);
+
+    private async Task<DbTransaction?> BeginAfterAsync(
+        string query, DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode,
         CancellationToken cancel)
     {
-        if (NeedsLock(connection, tag) && Locking("lock", tag!) is var query
-            && !DriverTraits.TrySendWithNext(connection, query))
-        {
-            await Sql.ExecuteAsync(connection, query, cancel).ConfigureAwait(false);
-        }
-
+        await Sql.ExecuteAsync(connection, query, cancel).ConfigureAwait(false);
         return await BeginAsync(connection, branch, isolation, mode, cancel).ConfigureAwait(false);
     }
 

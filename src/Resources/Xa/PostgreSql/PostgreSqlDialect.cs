@@ -78,7 +78,7 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
         };
         try
         {
-            string end = prepares ? $"PREPARE TRANSACTION {LiteralOf(branch)}" : "COMMIT";
+            string end = prepares ? WithName("PREPARE TRANSACTION ", branch) : "COMMIT";
             await exchange.RunAsync(end, oneByOne: false, cancel).ConfigureAwait(false);
         }
         catch (Exception e)
@@ -140,7 +140,8 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
         EndAsync(() => Sql.ExecuteAsync(connection, "ROLLBACK", cancel));
 
     /// <summary>A branch is ready only when a failover to a synchronous standby would keep it.</summary>
-    private async Task<PrepareResult> ReadyAsync(DbConnection connection, Exchange exchange, CancellationToken cancel)
+    private async ValueTask<PrepareResult> ReadyAsync(
+        DbConnection connection, Exchange exchange, CancellationToken cancel)
     {
         try
         {
@@ -212,8 +213,10 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
     }
 
     // Names of our own need no more than the quotes.
-    private static string LiteralOf(string gid) =>
-        gid.AsSpan().IndexOfAny('\'', '\\') < 0 ? $"'{gid}'" : SqlText.Literal(gid);
+    private static string WithName(string statement, string gid) =>
+        gid.AsSpan().IndexOfAny('\'', '\\') < 0 ? $"{statement}'{gid}'" : statement + SqlText.Literal(gid);
+
+    private static string LiteralOf(string gid) => WithName("", gid);
 
     private static string WordsOf(IsolationLevel isolation) => isolation switch
     {

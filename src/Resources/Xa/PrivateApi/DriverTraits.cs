@@ -26,6 +26,7 @@ internal static class DriverTraits
     private const BindingFlags Any = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
     private static readonly ConcurrentDictionary<Type, FieldInfo?> Sources = new();
+    private static readonly ConcurrentDictionary<Type, MethodInvoker?> Backends = new();
     private static readonly ConcurrentDictionary<(Type, string), MethodInvoker?> Methods = new();
     private static readonly ConcurrentDictionary<(Type, string), PropertyInfo?> Properties = new();
 
@@ -34,8 +35,7 @@ internal static class DriverTraits
     {
         try
         {
-            return (Method(connection, "get_ProcessID", []) ?? Method(connection, "get_ServerThread", []))
-                ?.Invoke(connection) as int? ?? 0;
+            return Backends.GetOrAdd(connection.GetType(), FindBackend)?.Invoke(connection) as int? ?? 0;
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
@@ -134,6 +134,11 @@ internal static class DriverTraits
         Methods.TryGetValue((owner.GetType(), name), out MethodInvoker? known) ? known
         : Methods[(owner.GetType(), name)] =
             owner.GetType().GetMethod(name, Any, [.. parameters]) is { } method ? MethodInvoker.Create(method) : null;
+
+    private static MethodInvoker? FindBackend(Type type) =>
+        (type.GetMethod("get_ProcessID", Any, []) ?? type.GetMethod("get_ServerThread", Any, [])) is { } method
+            ? MethodInvoker.Create(method)
+            : null;
 
     private static FieldInfo? FindSource(Type type) => Array.Find(
         type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic),

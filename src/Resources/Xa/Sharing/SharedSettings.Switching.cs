@@ -81,7 +81,7 @@ internal sealed partial class SharedSettings
         string[] names = [.. actual.Keys];
         Values values = next.Session ?? actual;
         LentSettings? lent = next == _lent?.Settings ? _lent : null;
-        lent?.Inherit(_setByConnections, actual);
+        lent?.Inherit(SetByConnections, actual);
         Values wanted = names.ToDictionary(name => name, name =>
             next.Own.TryGetValue(name, out object? value) || lent?.Inherited.TryGetValue(name, out value) == true
             || values.TryGetValue(name, out value)
@@ -160,7 +160,7 @@ internal sealed partial class SharedSettings
             _last.Own[name] = value;
             if (_last.Session is not null)
             {
-                _setByConnections.Add(name);
+                SetByConnections.Add(name);
                 (_inherited ??= new(branch)).Add(_last, name, value, isLocal(name));
             }
         }
@@ -168,12 +168,12 @@ internal sealed partial class SharedSettings
         if (_last == _managed && isChanged)
         {
             Initial[name] = value;
-            _setByConnections.Remove(name);
+            SetByConnections.Remove(name);
             _inherited?.Remove(name);
             _lent?.Inherited.Remove(name);
-            lock (_idle)
+            lock (Idle)
             {
-                _sessions.ForEach(other => other.Remove(name));
+                Sessions.ForEach(other => other.Remove(name));
             }
         }
         else if ((_last.Session is not null || isNew) && (isChanged || _inherited?.Has(name) != true))

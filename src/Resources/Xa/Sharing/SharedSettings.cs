@@ -12,12 +12,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
 {
     /// <summary>The branch's own connection. It takes the session as it is, and sets defaults for all.</summary>
     private readonly ConnectionSettings _managed = new();
-    private readonly List<Values> _idle = [];
-    private readonly List<Values> _sessions = [];
-
-    /// <summary>The settings that a connection has changed for itself alone.</summary>
-    private readonly HashSet<string> _setByConnections = [];
-
+    private List<Values>? _idle;
     private InheritedSettings? _inherited;
     private LentSettings? _lent;
     private Values? _current;
@@ -27,6 +22,14 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     private bool _isUsedDirectly;
 
     public SettingsSql Sql => sql;
+
+    /// <summary>Its lock also guards <see cref="Sessions"/>.</summary>
+    private List<Values> Idle => LazyInitializer.EnsureInitialized(ref _idle, static () => []);
+
+    private List<Values> Sessions => field ??= [];
+
+    /// <summary>The settings that a connection has changed for itself alone.</summary>
+    private HashSet<string> SetByConnections => field ??= [];
 
     /// <summary>What a new session begins with, for all settings that are tracked.</summary>
     private Values Initial => field ??= [];
@@ -39,17 +42,17 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     /// <summary>Like the driver, it reuses the session of a connection that was closed in this transaction.</summary>
     public void Open(ConnectionSettings connection)
     {
-        lock (_idle)
+        lock (Idle)
         {
-            if (connection.Session is not { } own || !_idle.Remove(own))
+            if (connection.Session is not { } own || !Idle.Remove(own))
             {
-                if (_idle is [.., Values latest])
+                if (Idle is [.., Values latest])
                 {
-                    _idle.Remove(connection.Session = latest);
+                    Idle.Remove(connection.Session = latest);
                 }
                 else
                 {
-                    _sessions.Add(connection.Session = []);
+                    Sessions.Add(connection.Session = []);
                 }
             }
 
@@ -60,10 +63,10 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
 
     public void Close(ConnectionSettings connection)
     {
-        lock (_idle)
+        lock (Idle)
         {
             connection.IsOpen = false;
-            _idle.Add(connection.Session!);
+            Idle.Add(connection.Session!);
         }
     }
 
@@ -84,7 +87,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
             Blocking.Run(SwitchAsync(_lent.Settings, null, mustRead, SessionOf(blocks: true, default)));
         }
 
-        _lent.Inherit(_setByConnections, _applied);
+        _lent.Inherit(SetByConnections, _applied);
         _lent.Add(copy);
     }
 
