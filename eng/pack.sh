@@ -128,7 +128,10 @@ trap 'rm -rf "$stage"' EXIT
 for part; do
   echo "pack: $part ..." >&2
   case $part in
-    nuget | src/*) packable "${part/#nuget/src}" | build pack "-p:PackageOutputPath=$made" ;;
+    nuget | src/*)
+      compiler=$(dotnet msbuild eng/Precompiler.proj -restore -nodeReuse:false -t:Compiler -getProperty:CompilerPath)
+      packable "${part/#nuget/src}" | build pack "-p:PackageOutputPath=$made" "-p:CcrPrecompiler=$compiler"
+      ;;
     deb) debian ;;
     *) archive "$part" ;;
   esac
