@@ -27,17 +27,11 @@ internal enum LoadKind
     /// <summary>The same, answered when it has decided.</summary>
     DecidingDecided,
 
-    /// <summary>Npgsql's own scope with one database.</summary>
-    PlainScopeOne,
-
     /// <summary>Npgsql's own scope with two databases.</summary>
     PlainScope,
 
     /// <summary>The least that makes such a scope survive a crash, by hand.</summary>
     LeastScope,
-
-    /// <summary>A scope with one database, managed mode.</summary>
-    ManagedScopeOne,
 
     /// <summary>A scope with two databases, managed mode.</summary>
     ManagedScope,

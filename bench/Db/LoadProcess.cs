@@ -23,7 +23,7 @@ internal static class LoadProcess
         await using DbNode? node = kind is >= LoadKind.Service and <= LoadKind.DecidingDecided
             ? await DbNode.StartAsync(scratch, $"load{Environment.ProcessId}", databases, kind == LoadKind.Embedded)
             : null;
-        await using ScopeNode? scopes = kind >= LoadKind.ManagedScopeOne
+        await using ScopeNode? scopes = kind >= LoadKind.ManagedScope
             ? await ScopeNode.StartAsync(Path.Combine(scratch.Root, Part), addresses)
             : null;
         using LeastScopes? least = kind == LoadKind.LeastScope ? new LeastScopes(addresses) : null;
@@ -45,10 +45,8 @@ internal static class LoadProcess
             LoadKind.ServiceDecided => node!.Decided.RunAsync,
             LoadKind.Deciding => node!.Deciding.RunAsync,
             LoadKind.DecidingDecided => node!.DecidingDecided.RunAsync,
-            LoadKind.PlainScopeOne => DbLoad.Of(plain.RunOne),
             LoadKind.PlainScope => DbLoad.Of(plain.RunTwo),
             LoadKind.LeastScope => DbLoad.Of(least!.Run),
-            LoadKind.ManagedScopeOne => DbLoad.Of(scopes!.RunManagedOne),
             LoadKind.ManagedScope => DbLoad.Of(scopes!.RunManaged),
             LoadKind.AssistedScope => DbLoad.Of(scopes!.RunAssisted),
             LoadKind.DecidingScope => DbLoad.Of(scopes!.RunDeciding),

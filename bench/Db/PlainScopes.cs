@@ -20,13 +20,6 @@ internal sealed class PlainScopes(DbAddresses databases)
         scope.Complete();
     }
 
-    internal void RunOne(int row)
-    {
-        using TransactionScope scope = NewScope();
-        Update(_orders, row);
-        scope.Complete();
-    }
-
     internal void UpdateBoth(int row)
     {
         Update(_orders, row);

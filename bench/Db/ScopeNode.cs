@@ -89,13 +89,6 @@ internal sealed class ScopeNode : IAsyncDisposable
         scope.Complete();
     }
 
-    internal void RunManagedOne(int row)
-    {
-        using TransactionScope scope = PlainScopes.NewScope();
-        Update(_ccr, "orders", row);
-        scope.Complete();
-    }
-
     public async ValueTask DisposeAsync()
     {
         await _ccr.DisposeAsync();

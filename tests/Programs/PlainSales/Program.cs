@@ -2,17 +2,17 @@ using System.Transactions;
 using Npgsql;
 
 // The README's program without Ccr. With the argument "scope", Npgsql prepares and commits both databases, and records
-// no decision. Otherwise each INSERT commits by itself.
+// no decision. Otherwise each INSERT commits by itself. A second argument is the number of sales.
 NpgsqlDataSource[] databases =
 [
     NpgsqlDataSource.Create(Environment.GetEnvironmentVariable("ConnectionStrings__orders")!),
     NpgsqlDataSource.Create(Environment.GetEnvironmentVariable("ConnectionStrings__stock")!),
 ];
 TransactionOptions options = new() { IsolationLevel = IsolationLevel.ReadCommitted }; // the level of RunAsync
-while (true)
+for (long left = args is [_, var sales] ? long.Parse(sales, provider: null) : long.MaxValue; left > 0; left--)
 {
     Guid sale = Guid.NewGuid();
-    using TransactionScope? scope = args is ["scope"]
+    using TransactionScope? scope = args is ["scope", ..]
         ? new(TransactionScopeOption.Required, options, TransactionScopeAsyncFlowOption.Enabled)
         : null;
     foreach (NpgsqlDataSource database in databases)

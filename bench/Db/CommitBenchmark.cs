@@ -1,0 +1,112 @@
+using Ccr.Bench.Replicas;
+using Ccr.Databases.Testing;
+
+namespace Ccr.Bench.Db;
+
+/// <summary>Ways to write one transaction take turns. Each has a process of its own, with default settings.</summary>
+internal sealed class CommitBenchmark(string name, string summary, params CommitBenchmark.Ratio[] ratios) : IBenchmark
+{
+    private const string Released = "released-call";
+
+    /// <summary>The JIT compiler needs that long to optimize a way, if all warm up at once on two CPUs.</summary>
+    private const double WarmSecondsOfWay = 18;
+
+    public static CommitBenchmark TwoDatabases => new(
+        "db-commit", "RunAsync and a scope over two databases, against the protocol by hand and plain Npgsql",
+        new("ccr-run", "protocol", 0.92) { HasDetails = true }, new("ccr-run", "scope", 1.1),
+        new("ccr-scope", "scope", 1.0), new("ccr-run", "separate", null));
+
+    public static CommitBenchmark OneDatabase => new(
+        "db-one", "RunAsync over one database, against plain Npgsql", new Ratio("ccr-one", "one", 0.9));
+
+    public static CommitBenchmark Service => new(
+        "db-service", "RunAsync with a call to a service, against the last release and separate commits",
+        new("ccr-call", Released, 1.2), new("ccr-call", "call", null));
+
+    public string Name => name;
+
+    public string Group => "db";
+
+    public string Summary => summary;
+
+    public async Task RunAsync(IReport report, CancellationToken cancellation)
+    {
+        await using ReplicaServers servers = await ReplicaServers.StartAsync();
+        await servers.All[0].ExecuteAsync("CREATE TABLE decided (id uuid PRIMARY KEY)", DbAddresses.Names[0]);
+        Dictionary<string, CommitWay> ways = [];
+        try
+        {
+            foreach (string way in ratios.SelectMany(one => (string[])[one.Way, one.Baseline]).Distinct())
+            {
+                report.Progress($"{Name}: starting {way}");
+                ways[way] = await StartAsync(way, servers);
+            }
+
+            report.Progress($"{Name}: warming up");
+            double warmSeconds = ReplicaServers.IsQuick ? 1 : WarmSecondsOfWay * ways.Count;
+            await Task.WhenAll(ways.Values.Select(way => way.TurnAsync(clients: 2, warmSeconds)));
+            foreach (int clients in (int[])[1, 8, 64])
+            {
+                report.Progress($"{Name}: {DbFigures.Clients(clients)}");
+                List<Dictionary<string, CommitTurn>> rounds = await RoundsAsync(ways, clients, cancellation);
+                ratios.SelectMany(ratio => ratio.FiguresOf(rounds, clients)).ToList().ForEach(report.Add);
+            }
+        }
+        finally
+        {
+            await Task.WhenAll(ways.Values.Select(way => way.DisposeAsync().AsTask()));
+        }
+    }
+
+    private static async Task<CommitWay> StartAsync(string way, ReplicaServers servers) => await CommitWay.StartAsync(
+        way == Released ? "ccr-call" : way,
+        servers.All[0].TcpConnectionString(DbAddresses.Names[0]),
+        servers.All[1].TcpConnectionString(DbAddresses.Names[1]),
+        way != Released ? null : await ReleaseBuild.OfAsync(
+            ReleaseBuild.Last, "tests/Programs/CommitWays", "Ccr.CommitWays.dll", isCurrent: true));
+
+    /// <summary>The first round only opens the connections. Every second one has the ways in reverse order.</summary>
+    private static async Task<List<Dictionary<string, CommitTurn>>> RoundsAsync(
+        Dictionary<string, CommitWay> ways, int clients, CancellationToken cancellation)
+    {
+        List<Dictionary<string, CommitTurn>> rounds = [];
+        while (rounds.Count <= (ReplicaServers.IsQuick ? 1 : OtherBuild.IsShort ? 7 : 15))
+        {
+            cancellation.ThrowIfCancellationRequested();
+            rounds.Add([]);
+            foreach ((string name, CommitWay way) in rounds.Count % 2 == 0 ? ways : ways.Reverse())
+            {
+                rounds[^1][name] = await way.TurnAsync(clients, clients > 8 ? 1 : 0.5);
+            }
+        }
+
+        return rounds[1..];
+    }
+
+    /// <summary>The throughput of a way against that of a baseline, and its lowest good value.</summary>
+    internal sealed record Ratio(string Way, string Baseline, double? Target)
+    {
+        private const double BytesTarget = 2, P99Target = 1.2;
+
+        /// <summary>The bytes and the 99th percentile are compared too.</summary>
+        public bool HasDetails { get; init; }
+
+        public IEnumerable<Figure> FiguresOf(List<Dictionary<string, CommitTurn>> rounds, int clients)
+        {
+            Figure rate = Paired("", "a second", turn => turn.Count / turn.Seconds).AtLeast(Target ?? 0);
+            yield return Target is null ? rate with { Reach = null } : rate;
+            if (HasDetails)
+            {
+                yield return Paired(", allocated", "bytes", turn => turn.Bytes / turn.Count).AtMost(BytesTarget);
+                yield return Paired(", 99th percentile", "µs", turn => turn.P99Seconds * 1e6).AtMost(P99Target);
+            }
+
+            PairedFigure Paired(string what, string unit, Func<CommitTurn, double> value)
+            {
+                PairedFigure figure = new($"{Way}, {DbFigures.Clients(clients)}{what}", unit, Baseline);
+                rounds.ForEach(round => figure.Add(value(round[Way]), value(round[Baseline])));
+                return figure;
+            }
+        }
+    }
+}

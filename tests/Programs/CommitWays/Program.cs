@@ -1,0 +1,23 @@
+// One way to write a transaction, with the default settings of .NET, the drivers and Ccr.
+// The arguments: the way, the connection strings of orders and stock, and the address of the service or "mariadb".
+using Ccr;
+using Ccr.CommitWays;
+
+(string way, string orders, string stock) = (args[0], args[1], args[2]);
+if (way.EndsWith("call", StringComparison.Ordinal) || way.EndsWith("service", StringComparison.Ordinal))
+{
+    await Services.RunAsync(way, orders, stock, new Uri(args[3]));
+}
+else if (way.StartsWith("ccr", StringComparison.Ordinal))
+{
+    await using CcrRuntime ccr = await CcrRuntime.StartAsync(setup =>
+        _ = args is not [.., "mariadb"]
+            ? setup.UseName(way).AddPostgreSql("orders", orders).AddPostgreSql("stock", stock)
+            : setup.UseName(way).AddMariaDb("orders", orders).AddMariaDb("stock", stock));
+    await Turns.ServeAsync(way, new WithCcr(ccr).Named);
+}
+else
+{
+    await using ByHand byHand = new(orders, stock);
+    await Turns.ServeAsync(way, byHand.Named);
+}

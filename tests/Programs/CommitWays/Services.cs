@@ -1,0 +1,44 @@
+using Npgsql;
+
+namespace Ccr.CommitWays;
+
+/// <summary>
+/// A caller that updates orders, and a service that updates stock. The ways are "call" and "service", which commit
+/// separately, and "ccr-call" and "ccr-service".
+/// </summary>
+internal static class Services
+{
+    public static async Task RunAsync(string way, string orders, string stock, Uri address)
+    {
+        bool usesCcr = way.StartsWith("ccr", StringComparison.Ordinal);
+        bool serves = way.EndsWith("service", StringComparison.Ordinal);
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().UseUrls(serves ? address.ToString() : "http://127.0.0.1:0");
+        builder.Services.AddRouting().AddHttpClient();
+        _ = !usesCcr ? null : builder.Services.AddCcr(setup => _ = serves
+            ? setup.UseName($"depot{address.Port}").AddPostgreSql("stock", stock).ServeAs("depot")
+            : setup.UseName($"shop{address.Port}").AddPostgreSql("orders", orders).AddService("depot", $"{address}"));
+        await using WebApplication app = builder.Build();
+        await using NpgsqlDataSource plain = NpgsqlDataSource.Create(serves ? stock : orders);
+        CcrRuntime? ccr = app.Services.GetService<CcrRuntime>();
+        app.MapPost("/{row:int}", async (int row) => await (ccr is null
+            ? ByHand.OneAsync(plain, row)
+            : Work.UpdateAsync(await ccr.OpenAsync("stock"), row)));
+        await app.StartAsync();
+        using HttpClient http = app.Services.GetRequiredService<IHttpClientFactory>().CreateClient();
+        await Turns.ServeAsync(way, _ => ccr is null ? row => ByHand.OneAsync(plain, row, CallAsync) : RunAsync);
+        await app.StopAsync();
+
+        Task RunAsync(int row) => ccr.RunAsync(async cancel =>
+        {
+            await Work.UpdateAsync(await ccr.OpenAsync("orders", cancel), row);
+            await CallAsync(row);
+        });
+
+        async Task CallAsync(int row)
+        {
+            using HttpResponseMessage response = await http.PostAsync(new Uri(address, $"{row}"), null);
+            response.EnsureSuccessStatusCode();
+        }
+    }
+}

@@ -1,0 +1,28 @@
+using System.Transactions;
+
+namespace Ccr.CommitWays;
+
+/// <summary>The transactions of a program that uses Ccr.</summary>
+internal sealed class WithCcr(CcrRuntime ccr)
+{
+    public Func<int, Task> Named(string way) => way switch
+    {
+        "ccr-run" => row => ccr.RunAsync(async cancel =>
+        {
+            await Work.UpdateAsync(await ccr.OpenAsync("orders", cancel), row);
+            await Work.UpdateAsync(await ccr.OpenAsync("stock", cancel), row);
+        }),
+        "ccr-one" => row =>
+            ccr.RunAsync(async cancel => await Work.UpdateAsync(await ccr.OpenAsync("orders", cancel), row)),
+        "ccr-scope" => ScopeAsync,
+        _ => throw new ArgumentException($"There is no way {way}.", nameof(way)),
+    };
+
+    private async Task ScopeAsync(int row)
+    {
+        using TransactionScope scope = Work.NewScope();
+        await Work.UpdateAsync(await ccr.OpenAsync("orders"), row);
+        await Work.UpdateAsync(await ccr.OpenAsync("stock"), row);
+        scope.Complete();
+    }
+}

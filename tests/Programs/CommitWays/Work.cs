@@ -1,0 +1,24 @@
+using System.Data.Common;
+using System.Transactions;
+
+namespace Ccr.CommitWays;
+
+/// <summary>What all ways do in a database.</summary>
+internal static class Work
+{
+    public static TransactionScope NewScope() => new(
+        TransactionScopeOption.Required, new TransactionOptions { IsolationLevel = IsolationLevel.ReadCommitted },
+        TransactionScopeAsyncFlowOption.Enabled);
+
+    public static async Task UpdateAsync(DbConnection connection, int row)
+    {
+        await using DbCommand update = connection.CreateCommand();
+        DbParameter id = update.CreateParameter();
+        id.Value = row;
+        update.Parameters.Add(id);
+        update.CommandText = id is Npgsql.NpgsqlParameter
+            ? "UPDATE account SET v = v + 1 WHERE id = $1"
+            : "UPDATE account SET v = v + 1 WHERE id = ?";
+        _ = await update.ExecuteNonQueryAsync() == 1 ? 0 : throw new InvalidOperationException($"No row {row}.");
+    }
+}
