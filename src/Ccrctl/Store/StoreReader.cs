@@ -52,13 +52,9 @@ internal static class StoreReader
         List<StoredSlot> slots = [];
         foreach ((string application, SlotRow row) in rows.Where(one => only is null || one.Row.Node == only))
         {
-            // The name of a usable slot needs no quoting.
             slots.Add(new StoredSlot(application, row, !row.IsUsable || row.FirstPosition == 0 ? []
                 : await Sql.RowsAsync(
-                    connection,
-                    $"SELECT position, batch FROM {sql.Log} WHERE node = '{row.Node}' "
-                    + $"AND position >= {row.FirstPosition} ORDER BY position",
-                    batch => (batch.Number(0), (byte[])batch.GetValue(1)), cancel)));
+                    connection, sql.BatchesOf(row), batch => (batch.Number(0), (byte[])batch.GetValue(1)), cancel)));
         }
 
         return only is null || slots.Count > 0

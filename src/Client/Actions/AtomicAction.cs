@@ -12,6 +12,7 @@ public sealed class AtomicAction : IAsyncDisposable
 {
     private readonly SingleFlight _opening;
     private long _branches;
+    private string? _whySealed;
 
     internal AtomicAction(
         CcrClient client, ManagerSession session, AtomicActionId id, LeaseBlock? lease = null, TimeSpan? timeout = null)
@@ -135,6 +136,7 @@ public sealed class AtomicAction : IAsyncDisposable
                     + "limit.");
             }
 
+            ThrowIfSealed();
             OnePhase?.Admit(branch);
             Enlisted.Add(branch);
             State.Telemetry?.Steps?.Follow(branch);
@@ -285,7 +287,17 @@ public sealed class AtomicAction : IAsyncDisposable
     {
         lock (State.Lock)
         {
+            ThrowIfSealed();
             LogUse = OnePhase is null ? use : throw OnePhase.Reject(use);
+        }
+    }
+
+    /// <summary>From now on, no further database or service can join. Whoever tries gets this message.</summary>
+    internal void Seal(string why)
+    {
+        lock (State.Lock)
+        {
+            _whySealed = why;
         }
     }
 
@@ -307,6 +319,14 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <summary>Commits, but leaves the callbacks to the caller. They need the confirmation of all branches.</summary>
     internal Task<CcrOutcome> CloseAsync(CloseAnswer answer, CancellationToken cancellation = default) =>
         new ActionEnd(this).CloseAsync(Callbacks is null ? answer : CloseAnswer.Done, cancellation);
+
+    private void ThrowIfSealed()
+    {
+        if (_whySealed is not null)
+        {
+            throw new InvalidOperationException(_whySealed);
+        }
+    }
 
     private async Task<CcrOutcome> CloseAndCallBackAsync(CommitCallbacks callbacks, CancellationToken cancellation)
     {

@@ -18,6 +18,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     private static readonly TimeSpan FindPause = TimeSpan.FromMilliseconds(100);
 
     private readonly Stack<IAsyncDisposable> _started = new();
+    private readonly Lock _lock = new();
+    private SnapshotReads? _snapshots;
 
     /// <summary>Null where a node's manager is used.</summary>
     public ManagerHost? Manager { get; private set; }
@@ -45,6 +47,18 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
 
     /// <summary>Null where the program serves nobody.</summary>
     public IAsyncDisposable? Service { get; private set; }
+
+    /// <summary>It is created by the first reader, so that other programs do not load it.</summary>
+    public SnapshotReads Snapshots
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _snapshots ??= new SnapshotReads(setup, this);
+            }
+        }
+    }
 
     /// <summary>Whatever it throws, <see cref="StopAsync"/> has to follow.</summary>
     public async Task StartAsync(CancellationToken cancellation)
@@ -117,6 +131,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         setup.Network?.IsUnavailable = static () => true;
         try
         {
+            await (_snapshots?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
             while (_started.TryPop(out IAsyncDisposable? part))
             {
                 await part.DisposeAsync().ConfigureAwait(false);

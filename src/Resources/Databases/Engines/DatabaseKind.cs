@@ -33,4 +33,7 @@ public sealed record DatabaseKind(string Name, XaDialect Dialect)
 
     /// <summary>The statements for transactions without the store (ADR 0031).</summary>
     internal StandaloneSql? Standalone { get; init; }
+
+    /// <summary>The statements that pause commits for a snapshot (ADR 0039); null: it supports none.</summary>
+    internal SnapshotSql? Snapshots { get; init; }
 }

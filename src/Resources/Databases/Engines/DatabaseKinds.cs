@@ -20,6 +20,7 @@ internal sealed class DatabaseKinds
             Store = new PostgreSqlStore(),
             Messages = new PostgreSqlMessages(),
             Standalone = StandaloneSql.PostgreSql,
+            Snapshots = new PostgreSqlSnapshots(),
             Rows = new DecisionRows("ccr.decisions", "table_schema = 'ccr' AND table_name = 'decisions'", "\"C\""),
         }),
         TwoPhase(UsualDriver.MySqlConnector, kind => kind with
@@ -29,6 +30,7 @@ internal sealed class DatabaseKinds
             Store = new MySqlStore(),
             Messages = new MySqlMessages(),
             Standalone = StandaloneSql.MySql,
+            Snapshots = new MySqlSnapshots(),
             Rows = new DecisionRows(
                 "ccr_decisions", "table_schema = DATABASE() AND table_name = 'ccr_decisions'", null),
         }),

@@ -78,9 +78,7 @@ internal sealed class SlotTable(
     /// <summary>The batches of a slot since its last snapshot, in order.</summary>
     public List<(long Position, byte[] Batch)> ReadLog(SlotRow slot, CancellationToken cancel) =>
         slot.FirstPosition == 0 ? [] : _writer.Run(
-            $"SELECT position, batch FROM {_sql.Log} WHERE node = '{slot.Node}' AND position >= {slot.FirstPosition} "
-            + "ORDER BY position",
-            row => (row.Number(0), (byte[])row.GetValue(1)), cancel);
+            _sql.BatchesOf(slot), row => (row.Number(0), (byte[])row.GetValue(1)), cancel);
 
     /// <summary>True for a batch that is reserved, and not filled. It asks by the heartbeat's connection.</summary>
     public bool IsEmpty(string node, long position, CancellationToken cancel) => _heartbeat.Run(

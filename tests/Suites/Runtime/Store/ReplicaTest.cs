@@ -19,6 +19,9 @@ public abstract class ReplicaTest(Servers servers, ITestOutputHelper output)
 
     protected ITestOutputHelper Output { get; } = output;
 
+    /// <summary>The one that was started last in this process.</summary>
+    protected IHost LastReplica => _hosts[^1];
+
     /// <summary>The store of each event LogPlaceChosen.</summary>
     protected string[] Stores => Seen.Values(1210, "Store");
 

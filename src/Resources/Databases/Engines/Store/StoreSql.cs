@@ -73,6 +73,10 @@ internal abstract class StoreSql
     public (string Identity, string Machine) ReadOrigin(DbDataReader row) =>
         Facts.ReadWithValue(row) is var (facts, numbers) ? (facts.IdentityOfTables(numbers), facts.Machine) : default;
 
+    /// <summary>Returns the position and the bytes of a usable slot's batches, from its last snapshot on.</summary>
+    public string BatchesOf(SlotRow slot) => $"SELECT position, batch FROM {Log} WHERE node = '{slot.Node}' "
+        + $"AND position >= {slot.FirstPosition} ORDER BY position";
+
     /// <summary>Updates rows of <see cref="Slots"/> durably. It returns one row with their number.</summary>
     public abstract string Update(string set, string where);
 

@@ -1,0 +1,72 @@
+using System.Data.Common;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>MySQL and MariaDB count all timeouts in whole seconds.</summary>
+internal sealed class MySqlSnapshots : SnapshotSql
+{
+    private const int NoDatabaseRight = 1044, NoTableRight = 1142, NoTable = 1146;
+
+    /// <summary>A lock's name has at most 64 characters.</summary>
+    private const string Queue = "CONCAT('ccr1/s/', SHA2(DATABASE(), 224))";
+
+    /// <summary>In MariaDB these would take the place of wait_timeout.</summary>
+    private const string NoOtherTimeouts = "/*M!100300 , idle_transaction_timeout = 0, "
+        + "idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0 */";
+
+    public override string Decisions => "ccr_decisions";
+
+    public override string User => "SELECT CONCAT(QUOTE(SUBSTRING_INDEX(CURRENT_USER, '@', 1)), '@', "
+        + "QUOTE(SUBSTRING_INDEX(CURRENT_USER, '@', -1)))";
+
+    public override string BeginQueries => "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
+
+    public override string Unlock => $"UNLOCK TABLES; SET SESSION wait_timeout = {IdleSeconds}";
+
+    public override string LeaveQueue => $"DO RELEASE_LOCK({Queue})";
+
+    public override string TakeSnapshot => "ROLLBACK AND NO CHAIN NO RELEASE; "
+        + "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; "
+        + $"START TRANSACTION READ ONLY, WITH CONSISTENT SNAPSHOT; {Savepoint}";
+
+    /// <summary>The information schema would hide a table that the user may not read.</summary>
+    public override async Task<string[]> ExistingAsync(DbConnection connection, string[] tables)
+    {
+        List<string> found = [];
+        foreach (string table in tables)
+        {
+            try
+            {
+                await Sql.ExecuteAsync(connection, $"SELECT 1 FROM {table} LIMIT 0", default).ConfigureAwait(false);
+                found.Add(table);
+            }
+            catch (DbException e) when (DriverTraits.NumberOf(e) == NoTable)
+            {
+                // It is created when it is first needed.
+            }
+        }
+
+        return [.. found];
+    }
+
+    public override async Task EnterQueueAsync(DbConnection connection, string[] tables)
+    {
+        string enter = $"SET SESSION wait_timeout = {IdleSeconds}, lock_wait_timeout = 1, "
+            + $"innodb_lock_wait_timeout = 1, autocommit = 0 {NoOtherTimeouts}; "
+            + $"SELECT GET_LOCK({Queue}, {QueueSeconds})";
+        if (await Sql.RowsAsync(connection, enter, row => row.Number(0), default).ConfigureAwait(false) is not [1])
+        {
+            throw new TimeoutException("Another process is still taking a snapshot.");
+        }
+    }
+
+    /// <summary>A second call would release the tables of the first.</summary>
+    public override string Lock(string[] tables) =>
+        $"SET SESSION wait_timeout = {PausedIdleSeconds}; LOCK TABLES {string.Join(" READ, ", tables)} READ";
+
+    public override string? GrantFor(DbException error, string database, string user, string[] tables) =>
+        DriverTraits.NumberOf(error) is NoDatabaseRight or NoTableRight
+            ? $"GRANT SELECT, LOCK TABLES ON `{database.Replace("`", "``", StringComparison.Ordinal)}`.* TO {user};"
+            : null;
+}

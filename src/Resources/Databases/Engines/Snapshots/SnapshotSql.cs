@@ -1,0 +1,51 @@
+using System.Data.Common;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// The statements that pause commits for a snapshot (ADR 0039). The server must end each wait and each lock by itself,
+/// because the client may freeze at any point.
+/// </summary>
+internal abstract class SnapshotSql
+{
+    /// <summary>How long a pause waits for those of other processes, and for autovacuum.</summary>
+    public const int QueueSeconds = 5;
+
+    /// <summary>The server ends a session that is silent for so long: while commits wait, and at other times.</summary>
+    protected const int PausedIdleSeconds = 1, IdleSeconds = 20;
+
+    /// <summary>Marks the transaction that has the snapshot.</summary>
+    protected const string Savepoint = "SAVEPOINT ccr_snapshot";
+
+    public abstract string Decisions { get; }
+
+    /// <summary>Returns the user as a GRANT names it.</summary>
+    public abstract string User { get; }
+
+    /// <summary>Keeps a pooler's session for the queries of a pause. Each of them sees the latest commits.</summary>
+    public abstract string BeginQueries { get; }
+
+    /// <summary>Lets commits continue. It fails if the server has done so earlier.</summary>
+    public abstract string Unlock { get; }
+
+    /// <summary>Lets the next process pause commits.</summary>
+    public abstract string LeaveQueue { get; }
+
+    /// <summary>Gives a read-only transaction at REPEATABLE READ a new snapshot.</summary>
+    public abstract string TakeSnapshot { get; }
+
+    /// <summary>Fails unless the transaction is still the one of <see cref="TakeSnapshot"/>.</summary>
+    public static string CheckSnapshot => $"RELEASE {Savepoint}";
+
+    /// <summary>Those of Ccr's tables that exist, in the given order.</summary>
+    public abstract Task<string[]> ExistingAsync(DbConnection connection, string[] tables);
+
+    /// <summary>Waits until no other process pauses the commits of this database. It delays no writer.</summary>
+    public abstract Task EnterQueueAsync(DbConnection connection, string[] tables);
+
+    /// <summary>Waits for the transactions that have written to the tables, and makes later ones wait.</summary>
+    public abstract string Lock(string[] tables);
+
+    /// <summary>The statements that give the missing privilege. Null for any other error.</summary>
+    public abstract string? GrantFor(DbException error, string database, string user, string[] tables);
+}

@@ -1,0 +1,155 @@
+using System.Formats.Asn1;
+using Ccr.AtomicActions;
+using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>The slots in the paused databases. Their logs cannot change during a pause.</summary>
+internal sealed class FrozenLogs
+{
+    private readonly PausedDatabase[] _paused;
+    private readonly ILookup<ulong, (PausedDatabase Store, SlotRow Row)> _byLog;
+    private readonly SlotRow[] _inUse;
+    private readonly Dictionary<ulong, ILookup<AtomicActionId?, LogContent>> _records = [];
+
+    private FrozenLogs(PausedDatabase[] paused, List<SlotRow>[] rows)
+    {
+        _paused = paused;
+        _inUse = [.. rows.SelectMany(some => some).Where(row => row.Status != SlotRow.Free)];
+        _byLog = paused.Zip(rows).SelectMany(pair => pair.Second.Select(row => (Store: pair.First, Row: row)))
+            .Where(one => one.Row.IsUsable).ToLookup(one => AssistedName.HashOf(one.Row.Log));
+    }
+
+    public static async Task<FrozenLogs> ReadAsync(PausedDatabase[] paused, CancellationToken cancel) =>
+        new(paused, await Task.WhenAll(paused.Select(one => one.SlotsAsync(cancel))).ConfigureAwait(false));
+
+    /// <summary>Identifies the log of a branch. Null if Ccr has not named the branch.</summary>
+    public static ulong? LogOf(PreparedBranch branch) =>
+        branch.Managed is { } name ? AssistedName.HashOf(name.Manager.Log) : branch.Assisted?.LogHash;
+
+    public bool Has(ulong log) => _byLog.Contains(log);
+
+    /// <summary>True for a branch of Ccr whose decision the pause does not prevent.</summary>
+    public bool IsUncontrolled(PreparedBranch branch) =>
+        branch.IsOfNewerRelease || (LogOf(branch) is { } log && !Has(log)) || OutcomeTable.MayDecide(branch.DecidedAt);
+
+    /// <summary>Says which replica could decide in a database that is not paused, or returns null.</summary>
+    public async Task<string?> WhyIncompleteAsync(PausedDatabase[] read, SnapshotSetup setup, CancellationToken cancel)
+    {
+        foreach (SlotRow slot in _inUse)
+        {
+            bool isOwn = setup.IsOwn(slot);
+            if (isOwn && !slot.IsUsable)
+            {
+                return $"The slot {slot.Node} belongs to a newer release of Ccr.";
+            }
+
+            if (!isOwn && read.Count(one => slot.Resources.Values.Any(place => IsAt(one, place))) < 2)
+            {
+                continue;
+            }
+
+            foreach ((string name, string place) in slot.Resources)
+            {
+                if (!_paused.Any(one => IsAt(one, place) || (isOwn && IsNamed(one, name, place)))
+                    && !(isOwn && await setup.NeverDecidesAsync(name, cancel).ConfigureAwait(false)))
+                {
+                    return $"{slot.Node} also uses the database {name}, and can decide transactions there. Add that "
+                        + "database to the reader.";
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// True if the branch's transaction may commit while the logs are frozen. That needs a commit record, or a vote
+    /// that was given to a coordinator whose log is somewhere else.
+    /// </summary>
+    public async Task<bool> MayCommitAsync(PreparedBranch branch, CancellationToken cancel)
+    {
+        ulong first = LogOf(branch)!.Value;
+        AtomicActionId action =
+            branch.Managed?.Action ?? branch.Assisted!.Value.ActionAt(_byLog[first].First().Row.Identity.Node);
+        List<ulong> logs = [first];
+        for (int next = 0; next < logs.Count; next++)
+        {
+            foreach (LogContent record in (await RecordsAsync(logs[next], cancel).ConfigureAwait(false))[action])
+            {
+                if (record is not LogReady ready || AssistedName.HashOf(ready.Superior.Log) is var log && !Has(log))
+                {
+                    return true;
+                }
+
+                logs = [.. logs.Union([log])];
+            }
+        }
+
+        return false;
+    }
+
+    private static bool IsAt(PausedDatabase database, string place) => Fingerprint.AreSame(place, database.Place);
+
+    /// <summary>The replica has not reached the database yet, or has last seen it before a failover.</summary>
+    private static bool IsNamed(PausedDatabase database, string name, string place) =>
+        name.Equals(database.Name, StringComparison.OrdinalIgnoreCase)
+        && (!Fingerprint.IsKnown(place) || Fingerprint.IdentityOf(place) == Fingerprint.IdentityOf(database.Place));
+
+    private static AtomicActionId? ActionOf(LogContent record) => record switch
+    {
+        LogReady ready => ready.Action,
+        LogCommit commit => commit.Action,
+        Heuristic heuristic => heuristic.Action,
+        LogDamage damage => damage.Action,
+        _ => null,
+    };
+
+    /// <exception cref="InvalidDataException">The log is damaged.</exception>
+    private static List<LogContent> LiveRecordsOf(SlotRow slot, List<(long Position, byte[] Batch)> batches)
+    {
+        LiveRecords live = new();
+        foreach (byte[] batch in slot.BatchesOf(batches))
+        {
+            for (ReadOnlySpan<byte> rest = batch; !rest.IsEmpty;)
+            {
+                if (!AsnDecoder.TryReadEncodedValue(rest, AsnEncodingRules.BER, out _, out _, out _, out int size)
+                    || LogRecord.Decode(rest[..size], slot.Log, out _) is not { } record)
+                {
+                    throw new InvalidDataException("one of its records cannot be read");
+                }
+
+                live.Apply(record.Content);
+                rest = rest[size..];
+            }
+        }
+
+        return live.Snapshot();
+    }
+
+    /// <summary>A copied store can have the same log as its original, so all slots with that log count.</summary>
+    private async Task<ILookup<AtomicActionId?, LogContent>> RecordsAsync(ulong log, CancellationToken cancel)
+    {
+        if (_records.TryGetValue(log, out ILookup<AtomicActionId?, LogContent>? known))
+        {
+            return known;
+        }
+
+        List<LogContent> records = [];
+        foreach ((PausedDatabase store, SlotRow slot) in _byLog[log])
+        {
+            try
+            {
+                records.AddRange(LiveRecordsOf(slot, await store.BatchesAsync(slot, cancel).ConfigureAwait(false)));
+            }
+            catch (InvalidDataException e)
+            {
+                throw SnapshotRequest.NotNow($"The log of {slot.Node} is damaged: {e.Message}.", e);
+            }
+        }
+
+        return _records[log] = records.ToLookup(ActionOf);
+    }
+}

@@ -1,0 +1,173 @@
+using System.Data.Common;
+using Ccr.Protocol;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Resources.Databases;
+
+/// <summary>
+/// One database during the pauses of a <see cref="SnapshotBarrier"/>. One session holds the locks, and another runs the
+/// queries. So the first is idle throughout a pause, and the server's idle timeout limits the whole pause.
+/// </summary>
+internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetup setup)
+{
+    private readonly DatabaseKind _kind = setup.Kinds.Find(definition.Kind) is { Snapshots: not null } kind ? kind
+        : throw SnapshotRequest.Impossible($"{definition.Name} is not PostgreSQL, MariaDB or MySQL.");
+
+    private SerialSession? _locks, _queries;
+    private ServerFacts? _facts;
+    private string _user = "";
+    private string[] _wanted = [], _tables = [];
+
+    public DatabaseDefinition Definition => definition;
+
+    public string Name => definition.Name;
+
+    /// <summary>All processes lock their databases in the order of this text.</summary>
+    public string Identity => _facts!.Identity;
+
+    /// <summary>Its <see cref="Fingerprint"/>, without an address.</summary>
+    public string Place => field ??= _facts!.PlaceAt(address: "");
+
+    /// <summary>It then needs new sessions. MySQL's do not see a later GRANT, for example.</summary>
+    public bool HasFailed { get; private set; }
+
+    private bool HasLog => _tables.Contains(Store.Log) && _tables.Contains(Store.Slots);
+
+    private SnapshotSql Statements => _kind.Snapshots!;
+
+    private StoreSql Store => _kind.Store!;
+
+    /// <summary>Heartbeats must continue, so the slots are never locked.</summary>
+    private string[] Locked => [.. _tables.Where(table => table != Store.Slots)];
+
+    /// <summary>Opens the sessions, and finds the tables. A pooler has no session left once writers wait.</summary>
+    public async Task PrepareAsync(bool decides, bool holdsOutbox, CancellationToken cancel)
+    {
+        if (_queries is null)
+        {
+            _queries = await ConnectAsync(cancel).ConfigureAwait(false);
+            _facts = await AskAsync(c => Store.Facts.ReadAsync(c, default), cancel).ConfigureAwait(false);
+            _user = (await RowsAsync(true, Statements.User, row => row.Text(0), cancel).ConfigureAwait(false))[0];
+        }
+
+        _wanted = decides ? [Statements.Decisions, Store.Log, Store.Slots] : [];
+        _wanted = holdsOutbox ? [_kind.Messages!.Outbox, .. _wanted] : _wanted;
+        await ExecuteAsync(_queries, Statements.BeginQueries, cancel).ConfigureAwait(false);
+        _tables = await AskAsync(c => Statements.ExistingAsync(c, _wanted), cancel).ConfigureAwait(false);
+        if (Locked.Length > 0)
+        {
+            _locks ??= await ConnectAsync(cancel).ConfigureAwait(false);
+        }
+    }
+
+    public Task EnterQueueAsync(CancellationToken cancel) => Locked.Length == 0 ? Task.CompletedTask : RunAsync(
+        _locks!,
+        async connection =>
+        {
+            await Statements.EnterQueueAsync(connection, Locked).ConfigureAwait(false);
+            return true;
+        },
+        cancel);
+
+    public Task LockOutboxAsync(CancellationToken cancel) => LockAsync(Locked.Where(IsOutbox), cancel);
+
+    public Task LockDecisionsAsync(CancellationToken cancel) => LockAsync(Locked.Where(one => !IsOutbox(one)), cancel);
+
+    /// <summary>Its success proves that the locks were held until now.</summary>
+    public Task UnlockAsync(CancellationToken cancel) =>
+        Locked.Length == 0 ? Task.CompletedTask : ExecuteAsync(_locks!, Statements.Unlock, cancel);
+
+    public Task LeaveQueueAsync(CancellationToken cancel) => Task.WhenAll(
+        Locked.Length == 0 ? Task.CompletedTask : ExecuteAsync(_locks!, Statements.LeaveQueue, cancel),
+        ExecuteAsync(_queries!, "ROLLBACK", cancel));
+
+    /// <summary>A table that was created during the pause was not locked.</summary>
+    public async Task RequireSameTablesAsync(CancellationToken cancel)
+    {
+        string[] missing = [.. _wanted.Except(_tables)];
+        if (missing.Length > 0
+            && await AskAsync(c => Statements.ExistingAsync(c, missing), cancel).ConfigureAwait(false)
+                is [var made, ..])
+        {
+            throw SnapshotRequest.NotNow($"The table {made} was just created in {Name}.");
+        }
+    }
+
+    public async Task<PreparedBranch[]> ScanAsync(CancellationToken cancel) =>
+        [.. (await AskAsync(c => _kind.Dialect.ScanAsync(c), cancel).ConfigureAwait(false)).Where(one => one.IsHere)];
+
+    /// <summary>Those of the transactions that this database has decided to commit.</summary>
+    public Task<List<Guid>> CommittedAsync(Guid[] actions, CancellationToken cancel) => RowsAsync(
+        actions.Length > 0 && _tables.Contains(Statements.Decisions),
+        $"SELECT concat(action, '') FROM {Statements.Decisions} WHERE committed "
+        + $"AND action IN ('{string.Join("','", actions)}')",
+        row => Guid.Parse(row.Text(0)), cancel);
+
+    public Task<List<SlotRow>> SlotsAsync(CancellationToken cancel) =>
+        RowsAsync(HasLog, $"SELECT {SlotRow.Columns}, 0, {SlotRow.Details} FROM {Store.Slots}", SlotRow.Read, cancel);
+
+    public Task<List<(long Position, byte[] Batch)>> BatchesAsync(SlotRow slot, CancellationToken cancel) => RowsAsync(
+        slot.FirstPosition > 0, Store.BatchesOf(slot), row => (row.Number(0), (byte[])row.GetValue(1)), cancel);
+
+    public Task CloseAsync() =>
+        Task.WhenAll(_locks?.CloseAsync() ?? Task.CompletedTask, _queries?.CloseAsync() ?? Task.CompletedTask);
+
+    private bool IsOutbox(string table) => table == _kind.Messages!.Outbox;
+
+    private Task LockAsync(IEnumerable<string> tables, CancellationToken cancel) =>
+        tables.ToArray() is [_, ..] some ? ExecuteAsync(_locks!, Statements.Lock(some), cancel) : Task.CompletedTask;
+
+    private Task<SerialSession> ConnectAsync(CancellationToken cancel) => ExplainAsync(OpenAsync(cancel));
+
+    private async Task<SerialSession> OpenAsync(CancellationToken cancel)
+    {
+        DbConnection connection = await setup.ConnectAsync(definition, cancel).ConfigureAwait(false);
+        try
+        {
+            await _kind.Dialect.SetUpOwnSessionAsync(connection, cancel).ConfigureAwait(false);
+            return new SerialSession(connection);
+        }
+        catch
+        {
+            await connection.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private Task<List<T>> RowsAsync<T>(
+        bool isNeeded, string query, Func<DbDataReader, T> read, CancellationToken cancel) =>
+        isNeeded ? AskAsync(c => Sql.RowsAsync(c, query, read, default), cancel) : Task.FromResult<List<T>>([]);
+
+    private Task<int> ExecuteAsync(SerialSession session, string statements, CancellationToken cancel) =>
+        RunAsync(session, c => Sql.ExecuteAsync(c, statements, default), cancel);
+
+    private Task<T> AskAsync<T>(Func<DbConnection, Task<T>> ask, CancellationToken cancel) =>
+        RunAsync(_queries!, ask, cancel);
+
+    private Task<T> RunAsync<T>(SerialSession session, Func<DbConnection, Task<T>> run, CancellationToken cancel) =>
+        ExplainAsync(session.RunAsync(run, cancel));
+
+    private async Task<T> ExplainAsync<T>(Task<T> step)
+    {
+        try
+        {
+            return await step.ConfigureAwait(false);
+        }
+        catch (DbException e)
+            when (_facts is not null && Statements.GrantFor(e, _facts.Name, _user, _tables) is { } grant)
+        {
+            HasFailed = true;
+            throw SnapshotRequest.Impossible(
+                $"The user lacks a privilege in {Name}. An administrator can run: {grant}", e);
+        }
+        catch (Exception e)
+        {
+            HasFailed = true;
+            throw SnapshotRequest.NotNow(
+                e is OperationCanceledException or DbException { SqlState: "57014" }
+                    ? $"{Name} has not answered in time, or another session has locked Ccr's tables there."
+                    : $"{Name}: {Printable.Clause(e.Message)}.",
+                e);
+        }
+    }
+}
