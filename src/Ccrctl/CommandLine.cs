@@ -98,6 +98,8 @@ public static class CommandLine
             HeuristicCommands.ResolveOrphan(context),
             HeuristicCommands.Forget(context),
             new MessageCommands(context).Create(),
+            BackupCommands.Backup(context),
+            BackupCommands.AfterRestore(context),
             DrainCommand.Create(context),
             PeerCommands.Create(context),
             NodeCommands.Create(context),

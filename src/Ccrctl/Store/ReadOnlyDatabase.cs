@@ -19,6 +19,9 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
 
     public DatabaseKind Kind { get; }
 
+    /// <summary>The driver's connection string, with its password.</summary>
+    public string ConnectionString { get; private init; } = "";
+
     /// <summary>Its name on the server.</summary>
     public string Name => _connection.Database;
 
@@ -35,7 +38,10 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
         kindName ??= ConnectionUrl.KindOf(text) ?? ConnectionUrl.PostgreSql;
         DatabaseKind kind = known.Kinds.Find(kindName)
             ?? throw new CommandFailedException(ExitCodes.Usage, known.Kinds.NoSuchKind(kindName));
-        ReadOnlyDatabase database = new(subject, kind, SourceOf(subject, text, kind, known.Drivers[kind.Name]));
+        ReadOnlyDatabase database = new(subject, kind, SourceOf(subject, text, kind, known.Drivers[kind.Name]))
+        {
+            ConnectionString = ConnectionUrl.ToConnectionString(text, kind.Name),
+        };
         try
         {
             return await database.UseAsync(
@@ -79,6 +85,10 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
         },
         cancel,
         "changed");
+
+    /// <summary>Opens a further connection, which the caller disposes of. It throws what the driver throws.</summary>
+    public Task<DbConnection> OpenAnotherAsync(CancellationToken cancel) =>
+        ConnectWait.OpenAsync(_source.CreateConnection(), cancel);
 
     /// <summary>The branches that are prepared in this database.</summary>
     public Task<PreparedBranch[]> ScanAsync(CancellationToken cancel) => UseAsync<PreparedBranch[]>(

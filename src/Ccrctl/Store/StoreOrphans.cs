@@ -26,6 +26,11 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
     /// <summary>True: a database that a deployment has removed needs no connection string.</summary>
     public bool SkipsRemoved { get; init; }
 
+    /// <summary>Databases that it connects to although no slot may list them.</summary>
+    public string[] Further { get; init; } = [];
+
+    public static string VariableOf(string database) => $"ConnectionStrings__{database}";
+
     public static async Task<(Orphans Found, int ExitCode)> ListAsync(
         StoreRequest request, string? only, CancellationToken cancel)
     {
@@ -59,18 +64,17 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
         List<StoredSlot> slots = await StoreReader.SlotsAsync(store, null, cancel);
         ILookup<string, string> places =
             slots.SelectMany(slot => slot.Row.Resources).ToLookup(one => one.Key, one => one.Value);
-        foreach (IGrouping<string, string> named in places)
+        foreach (string name in places.Select(named => named.Key).Union(Further))
         {
-            string name = named.Key;
             if (request.Terminal.Variable(VariableOf(name)) is { Length: > 0 } text)
             {
                 await AddAsync(name, text, store.Kind.Name, cancel);
             }
-            else if (named.Any(place => Fingerprint.AreSame(place, here)))
+            else if (places[name].Any(place => Fingerprint.AreSame(place, here)))
             {
                 _databases.Add((name, store));
             }
-            else if ((only ?? name) == name && !(SkipsRemoved && IsRemoved(name, slots)))
+            else if ((only ?? name) == name && (Further.Contains(name) || !(SkipsRemoved && IsRemoved(name, slots))))
             {
                 AddMissing(name);
             }
@@ -152,8 +156,6 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
         .Where(slot => slot.Row.Resources.ContainsKey(database))
         .All(slot => slot is { Row.Status: SlotRow.Free, Note: null }
             && slots.Exists(other => other.Application == slot.Application && other.Row.Status == SlotRow.Taken));
-
-    private static string VariableOf(string database) => $"ConnectionStrings__{database}";
 
     /// <summary>A member of the cluster also has the connection strings that were added to it.</summary>
     private async Task ConnectInClusterAsync(string? only, CancellationToken cancel)

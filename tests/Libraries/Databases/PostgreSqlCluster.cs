@@ -157,6 +157,25 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
         return copy;
     }
 
+    /// <summary>Recovers a copy of this base backup to a restore point, from the original's WAL.</summary>
+    public async Task<PostgreSqlCluster> RecoverAsync(PostgreSqlCluster original, string point)
+    {
+        string[] settings =
+        [
+            .. _settings, $"restore_command=cp {original.DataFolder}/pg_wal/%f %p", $"recovery_target_name={point}",
+            "recovery_target_action=promote", "fsync=off",
+        ];
+        PostgreSqlCluster copy = new(await Scratch.MakeAsync("ccr-pg-"), KeptPort.Take(), settings)
+        {
+            _programs = _programs,
+        };
+        await ServerProcess.RunAsync(false, "cp", "-a", "--reflink=auto", DataFolder, copy.DataFolder);
+        await ServerProcess.RunAsync(true, "touch", Path.Combine(copy.DataFolder, "recovery.signal"));
+        await copy.StartAsync();
+        await Until.TrueAsync(async () => await copy.ScalarAsync("SELECT pg_is_in_recovery()") == "False", "promotion");
+        return copy;
+    }
+
     /// <summary>Runs pg_upgrade, which gives the cluster a new identity.</summary>
     /// <param name="server">The program "postgres" of the new version. Null: the version stays.</param>
     public async Task UpgradeAsync(string? server = null)

@@ -1,0 +1,78 @@
+using Ccr.Ccrctl.Store;
+using Ccr.Client.Settings;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Ccrctl.Backups;
+
+/// <summary>A database of the application.</summary>
+/// <param name="Name">The application's name for it.</param>
+/// <param name="Database">Leads to it.</param>
+/// <param name="Facts">What its server says.</param>
+/// <param name="Started">The start of that server. Servers from one image have the same identifier.</param>
+internal sealed record BackupMember(string Name, ReadOnlyDatabase Database, ServerFacts Facts, long Started)
+{
+    public DatabaseDefinition Definition { get; } = new(Name, Database.Kind.Name, "", "", "");
+
+    public (string, long) Server => (Facts.Server, Started);
+
+    public static Task<BackupMember> OfAsync(string name, ReadOnlyDatabase database, CancellationToken cancel) =>
+        database.AskAsync(
+            async connection => new BackupMember(
+                name, database, await database.Kind.Store!.Facts.ReadAsync(connection, cancel),
+                await database.Kind.Dialect.StartedAsync(connection, cancel)),
+            cancel);
+
+    public bool IsSameAs(BackupMember other) => Server == other.Server && Facts.Identity == other.Facts.Identity
+        && (Started != 0 || Facts.Machine == other.Facts.Machine);
+}
+
+/// <summary>The databases that a store's slots list. A backup pauses all, also those that it leaves out.</summary>
+/// <param name="All">Each database once, also if the slots have several names for it.</param>
+/// <param name="Copied">Those that the backup contains.</param>
+/// <param name="Store">The one that has the slots.</param>
+internal sealed record BackupMembers(BackupMember[] All, BackupMember[] Copied, BackupMember Store)
+{
+    public static async Task<BackupMembers> OfAsync(
+        ReadOnlyDatabase store, StoreOrphans databases, string[] without, CancellationToken cancel)
+    {
+        if (databases.Failures is [var failure, ..])
+        {
+            throw new CommandFailedException(
+                failure.IsDown ? ExitCodes.Unreachable : ExitCodes.Refused,
+                "A backup has to reach every database of the application, also one that it leaves out.")
+            {
+                MoreLines = [.. databases.Failures.Select(one => one.Why)],
+            };
+        }
+
+        List<BackupMember> named = [];
+        foreach ((string name, ReadOnlyDatabase database) in databases.Answering)
+        {
+            named.Add(await BackupMember.OfAsync(name, database, cancel));
+        }
+
+        if (without.Except(named.Select(one => one.Name)).FirstOrDefault() is { } unknown)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Usage,
+                $"There is no database '{unknown}'. These exist: {string.Join(", ", named.Select(one => one.Name))}.");
+        }
+
+        BackupMember[] all = [.. named.Where(one => named.Find(one.IsSameAs) == one)];
+        BackupMember[] copied =
+            [.. all.Where(one => named.Exists(same => same.IsSameAs(one) && !without.Contains(same.Name)))];
+        BackupMember? ofStore = Array.Find(copied, (await BackupMember.OfAsync("", store, cancel)).IsSameAs);
+        if (ofStore is null || store.Kind.Name != ConnectionUrl.PostgreSql)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused, "The backup has to contain the store's database, which must be PostgreSQL.");
+        }
+
+        return Array.Find(copied, one => one.Database.Kind.Name != ConnectionUrl.PostgreSql) is { } other
+            ? throw new CommandFailedException(
+                ExitCodes.Refused,
+                $"{other.Name} is not PostgreSQL, and cannot be backed up. To omit it, add --without {other.Name}.")
+            : new BackupMembers(all, copied, ofStore);
+    }
+}

@@ -1,0 +1,78 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using Npgsql;
+
+namespace Ccr.Ccrctl.Backups;
+
+/// <summary>Runs PostgreSQL's pg_dump. The login is passed in its environment, which other users cannot read.</summary>
+internal static class PgDump
+{
+    /// <param name="member">The database.</param>
+    /// <param name="exporter">Has exported the snapshot. Of several hosts, its own is used.</param>
+    /// <param name="snapshot">The ID of that snapshot.</param>
+    /// <param name="file">Gets the dump, in the custom format.</param>
+    /// <param name="cancel">Ends the program.</param>
+    public static async Task RunAsync(
+        BackupMember member, NpgsqlConnection exporter, string snapshot, string file, CancellationToken cancel)
+    {
+        ProcessStartInfo start =
+            new("pg_dump", ["--format=custom", "--no-password", $"--snapshot={snapshot}", $"--file={file}"])
+            {
+                RedirectStandardError = true,
+            };
+        foreach ((string name, string? value) in VariablesOf(new(member.Database.ConnectionString), exporter))
+        {
+            if (!string.IsNullOrEmpty(value))
+            {
+                start.Environment[name] = value;
+            }
+        }
+
+        // Either would override the variables above.
+        start.Environment.Remove("PGSERVICE");
+        start.Environment.Remove("PGHOSTADDR");
+        using Process dump = Start(start);
+        await using CancellationTokenRegistration killing = cancel.Register(dump.Kill);
+        string errors = await dump.StandardError.ReadToEndAsync(CancellationToken.None);
+        await dump.WaitForExitAsync(CancellationToken.None);
+        cancel.ThrowIfCancellationRequested();
+        if (dump.ExitCode != 0)
+        {
+            throw new CommandFailedException(ExitCodes.Refused, $"The dump of {member.Name} has failed.")
+            {
+                MoreLines = errors.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
+            };
+        }
+    }
+
+    private static Process Start(ProcessStartInfo start)
+    {
+        try
+        {
+            return Process.Start(start)!;
+        }
+        catch (Win32Exception e)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Refused,
+                "pg_dump cannot be run. Install PostgreSQL's client programs, in the servers' version or a later one, "
+                + "and put them on the PATH.", e);
+        }
+    }
+
+    private static (string, string?)[] VariablesOf(NpgsqlConnectionStringBuilder settings, NpgsqlConnection exporter) =>
+    [
+        ("PGHOST", exporter.Host), ("PGPORT", $"{exporter.Port}"), ("PGDATABASE", exporter.Database),
+        ("PGUSER", exporter.UserName), ("PGPASSWORD", settings.Password), ("PGPASSFILE", settings.Passfile),
+        ("PGOPTIONS", settings.Options), ("PGSSLROOTCERT", settings.RootCertificate),
+        ("PGSSLCERT", settings.SslCertificate), ("PGSSLKEY", settings.SslKey), ("PGCONNECT_TIMEOUT", "15"),
+        ("PGSSLMODE", settings.SslMode switch
+        {
+            SslMode.VerifyCA => "verify-ca",
+            SslMode.VerifyFull => "verify-full",
+            SslMode.Require => "require",
+            SslMode.Disable => "disable",
+            _ => null,
+        }),
+    ];
+}

@@ -1,0 +1,164 @@
+using System.Data.Common;
+using System.Text.Json.Nodes;
+using Ccr.Ccrctl.Messages;
+using Ccr.Ccrctl.Store;
+using Ccr.Client.Settings;
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Ccrctl.Backups;
+
+/// <summary>
+/// ccrctl after-restore (ADR 0039). At a backup's snapshot no transaction with a prepared branch had a decision. So the
+/// branches can be rolled back, and the logs are not needed. Nothing changes until all databases are proven to be at
+/// that snapshot.
+/// </summary>
+internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest) : IAsyncDisposable
+{
+    private readonly List<(BackedUpDatabase Listed, ReadOnlyDatabase Database)> _databases = [];
+
+    public async Task<int> RunAsync(bool isProduction, CancellationToken cancel)
+    {
+        foreach (BackedUpDatabase listed in manifest.Databases.OrderBy(one => one.Name != manifest.Store))
+        {
+            _databases.Add((listed, await ConnectAsync(listed.Name, cancel)));
+            await _databases[^1].Database.AskAsync(connection => ProveAsync(listed, connection, cancel), cancel);
+        }
+
+        ReadOnlyDatabase store = _databases[0].Database;
+        SlotRow[] slots = [.. (await StoreReader.RowsAsync(store, cancel)).Where(one => one.IsUsable)];
+        (int rolledBack, long messages, List<string> left) = (0, 0, []);
+        foreach ((BackedUpDatabase listed, ReadOnlyDatabase database) in _databases)
+        {
+            rolledBack += await RollBackAsync(database, slots, cancel);
+            messages += await SettleOutboxAsync(database, isProduction, cancel);
+            left.AddRange((await database.ScanAsync(cancel)).Select(one => $"{listed.Name}: {one.NativeName}"));
+        }
+
+        // Until this step, the command can be run again.
+        await store.WriteAsync(c => Sql.ExecuteAsync(c, "DELETE FROM ccr.log; DELETE FROM ccr.slots", cancel), cancel);
+        foreach ((_, ReadOnlyDatabase database) in _databases)
+        {
+            await database.WriteAsync(connection => DeleteDecisionsAsync(connection, slots, cancel), cancel);
+        }
+
+        Print(isProduction, rolledBack, messages, left);
+        return left.Count == 0 ? ExitCodes.Done : ExitCodes.Refused;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach ((_, ReadOnlyDatabase database) in _databases)
+        {
+            await database.DisposeAsync();
+        }
+    }
+
+    private static CommandFailedException NothingChanged(string why) =>
+        new(ExitCodes.Refused, $"Nothing was changed. {why}");
+
+    private static async Task<int> RollBackAsync(ReadOnlyDatabase database, SlotRow[] slots, CancellationToken cancel)
+    {
+        PreparedBranch[] own = [.. (await database.ScanAsync(cancel))
+            .Where(branch => slots.Any(slot => StoreBranches.EpochOf(branch, slot.Log) is not null))];
+        foreach (PreparedBranch branch in own)
+        {
+            EndResult result = await database.AskAsync(
+                connection => database.Kind.Dialect.RollbackPreparedAsync(connection, branch.NativeName, cancel),
+                cancel);
+            if (result.End != BranchEnd.Done)
+            {
+                throw new CommandFailedException(
+                    ExitCodes.Refused, $"{branch.NativeName} was not rolled back. {result.Refusal.Text}");
+            }
+        }
+
+        return own.Length;
+    }
+
+    /// <summary>The transactions of these messages have finished, so the messages need no further proof.</summary>
+    private static async Task<long> SettleOutboxAsync(
+        ReadOnlyDatabase database, bool isProduction, CancellationToken cancel)
+    {
+        if (await StoredOutbox.ApplicationsAsync(database, cancel) is null)
+        {
+            return 0;
+        }
+
+        string change = isProduction ? $"UPDATE {BackupSql.Outbox} SET action = ''" : $"DELETE FROM {BackupSql.Outbox}";
+        int count = await database.WriteAsync(connection => Sql.ExecuteAsync(connection, change, cancel), cancel);
+        foreach (StoredOutbox outbox in isProduction ? await StoredOutbox.ReadAllAsync(database, null, cancel) : [])
+        {
+            await outbox.ResendAsync(new MessageChoice([], Dead: false, Held: true, Unconfirmed: false), cancel);
+        }
+
+        return count;
+    }
+
+    /// <summary>Only the owner of a log deletes its decisions, and these logs are gone.</summary>
+    private static async Task<bool> DeleteDecisionsAsync(
+        DbConnection connection, SlotRow[] slots, CancellationToken cancel)
+    {
+        foreach (SlotRow slot in await BackupSql.ExistingAsync(connection, BackupSql.Decisions) is [] ? [] : slots)
+        {
+            (Guid first, Guid last) = AssistedName.RangeOf(slot.Log);
+            await Sql.ExecuteAsync(
+                connection, $"DELETE FROM {BackupSql.Decisions} WHERE action BETWEEN '{first}' AND '{last}'", cancel);
+        }
+
+        return true;
+    }
+
+    private Task<ReadOnlyDatabase> ConnectAsync(string name, CancellationToken cancel) =>
+        name == manifest.Store ? request.ConnectAsync(cancel)
+        : request.Terminal.Variable(StoreOrphans.VariableOf(name)) is [_, ..] text
+            ? ReadOnlyDatabase.ConnectAsync($"The database {name}", text, ConnectionUrl.PostgreSql, cancel)
+            : throw NothingChanged(
+                $"Put the connection string of the restored {name} in {StoreOrphans.VariableOf(name)}.");
+
+    private async Task<bool> ProveAsync(BackedUpDatabase listed, DbConnection connection, CancellationToken cancel)
+    {
+        BackedUpDatabase now = await BackupSql.DescribeAsync(connection, listed.Name, cancel);
+        bool isSameDatabase = now.Server == listed.Server && now.Objects == listed.Objects;
+        if (manifest.RestorePoint is not { } point)
+        {
+            if (isSameDatabase)
+            {
+                throw NothingChanged($"{listed.Name} is the database that was dumped, and not a restore of that dump.");
+            }
+        }
+        else if (await BackupSql.MissingGrantAsync(connection, ["pg_read_file(text, bigint, bigint, boolean)"], cancel)
+            is { } grant)
+        {
+            throw NothingChanged($"Connect to {listed.Name} as an administrator, or let one run: {grant}");
+        }
+        else if (!isSameDatabase || !await BackupSql.HasStoppedAtAsync(connection, listed, point, cancel))
+        {
+            throw NothingChanged($"{listed.Name} was not recovered to the restore point. Restore its server with "
+                + $"recovery_target_name = '{point}', and promote it.");
+        }
+
+        return now.Contents == listed.Contents ? true : throw NothingChanged(
+            $"Ccr's tables in {listed.Name} differ from those of this backup. Either the database is from another "
+            + "backup, or the application or this command has run since the restore.");
+    }
+
+    private void Print(bool isProduction, int rolledBack, long messages, List<string> left)
+    {
+        if (request.WantsJson)
+        {
+            request.Terminal.Json(new JsonObject
+            {
+                ["rolledBack"] = rolledBack,
+                [isProduction ? "messagesKept" : "messagesDeleted"] = messages,
+                ["stillPrepared"] = JsonForms.Array(left, one => one),
+            });
+            return;
+        }
+
+        request.Terminal.Line($"Prepared branches rolled back: {rolledBack}.");
+        request.Terminal.Line($"Messages {(isProduction ? "kept for sending" : "deleted")}: {messages}.");
+        left.ForEach(one => request.Terminal.Line($"Still prepared, by a coordinator outside this backup: {one}"));
+        request.Terminal.Line(left.Count == 0 ? "The application can start." : "Finish those branches with SQL.");
+    }
+}

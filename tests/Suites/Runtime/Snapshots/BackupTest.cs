@@ -1,0 +1,50 @@
+using Ccr.Ccrctl;
+using Xunit.Abstractions;
+
+namespace Ccr.Runtime.Tests;
+
+/// <summary>Runs ccrctl and PostgreSQL's own programs as the manual does.</summary>
+public abstract class BackupTest(Servers servers, ITestOutputHelper output) : SnapshotTest(servers, output)
+{
+    protected string Backup => Path.Combine(Folder, "backup");
+
+    /// <summary>The first database is the store. Returns the output, and after a failure also the errors.</summary>
+    protected async Task<string> CcrctlAsync(int code, Db[] databases, params string[] arguments)
+    {
+        using StringWriter printed = new(), error = new();
+        Dictionary<string, string> variables = databases.Skip(1).ToDictionary(
+            one => $"ConnectionStrings__{one.Name}",
+            one => one.IsMariaDb ? $"mysql://root@127.0.0.1:{one.Gate.Port}/{one.Own}" : one.Text);
+        variables["CCR_STORE"] = databases[0].Text;
+        Terminal pipe =
+            new(printed, error, TextReader.Null, interactive: false) { Variable = variables.GetValueOrDefault };
+        int actual = await CommandLine.RunAsync(arguments, pipe, CancellationToken.None);
+        Output.WriteLine($"{printed}{error}");
+        Assert.True(code == actual, $"exit code {actual}: {printed}{error}");
+        return code == ExitCodes.Done ? $"{printed}" : $"{printed}{error}";
+    }
+
+    /// <summary>Restores the dumps into new databases.</summary>
+    protected async Task<Db[]> RestoreAsync(string backup, params string[] names)
+    {
+        List<Db> restored = [];
+        foreach (string name in names)
+        {
+            Db empty = await DatabaseAsync(name);
+            await empty.AskAsync("DROP TABLE t");
+            await new TestCommand(
+                "pg_restore", "--exit-on-error", "-h", "127.0.0.1", "-p", $"{PostgreSql.Port}", "-U", "ccr",
+                "-d", empty.Own, Path.Combine(backup, $"{name}.dump")).RunAsync();
+            restored.Add(empty);
+        }
+
+        return [.. restored];
+    }
+
+    /// <summary>Returns the summary that all agree on.</summary>
+    protected static async Task<string> AssertWholeAsync(Db[] databases)
+    {
+        Assert.DoesNotContain(true, await Task.WhenAll(databases.Select(one => one.HasPreparedAsync())));
+        return Assert.Single((await Task.WhenAll(databases.Select(one => one.AskAsync(Summary)))).Distinct());
+    }
+}

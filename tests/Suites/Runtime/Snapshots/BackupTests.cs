@@ -1,0 +1,150 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Ccr.Ccrctl;
+using Ccr.Messaging;
+using Npgsql;
+using Xunit.Abstractions;
+
+namespace Ccr.Runtime.Tests;
+
+/// <summary>ccrctl backup and after-restore, with dumps.</summary>
+[Trait("Category", "Integration")]
+[Trait("Servers", "MariaDB")] // The pg_dump on the PATH is too old for the repeated run.
+public sealed class BackupTests(Servers servers, ITestOutputHelper output) : BackupTest(servers, output)
+{
+    [Theory]
+    [InlineData("--production", "first second")]
+    [InlineData("--copy", "second")]
+    public async Task A_restored_application_is_healthy_and_only_production_sends_the_messages(string kind, string sent)
+    {
+        Db[] databases = await DatabasesAsync();
+        Sender sender = new() { IsDown = true };
+        CcrRuntime ccr = await StartShopAsync(databases, setup: builder => builder.AddOutbox("stock", sender));
+        await SellAndSendAsync(ccr, 1, "first");
+        await CcrctlAsync(ExitCodes.Done, databases, "backup", Backup);
+        await StopReplicasAsync();
+        Db[] restored = await RestoreAsync(Backup, "orders", "stock");
+
+        Assert.Contains("The application can start", await CcrctlAsync(0, restored, "after-restore", Backup, kind));
+
+        sender.IsDown = false;
+        ccr = await StartShopAsync(restored, setup: builder => builder.AddOutbox("stock", sender));
+        await SellAndSendAsync(ccr, 2, "second");
+        await Until.TrueAsync(() => sender.Sent.Contains("second"), "the new message is sent");
+        Assert.Equal(sent, string.Join(' ', sender.Sent));
+        Assert.Equal(("2 3", "Healthy"), (await AssertWholeAsync(restored), await HealthAsync(LastReplica)));
+    }
+
+    [Fact]
+    public async Task After_restore_changes_nothing_unless_every_database_is_from_that_backup()
+    {
+        Db[] databases = await DatabasesAsync();
+        CcrRuntime ccr = await StartShopAsync(databases);
+        await WarmUpAsync(ccr, databases[1], databases[0]);
+        await CcrctlAsync(ExitCodes.Done, databases, "backup", Backup);
+        await WarmUpAsync(ccr, databases[1], databases[0]);
+        await CcrctlAsync(ExitCodes.Done, databases, "backup", $"{Backup}2");
+        Db[] restored = await RestoreAsync(Backup, "orders", "stock");
+        Db[] later = await RestoreAsync($"{Backup}2", "stock");
+        Task<string> RefusalAsync(params Db[] given) => CcrctlAsync(1, given, "after-restore", Backup, "--copy");
+
+        Assert.Contains("either --production", await CcrctlAsync(ExitCodes.Usage, restored, "after-restore", Backup));
+        Assert.Contains("orders is the database that was dumped", await RefusalAsync(databases));
+        Assert.Contains("stock is the database that was dumped", await RefusalAsync(restored[0], databases[1]));
+        Assert.Contains("tables in stock differ", await RefusalAsync(restored[0], later[0]));
+        Assert.Contains("ConnectionStrings__stock", await RefusalAsync(restored[0]));
+
+        Assert.Equal("1", await restored[0].AskAsync("SELECT count(*) FROM ccr.slots"));
+        await CcrctlAsync(ExitCodes.Done, restored, "after-restore", Backup, "--copy");
+        Assert.Contains("this command has run since", await RefusalAsync(restored));
+    }
+
+    [Fact]
+    public async Task A_backup_overwrites_nothing_and_leaves_nothing_after_a_failure()
+    {
+        Db[] databases = await DatabasesAsync();
+        await StartShopAsync(databases);
+        string user = $"backup_{databases[0].Own}";
+        await databases[0].AskAsync($"CREATE ROLE {user} LOGIN; CREATE TABLE public.secret (); "
+            + $"GRANT USAGE ON SCHEMA ccr TO {user}; GRANT ALL ON ALL TABLES IN SCHEMA ccr TO {user}");
+        Db[] limited = [databases[0] with { User = user }, databases[1]];
+
+        Assert.Contains("permission denied for table secret", await CcrctlAsync(1, limited, "backup", Backup));
+        Assert.Contains(
+            "GRANT EXECUTE ON FUNCTION", await CcrctlAsync(1, limited, "backup", Backup, "--restore-point"));
+        Assert.Empty(Directory.GetFileSystemEntries(Backup));
+        Assert.Contains("not a complete backup", await CcrctlAsync(1, databases, "after-restore", Backup, "--copy"));
+
+        string manifest = await CcrctlAsync(ExitCodes.Done, databases, "backup", Backup, "--json");
+        Assert.Contains("is not empty", await CcrctlAsync(ExitCodes.Refused, databases, "backup", Backup));
+        Assert.Equal(
+            ["manifest.json", "orders.dump", "stock.dump"],
+            Directory.GetFiles(Backup).Select(Path.GetFileName).Order());
+        Assert.Equal(manifest, await File.ReadAllTextAsync(Path.Combine(Backup, "manifest.json")));
+        Assert.Equal(1, (int)JsonNode.Parse(manifest)!["format"]!);
+    }
+
+    [Fact]
+    public async Task A_database_is_left_out_or_added_only_on_request()
+    {
+        Db[] databases = await DatabasesAsync(isSecondMariaDb: true);
+        await StartShopAsync(databases);
+        Db[] all = [.. databases, await DatabaseAsync("north")];
+
+        Assert.Contains("ConnectionStrings__stock", await CcrctlAsync(1, databases[..1], "backup", Backup));
+        Assert.Contains("add --without stock", await CcrctlAsync(1, databases, "backup", Backup));
+        Assert.Contains("no database 'stok'", await CcrctlAsync(2, databases, "backup", Backup, "--without", "stok"));
+        JsonNode manifest = JsonNode.Parse(
+            await CcrctlAsync(0, all, "backup", Backup, "--without", "stock", "--with", "north", "--json"))!;
+
+        Assert.Equal(["north", "orders"], manifest["databases"]!.AsArray().Select(one => $"{one!["name"]}"));
+        Assert.Equal(["stock"], manifest["leftOut"]!.AsArray().Select(one => $"{one}"));
+    }
+
+    /// <summary>The relay deletes a message in a transaction that lasts while it is sent.</summary>
+    [Fact]
+    public async Task A_backup_waits_for_a_change_of_the_outbox()
+    {
+        Db[] databases = await DatabasesAsync();
+        await StartShopAsync(databases, setup: builder => builder.AddOutbox("stock", new Sender()));
+        await using NpgsqlConnection relay = new($"{databases[1].Text};Pooling=false");
+        await relay.OpenAsync();
+        await relay.ExecuteAsync("BEGIN; DELETE FROM ccr.outbox");
+
+        Task backup = CcrctlAsync(ExitCodes.Done, databases, "backup", Backup);
+        await Until.TrueAsync(
+            async () => await databases[1].AskAsync(
+                "SELECT mode FROM pg_locks WHERE NOT granted AND relation = 'ccr.outbox'::regclass") == "ShareLock",
+            "the backup waits for the outbox");
+
+        Assert.False(backup.IsCompleted);
+        await relay.ExecuteAsync("COMMIT");
+        await backup;
+    }
+
+    private static Task SellAndSendAsync(CcrRuntime ccr, int row, string id) => ccr.RunAsync(async cancel =>
+    {
+        await InsertAsync(await ccr.OpenAsync("orders", cancel), row);
+        await InsertAsync(await ccr.OpenAsync("stock", cancel), row);
+        await ccr.Outbox.SendAsync(new OutboxMessage("sold", new byte[1]) { Id = id, Key = "all" }, cancel);
+    });
+
+    private sealed class Sender : IMessageSender
+    {
+        public bool IsDown { get; set; }
+
+        public ConcurrentQueue<string> Sent { get; } = [];
+
+        public Task<IReadOnlyList<RejectedMessage>> SendAsync(
+            IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken)
+        {
+            if (IsDown)
+            {
+                throw new IOException("The broker is down.");
+            }
+
+            messages.ToList().ForEach(message => Sent.Enqueue(message.Id));
+            return Task.FromResult<IReadOnlyList<RejectedMessage>>([]);
+        }
+    }
+}
