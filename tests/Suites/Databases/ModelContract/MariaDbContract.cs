@@ -3,6 +3,19 @@ namespace Ccr.ModelContract.Tests;
 /// <summary>What the application simulator assumes of MariaDB and MySqlConnector.</summary>
 internal static class MariaDbContract
 {
+    public const string Snapshots = """
+        a: CREATE TABLE t (id int PRIMARY KEY)
+        b: START TRANSACTION; INSERT INTO t VALUES (1)
+        a: LOCK TABLES t READ => waits
+        b: COMMIT
+        a: resume
+        b: INSERT INTO t VALUES (2) => waits
+        c: START TRANSACTION READ ONLY, WITH CONSISTENT SNAPSHOT
+        a: UNLOCK TABLES
+        b: resume
+        c: SELECT count(*) FROM t => 1
+        """;
+
     public const string Transactions = """
         a: CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL)
         a: SELECT CONNECTION_ID() => $a

@@ -10,7 +10,7 @@ public sealed class ModelContractTests
         names.Split(' ').SelectMany(name => new object[][] { [name, false], [name, true] });
 
     [Theory]
-    [MemberData(nameof(Scripts), "Transactions Sessions CrashAndClone Standby")]
+    [MemberData(nameof(Scripts), "Transactions Sessions CrashAndClone Standby Snapshots")]
     public async Task PostgreSql(string script, bool isReal)
     {
         bool hasStandby = script == nameof(PostgreSqlContract.Standby);
@@ -20,7 +20,7 @@ public sealed class ModelContractTests
     }
 
     [Theory]
-    [MemberData(nameof(Scripts), "Transactions SessionsAndCrash")]
+    [MemberData(nameof(Scripts), "Transactions SessionsAndCrash Snapshots")]
     public async Task MariaDb(string script, bool isReal)
     {
         await using IContractServer server = isReal

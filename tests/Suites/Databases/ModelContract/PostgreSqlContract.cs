@@ -3,6 +3,24 @@ namespace Ccr.ModelContract.Tests;
 /// <summary>What the application simulator assumes of PostgreSQL and Npgsql.</summary>
 internal static class PostgreSqlContract
 {
+    public const string Snapshots = """
+        a: CREATE TABLE t (id int PRIMARY KEY)
+        a: BEGIN; LOCK TABLE t IN SHARE UPDATE EXCLUSIVE MODE; SAVEPOINT s
+        b: BEGIN; INSERT INTO t VALUES (1)
+        a: LOCK TABLE t IN SHARE MODE => waits
+        b: COMMIT
+        a: resume
+        b: INSERT INTO t VALUES (2) => waits
+        c: BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY
+        c: ROLLBACK AND CHAIN; SELECT 1
+        a: ROLLBACK TO SAVEPOINT s
+        b: resume
+        c: SELECT count(*) FROM t => 1
+        b: BEGIN; LOCK TABLE t IN SHARE UPDATE EXCLUSIVE MODE => waits
+        a: ROLLBACK
+        b: resume
+        """;
+
     public const string Transactions = """
         a: CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL)
         # A failed transaction reports no error at COMMIT or PREPARE, and is rolled back.

@@ -76,6 +76,8 @@ internal static class MariaDbCatalog
         "get_lock" => HolderOf(session.Server, a[0]) is { } holder
             ? holder == session
             : session.NamedLocks.Add(Values.Text(a[0])!),
+        "release_lock" => session.NamedLocks.Remove(Values.Text(a[0])!),
+        "current_user" => "ccr",
         "denied" => throw session.Error(ErrorCode.Denied),
         _ => Functions.Call(name, a),
     };

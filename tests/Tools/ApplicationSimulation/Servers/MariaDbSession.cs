@@ -135,11 +135,37 @@ internal sealed class MariaDbSession(Server server) : Session(server)
                 (s._lockWaitSeconds, s._idleSeconds) = ((long?)seconds(scope), (long?)idle?.Invoke(scope));
         }
 
+        if (tokens.Take("set", "session", "wait_timeout", "=") && expressions.Parse() is var idleSeconds)
+        {
+            Expression? wait = tokens.Take(",", "lock_wait_timeout", "=") ? expressions.Parse() : null;
+            return (s, scope) => (s._idleSeconds, s._lockWaitSeconds) =
+                ((long?)idleSeconds(scope), (long?)wait?.Invoke(scope) ?? s._lockWaitSeconds);
+        }
+
+        if (tokens.Take("lock", "tables"))
+        {
+            string[] tables = [.. tokens.Rest().Select(one => one.Text).Where(word => word is not ("read" or ","))];
+            return (s, _) =>
+            {
+                s.LockTables(tables, isShared: true);
+                s.IsInBlock = true;
+            };
+        }
+
+        if (tokens.Take("start", "transaction", "read", "only", ",", "with", "consistent", "snapshot"))
+        {
+            return (s, _) =>
+            {
+                s.Local("start");
+                s.TakeSnapshot();
+            };
+        }
+
         string first = tokens.Current.Text;
         return first switch
         {
             "do" when tokens.Take("do") && expressions.Parse() is var expression => (_, scope) => expression(scope),
-            "start" or "begin" or "commit" or "rollback" => (s, _) => s.Local(first),
+            "start" or "begin" or "commit" or "rollback" or "unlock" => (s, _) => s.Local(first),
             "set" => ((_, _) => { }),
             _ => null,
         };

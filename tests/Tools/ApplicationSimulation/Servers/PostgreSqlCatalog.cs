@@ -28,7 +28,7 @@ internal static class PostgreSqlCatalog
         "server_encoding" => "UTF8",
         "ccr.volume" => "",
         "port" => $"{server.Port}",
-        "lock_timeout" or "idle_in_transaction_session_timeout" => "0",
+        "lock_timeout" or "statement_timeout" or "idle_in_transaction_session_timeout" => "0",
         _ => throw new NotSupportedException($"There is no setting {name}."),
     };
 

@@ -7,9 +7,10 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
 {
     private readonly Dictionary<string, string> _settings = [], _localSettings = [];
     private readonly Dictionary<string, Query> _statements = [];
+    private readonly Dictionary<string, KeyValuePair<string, string>[]> _settingsAtSavepoints = [];
     private bool _hasFailed;
 
-    protected override TimeSpan? LockTimeout => TimeSetting("lock_timeout");
+    protected override TimeSpan? LockTimeout => TimeSetting("lock_timeout") ?? TimeSetting("statement_timeout");
 
     protected override TimeSpan? IdleTimeout => TimeSetting("idle_in_transaction_session_timeout");
 
@@ -89,14 +90,32 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
         {
             throw new ServerException("25P02: current transaction is aborted", "25P02");
         }
+
+        if (HasTransaction && Transaction is { IsRepeatable: true, Snapshot: null })
+        {
+            TakeSnapshot();
+        }
     }
 
     protected override void Savepoint(string name, bool sets, bool undoes)
     {
         _hasFailed &= !(undoes && Transaction.Savepoints.ContainsKey(name));
-        BeforeQuery();
+        if (_hasFailed)
+        {
+            BeforeQuery();
+        }
+
         base.Savepoint(
             IsInBlock ? name : throw new ServerException("25P01: not in a transaction block", "25P01"), sets, undoes);
+        if (sets)
+        {
+            _settingsAtSavepoints[name] = [.. _localSettings];
+        }
+        else if (undoes)
+        {
+            _localSettings.Clear();
+            Array.ForEach(_settingsAtSavepoints[name], one => _localSettings[one.Key] = one.Value);
+        }
     }
 
     /// <summary>The statements of a request outside a block are one transaction.</summary>
@@ -140,9 +159,15 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
             return s => s._statements[name] = query;
         }
 
+        int start = tokens.Position;
+        string[] words = [.. tokens.Rest().Select(one => one.Text)];
+        tokens.Position = start;
         return first switch
         {
-            "begin" => s => s.IsInBlock = s.Transaction is not null,
+            "begin" => s => s.Begin(isRepeatable: words.Contains("repeatable") && words.Contains("only")),
+            "lock" => s => s.LockTables(
+                words.Skip(2).TakeWhile(word => word != "in").Where(word => word != ","), !words.Contains("exclusive")),
+            "rollback" when words.Contains("chain") => s => s.RollbackAndChain(),
             "commit" => s => s.Commit(),
             "rollback" => s => s.Rollback(),
             "set" when tokens.Rest() is [_, .., var key, { Text: "=" }, var value] all =>
@@ -150,6 +175,15 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
             "set" => (_ => { }),
             _ => null,
         };
+    }
+
+    private void Begin(bool isRepeatable) => (IsInBlock, Transaction.IsRepeatable) = (true, isRepeatable);
+
+    private void RollbackAndChain()
+    {
+        bool isRepeatable = Transaction.IsRepeatable;
+        Rollback();
+        Begin(isRepeatable);
     }
 
     /// <summary>The COMMIT of a failed transaction rolls it back, and reports no error.</summary>

@@ -49,6 +49,11 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
     /// <summary>The standby receives nothing, so commits wait.</summary>
     public bool IsStandbyStalled => _standby is not null;
 
+    /// <summary>The transaction that has locked a table against writers, or null.</summary>
+    public Transaction? Pause => Storage.Tables[Storage.Locks].Rows.Values
+        .FirstOrDefault(row => row.Owner is not null && row.Key.StartsWith(Storage.Share, StringComparison.Ordinal))
+            ?.Owner;
+
     public long NewObjectNumber() => ++_lastObject;
 
     public Session Connect(string application)
@@ -64,6 +69,11 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
         transaction.End(commits);
         Storage.Prepared.Remove(transaction);
         _ = commits && transaction.Id != 0 && Storage.CommittedIds.Add(transaction.Id);
+        WakeWaitersOf(transaction);
+    }
+
+    public void WakeWaitersOf(Transaction transaction)
+    {
         foreach (Session waiting in Sessions.FindAll(one => one.WaitsFor == transaction))
         {
             clock.Schedule(TimeSpan.Zero, () => waiting.Retry(transaction));

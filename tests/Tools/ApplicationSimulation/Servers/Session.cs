@@ -108,6 +108,11 @@ internal abstract class Session(Server server)
             throw Error(ErrorCode.Deadlock);
         }
 
+        if (server.Storage.Tables[Storage.Locks].Rows.GetValueOrDefault(Storage.Share + row.Table.Name) is { } shared)
+        {
+            Transaction.WaitFor(shared);
+        }
+
         AssignId();
         Transaction.Write(row, values);
     }
@@ -181,6 +186,19 @@ internal abstract class Session(Server server)
     protected virtual void AfterStatement(bool isLast)
     {
     }
+
+    /// <summary>A lock that is not shared conflicts only with itself. One that waits delays no writer.</summary>
+    protected void LockTables(IEnumerable<string> names, bool isShared)
+    {
+        foreach (Table table in names.Select(TableNamed))
+        {
+            (isShared ? table.Rows.Values.ToList() : []).ForEach(Transaction.WaitFor);
+            Transaction.Lock(server.Storage.Tables[Storage.Locks].RowOf((isShared ? Storage.Share : "") + table.Name));
+        }
+    }
+
+    protected void TakeSnapshot() =>
+        Transaction.Snapshot = server.Storage.Tables.Values.ToDictionary(table => table, table => table.Copy());
 
     protected void AssignId() => Transaction.Id = Transaction.Id != 0 ? Transaction.Id : server.Storage.NextId++;
 
@@ -366,6 +384,7 @@ internal abstract class Session(Server server)
         else if (undoes)
         {
             Transaction.RollbackTo(mark);
+            server.WakeWaitersOf(Transaction);
         }
     }
 }

@@ -3,8 +3,11 @@ namespace Ccr.ApplicationSimulation.Servers;
 /// <summary>What a server keeps on its disk.</summary>
 internal sealed class Storage
 {
-    /// <summary>Its rows stand for PostgreSQL's advisory locks.</summary>
+    /// <summary>Its rows stand for PostgreSQL's advisory locks, and for table locks.</summary>
     public const string Locks = "locks";
+
+    /// <summary>Begins the key of a table lock for which writers wait.</summary>
+    public const string Share = "share ";
 
     public Dictionary<string, Table> Tables { get; } = new() { [Locks] = new(Locks, [], []) };
 

@@ -6,7 +6,7 @@ internal sealed class LockWaitException(Transaction holder) : Exception
     public Transaction Holder => holder;
 }
 
-/// <summary>A read-committed transaction with row locks.</summary>
+/// <summary>A transaction with row locks. It is read-committed, or read-only with a snapshot.</summary>
 internal sealed class Transaction
 {
     private readonly List<(Row Row, Transaction? Owner, object?[]? Pending)> _undo = [];
@@ -24,6 +24,12 @@ internal sealed class Transaction
 
     /// <summary>Counts its statements.</summary>
     public int Statement { get; set; }
+
+    /// <summary>Its first query takes a <see cref="Snapshot"/>.</summary>
+    public bool IsRepeatable { get; set; }
+
+    /// <summary>The copies of the tables that it reads.</summary>
+    public Dictionary<Table, Table>? Snapshot { get; set; }
 
     public Dictionary<string, int> Savepoints { get; } = [];
 

@@ -33,7 +33,7 @@ internal static class Functions
         "octet_length" => (long)((byte[])a[0]!).Length,
         "to_char" => Text(a[0]),
         "to_seconds" => Time(a[0]).Ticks / TimeSpan.TicksPerSecond,
-        "host" or "convert_tz" => a[0],
+        "host" or "convert_tz" or "quote" or "quote_ident" or "substring_index" or "sha2" => a[0],
         _ => throw new NotSupportedException($"There is no function {name}."),
     };
 }

@@ -66,6 +66,7 @@ internal sealed class QueryParser
             }
 
             Table table = outer.Session.TableNamed(name);
+            table = outer.Session.Transaction.Snapshot?.GetValueOrDefault(table) ?? table;
             List<Scope> rows = [];
             foreach (Row row in table.Rows.Values)
             {

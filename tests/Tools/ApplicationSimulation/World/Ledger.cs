@@ -49,6 +49,10 @@ internal sealed class Ledger(Action<string> fail)
     public Attempt? Undelivered =>
         _attempts.Find(one => one is { Message: > 0, IsDelivered: false } && IsCommitted(one));
 
+    /// <summary>The attempts whose callers have been told of their commit.</summary>
+    public List<Attempt> Returned =>
+        [.. _calls.Where(call => call.Told == Told.Committed).Select(call => call.Attempts[^1])];
+
     public Call Begin(List<Server> writes)
     {
         _calls.Add(new Call(_calls.Count + 1, writes));
@@ -96,6 +100,21 @@ internal sealed class Ledger(Action<string> fail)
         {
             _beforeRestore[(server, attempt.Number)] =
                 EffectOf(attempt, server) is not Effect.Pending and var effect ? effect : null;
+        }
+    }
+
+    /// <param name="seen">The attempts that a reader has seen in each database.</param>
+    /// <param name="returned">Those that had returned before its call.</param>
+    public void CheckSnapshot(Dictionary<Server, HashSet<long>> seen, List<Attempt> returned)
+    {
+        foreach (Attempt attempt in _attempts)
+        {
+            List<Server> read = attempt.Call.Writes.FindAll(seen.ContainsKey);
+            List<Server> missing = read.FindAll(one => !seen[one].Contains(attempt.Number));
+            if (missing.Count > 0 && (missing.Count < read.Count || returned.Contains(attempt)))
+            {
+                fail($"Snapshot: {attempt} has committed, and a reader has not seen it in {missing[0].Database}.");
+            }
         }
     }
 

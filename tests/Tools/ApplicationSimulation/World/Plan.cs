@@ -63,6 +63,8 @@ internal sealed class Plan
         AwaitsCleanup = Scenario is Scenario.Ordinary or Scenario.StoreOutage && random.Chance(0.15);
         Trap = random.Pick([.. Enum.GetValues<Trap>().Where(Allows), Trap.None]);
         HasConcurrentCalls = Outbox is not null && random.Chance(0.5);
+        HasReaders = Trap == Trap.None && Scenario is Scenario.Ordinary or Scenario.StoreOutage or Scenario.Failover
+            && !HasGeneric && random.Chance(0.5);
     }
 
     public Scenario Scenario { get; }
@@ -82,6 +84,9 @@ internal sealed class Plan
 
     public bool HasConcurrentCalls { get; }
 
+    /// <summary>Each replica also calls ReadAsync.</summary>
+    public bool HasReaders { get; }
+
     public int Replicas { get; }
 
     /// <summary>The probability of a fault at a statement that prepares, decides or commits.</summary>
@@ -99,7 +104,8 @@ internal sealed class Plan
         $"{Scenario}{(HasLongOutage ? " with a long outage" : "")}: {Replicas} replicas, "
         + $"{string.Join(", ", Databases)}; {(DecidesInLog ? "the log decides" : "databases decide")}; "
         + (Outbox is null ? "no outbox" : $"with an outbox: {Outbox}") + (AwaitsCleanup ? "; awaits cleanup" : "")
-        + (HasConcurrentCalls ? "; concurrent calls" : "") + (Trap == Trap.None ? "" : $"; trap {Trap}");
+        + (HasConcurrentCalls ? "; concurrent calls" : "") + (Trap == Trap.None ? "" : $"; trap {Trap}")
+        + (HasReaders ? "; with readers" : "");
 
     /// <summary>True if the description of the seed's plan has each of the texts that commas separate.</summary>
     public static bool Matches(int seed, string texts) => new Plan(new Random(seed)).ToString() is var plan

@@ -98,7 +98,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
             return;
         }
 
-        await Task.WhenAll(CallAsync(ccr), CallAsync(ccr), ScanAsync(ccr.Setup.Recovery.Catalog));
+        await Task.WhenAll(CallAsync(ccr), CallAsync(ccr), ReadAsync(ccr), ScanAsync(ccr.Setup.Recovery.Catalog));
         IsIdle = !_isStopping;
         if (_isStopping)
         {
@@ -113,7 +113,16 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         while (!IsStaging && !_isStopping && _world.TakesCalls)
         {
             await workload.CallAsync();
-            await Deployment.PauseAsync(_world.Random.Seconds(0, 4));
+            await Deployment.PauseAsync(_world.Random.Seconds(0, _world.Plan.HasReaders ? 1.5 : 4));
+        }
+    }
+
+    private async Task ReadAsync(CcrRuntime ccr)
+    {
+        while (_world is { Plan.HasReaders: true, TakesCalls: true } && !_isStopping)
+        {
+            await new Reader(_world, this, ccr).CallAsync();
+            await Deployment.PauseAsync(_world.Random.Seconds(0, 2));
         }
     }
 

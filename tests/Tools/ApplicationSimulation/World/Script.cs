@@ -49,6 +49,7 @@ internal sealed class Script(Deployment world)
     private async Task RunAsync()
     {
         world.Supervise();
+        (Plan.HasReaders ? world.Servers : []).ForEach(server => Reader.WatchPauses(world, server));
         await PauseAsync(Random.Seconds(Plan.Scenario == Scenario.Ordinary ? 0 : 1, 3));
         (world.HasFaults, world.Scheduler.Preemption) = (true, Random.Pick([0, 0.0005, 0.003]));
         if (Plan.HasLongOutage)

@@ -47,6 +47,9 @@ internal sealed class Traps(Deployment world)
                 return execute;
             case var _ when !world.HasFaults:
                 return null;
+            case Trap.None when Has("; SAVEPOINT ccr_snapshot") && Random.Chance(0.4):
+                DisturbSnapshot(replica, link);
+                return execute;
             case Trap.SilentParticipant when _victim is null && commitsPrepared && link.Server != Store:
                 (_victim = replica).Kill(isMachineLost: false);
                 return () => world.Faults.Crash(link.Server, Random.Seconds(35, 45));
@@ -72,6 +75,20 @@ internal sealed class Traps(Deployment world)
                 return execute;
             default:
                 return null;
+        }
+    }
+
+    /// <summary>One database's snapshot is late. Meanwhile the reader may freeze, or lose its locks.</summary>
+    private void DisturbSnapshot(Replica replica, Link link)
+    {
+        replica.Network.Delay(link, Random.Seconds(0.3, 0.9));
+        if (Random.Chance(0.1))
+        {
+            world.Freeze(replica, Random.Seconds(4, 6));
+        }
+        else if (Random.Chance(0.3))
+        {
+            world.Servers.ForEach(server => server.Pause?.Session?.Terminate());
         }
     }
 
