@@ -41,6 +41,7 @@ internal static class Registry
         CommitBenchmark.OneDatabase,
         CommitBenchmark.Service,
         new ShortProgramBenchmark(),
+        new SnapshotBenchmark(),
         new EfCoreBenchmark(),
         new MixedBenchmark(),
         new OnePhaseBenchmark(),

@@ -14,6 +14,7 @@ internal sealed class ShortProgramBenchmark : IBenchmark
     private const string Build = """
         ./ccr pack "$1/feed" nuget >&2
         cp samples/Sales/Program.cs "$1" && cd "$1"
+        echo '<Project />' | tee Directory.Build.props Directory.Build.targets >Directory.Packages.props
         cat >shop.csproj <<'PROJECT'
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
