@@ -36,7 +36,11 @@ public sealed partial class CcrRuntime
     {
         ArgumentNullException.ThrowIfNull(databases);
         ArgumentNullException.ThrowIfNull(work);
-        ArgumentOutOfRangeException.ThrowIfZero(databases.Count, nameof(databases));
+        if (databases.Count == 0)
+        {
+            throw new ArgumentException("Name the databases that the work reads.", nameof(databases));
+        }
+
         options ??= CcrRunOptions.Default;
         if (options.IsolationLevel is not (IsolationLevel.Unspecified or IsolationLevel.RepeatableRead))
         {

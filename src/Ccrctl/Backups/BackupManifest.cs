@@ -22,7 +22,9 @@ internal sealed record BackupManifest(
         if (!File.Exists(path))
         {
             throw new CommandFailedException(
-                ExitCodes.Refused, $"{directory} has no {FileName}, so it is not a complete backup.");
+                ExitCodes.Refused,
+                Directory.Exists(directory) ? $"{directory} has no {FileName}, so it is not a complete backup."
+                : $"There is no directory {directory}.");
         }
 
         try
@@ -52,7 +54,7 @@ internal sealed record BackupManifest(
 /// <param name="Timeline">The server's timeline. It is 0 for a dump.</param>
 /// <param name="WalPosition">The end of the restore point. Null for a dump.</param>
 /// <param name="Objects">Object IDs that the restore of a dump changes.</param>
-/// <param name="Contents">A summary of Ccr's tables, which the application's next start changes.</param>
+/// <param name="Contents">A summary of its tables. The application's next start changes that of the store.</param>
 internal sealed record BackedUpDatabase(
     string Name, string Database, string? File, string Server, long Timeline, string? WalPosition, string Objects,
     string Contents);

@@ -52,6 +52,7 @@ internal sealed record BackupMembers(BackupMember[] All, BackupMember[] Copied, 
             named.Add(await BackupMember.OfAsync(name, database, cancel));
         }
 
+        RequireListedPlaces(named, await StoreReader.SlotsAsync(store, null, cancel));
         if (without.Except(named.Select(one => one.Name)).FirstOrDefault() is { } unknown)
         {
             throw new CommandFailedException(
@@ -74,5 +75,22 @@ internal sealed record BackupMembers(BackupMember[] All, BackupMember[] Copied, 
                 ExitCodes.Refused,
                 $"{other.Name} is not PostgreSQL, and cannot be backed up. To omit it, add --without {other.Name}.")
             : new BackupMembers(all, copied, ofStore);
+    }
+
+    /// <summary>Free slots count too, so that a wrong variable is noticed while the application is stopped.</summary>
+    private static void RequireListedPlaces(List<BackupMember> named, List<StoredSlot> slots)
+    {
+        foreach (BackupMember member in named)
+        {
+            string[] listed = [.. slots.Select(slot => slot.Row.Resources.GetValueOrDefault(member.Name, "-"))
+                .Where(Fingerprint.IsKnown).Select(Fingerprint.IdentityOf)];
+            if (listed.Length > 0 && !listed.Contains(Fingerprint.IdentityOf(member.Facts.PlaceAt(address: ""))))
+            {
+                throw new CommandFailedException(
+                    ExitCodes.Refused,
+                    $"{StoreOrphans.VariableOf(member.Name)} leads to the database {member.Facts.Name}, which is not "
+                    + $"the one that the application last used as {member.Name}.");
+            }
+        }
     }
 }

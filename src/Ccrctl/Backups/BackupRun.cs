@@ -41,6 +41,7 @@ internal sealed class BackupRun(StoreRequest request, bool hasRestorePoint)
             await member.Database.AskAsync(connection => CheckServerAsync(member, connection, cancel), cancel);
         }
 
+        await (hasRestorePoint ? Task.CompletedTask : PgDump.RequireAsync(cancel));
         using BackupFolder folder = new(directory);
         try
         {
@@ -62,6 +63,10 @@ internal sealed class BackupRun(StoreRequest request, bool hasRestorePoint)
         catch (Exception e) when (e is CcrRefusedException or DbException)
         {
             throw new CommandFailedException(ExitCodes.Refused, $"No backup was made. {Printable.Clause(e.Message)}.");
+        }
+        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        {
+            throw new CommandFailedException(ExitCodes.Refused, "No backup was made, because it was interrupted.");
         }
     }
 

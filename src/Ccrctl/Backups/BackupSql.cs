@@ -16,6 +16,15 @@ internal static class BackupSql
         FROM pg_catalog.pg_control_system(), pg_catalog.pg_database d WHERE datname = current_database()
         """;
 
+    /// <summary>Tells a database from an empty one, and from most others.</summary>
+    private const string Tables = """
+        SELECT concat('tables ', count(*), '/', coalesce(sum(length(relname)), 0))
+        FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
+        WHERE relkind IN ('r', 'p') AND relpersistence <> 't' AND nspname NOT IN ('pg_catalog', 'information_schema')
+            AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend WHERE classid = c.tableoid AND objid = c.oid
+                AND deptype = 'e')
+        """;
+
     /// <summary>Neither value can change during a pause, so a snapshot and a restore point agree on them.</summary>
     private static readonly Dictionary<string, string> Summaries = new()
     {
@@ -31,7 +40,7 @@ internal static class BackupSql
     public static async Task<BackedUpDatabase> DescribeAsync(
         DbConnection connection, string name, CancellationToken cancel)
     {
-        List<string> contents = [];
+        List<string> contents = [$"{await Sql.ScalarAsync(connection, Tables, cancel)}"];
         foreach (string table in await ExistingAsync(connection, Slots, Decisions))
         {
             contents.Add($"{await Sql.ScalarAsync(connection, Summaries[table], cancel)}".TrimEnd());
@@ -43,6 +52,10 @@ internal static class BackupSql
                 name, row.Text(0), null, row.Text(1), 0, null, row.Text(2), string.Join(", ", contents)),
             cancel))[0];
     }
+
+    /// <summary>False without a log and without decisions. The dump of another day then has the same summary.</summary>
+    public static bool IsDated(BackedUpDatabase database) =>
+        database.Contents.Split(", ").Skip(1).Any(summary => summary is not ("log 0" or "decisions 0"));
 
     /// <summary>Returns the GRANT that the role needs to execute the functions, or null.</summary>
     public static async Task<string?> MissingGrantAsync(
@@ -70,9 +83,9 @@ internal static class BackupSql
                 'pg_wal/' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) || '.history', 0, 10000000, true)
             """;
         return $"{await Sql.ScalarAsync(connection, History, cancel)}".Split('\n').Any(line =>
-            line.Split('\t') is [string timeline, string position, string reason]
+            line.Split('\t', '"') is [string timeline, string position, "at restore point ", string name, ..]
             && timeline == $"{database.Timeline}" && NumberOf(position) == NumberOf(database.WalPosition ?? "")
-            && reason.Contains($"\"{point}\"", StringComparison.Ordinal));
+            && name == point);
     }
 
     /// <summary>Versions differ in the leading zeros of a WAL position.</summary>

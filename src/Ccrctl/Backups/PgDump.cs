@@ -7,6 +7,13 @@ namespace Ccr.Ccrctl.Backups;
 /// <summary>Runs PostgreSQL's pg_dump. The login is passed in its environment, which other users cannot read.</summary>
 internal static class PgDump
 {
+    /// <summary>Throws if the program is not installed.</summary>
+    public static async Task RequireAsync(CancellationToken cancel)
+    {
+        using Process version = Start(new("pg_dump", "--version") { RedirectStandardOutput = true });
+        await version.WaitForExitAsync(cancel);
+    }
+
     /// <param name="member">The database.</param>
     /// <param name="exporter">Has exported the snapshot. Of several hosts, its own is used.</param>
     /// <param name="snapshot">The ID of that snapshot.</param>

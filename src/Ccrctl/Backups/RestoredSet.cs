@@ -128,9 +128,9 @@ internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest)
             }
         }
         else if (await BackupSql.MissingGrantAsync(connection, ["pg_read_file(text, bigint, bigint, boolean)"], cancel)
-            is { } grant)
+            is not null)
         {
-            throw NothingChanged($"Connect to {listed.Name} as an administrator, or let one run: {grant}");
+            throw NothingChanged($"Connect to {listed.Name} as a superuser, who can read the timeline's history.");
         }
         else if (!isSameDatabase || !await BackupSql.HasStoppedAtAsync(connection, listed, point, cancel))
         {
@@ -139,18 +139,23 @@ internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest)
         }
 
         return now.Contents == listed.Contents ? true : throw NothingChanged(
-            $"Ccr's tables in {listed.Name} differ from those of this backup. Either the database is from another "
-            + "backup, or the application or this command has run since the restore.");
+            listed.Name == manifest.Store && now.Contents.Split(", ").Contains("log 0")
+                ? "The store has no logs, so this command has already run there."
+                : $"The tables in {listed.Name} differ from those of this backup. Check its connection string. If the "
+                + "application has run since the restore, restore all databases again.");
     }
 
     private void Print(bool isProduction, int rolledBack, long messages, List<string> left)
     {
+        string[] undated = [.. manifest.Databases
+            .Where(one => one.File is not null && !BackupSql.IsDated(one)).Select(one => one.Name)];
         if (request.WantsJson)
         {
             request.Terminal.Json(new JsonObject
             {
                 ["rolledBack"] = rolledBack,
                 [isProduction ? "messagesKept" : "messagesDeleted"] = messages,
+                ["notVerified"] = JsonForms.Array(undated, one => one),
                 ["stillPrepared"] = JsonForms.Array(left, one => one),
             });
             return;
@@ -158,6 +163,8 @@ internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest)
 
         request.Terminal.Line($"Prepared branches rolled back: {rolledBack}.");
         request.Terminal.Line($"Messages {(isProduction ? "kept for sending" : "deleted")}: {messages}.");
+        Array.ForEach(undated, one => request.Terminal.Line(
+            $"Not verified: {one} has the right tables, but could be from another backup. Check that yourself."));
         left.ForEach(one => request.Terminal.Line($"Still prepared, by a coordinator outside this backup: {one}"));
         request.Terminal.Line(left.Count == 0 ? "The application can start." : "Finish those branches with SQL.");
     }

@@ -7,6 +7,9 @@ namespace Ccr.Ccrctl.Commands;
 /// <summary>ccrctl backup, and ccrctl after-restore.</summary>
 internal static class BackupCommands
 {
+    private const string Store =
+        "the PostgreSQL database with the log (the others come from ConnectionStrings__NAME): a connection string";
+
     public static Command Backup(CommandContext context)
     {
         Argument<string> directory = new("DIR") { Description = "a new or empty directory" };
@@ -20,7 +23,7 @@ internal static class BackupCommands
         {
             directory, point, with, without,
         };
-        StoreOptions store = new(context, "the database with the application's log: a connection string or URL");
+        StoreOptions store = new(context, Store);
         store.AddTo(command, hasSlot: false);
         command.SetAction(async (parse, cancellation) =>
         {
@@ -40,7 +43,7 @@ internal static class BackupCommands
         {
             directory, production, copy,
         };
-        StoreOptions store = new(context, "the restored database with the log: a connection string or URL");
+        StoreOptions store = new(context, Store);
         store.AddTo(command, hasSlot: false);
         command.SetAction(async (parse, cancellation) =>
         {

@@ -54,7 +54,7 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
         return line ?? "it said nothing";
     }
 
-    [GeneratedRegex(@"^seed (\d+): (Atomicity|Answer|Once|Liveness|Outage|Cleanup|Outbox|Order): ")]
+    [GeneratedRegex(@"^seed (\d+): (Atomicity|Answer|Once|Liveness|Outage|Cleanup|Outbox|Order|Snapshot|Pause): ")]
     private static partial Regex BrokenRule();
 
     /// <summary>A crash proves nothing. Nor does a seed outside the control that also fails without a fault.</summary>

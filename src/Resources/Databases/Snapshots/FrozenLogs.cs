@@ -56,8 +56,11 @@ internal sealed class FrozenLogs
                 if (!_paused.Any(one => IsAt(one, place) || (isOwn && IsNamed(one, name, place)))
                     && !(isOwn && await setup.NeverDecidesAsync(name, cancel).ConfigureAwait(false)))
                 {
-                    return $"{slot.Node} also uses the database {name}, and can decide transactions there. Add that "
-                        + "database to the reader.";
+                    return _paused.Any(one => one.Name == name)
+                        ? $"The slot {slot.Node} has another database under the name {name}. If the store is a "
+                            + "restore or a clone, delete its copied slots with 'ccrctl recover --store ... --discard'."
+                        : $"{slot.Node} also uses the database {name}, and can decide transactions there. Add that "
+                            + "database to the reader.";
                 }
             }
         }

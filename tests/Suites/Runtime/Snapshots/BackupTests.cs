@@ -56,7 +56,7 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
 
         Assert.Equal("1", await restored[0].AskAsync("SELECT count(*) FROM ccr.slots"));
         await CcrctlAsync(ExitCodes.Done, restored, "after-restore", Backup, "--copy");
-        Assert.Contains("this command has run since", await RefusalAsync(restored));
+        Assert.Contains("this command has already run", await RefusalAsync(restored));
     }
 
     [Fact]
@@ -99,6 +99,39 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
 
         Assert.Equal(["north", "orders"], manifest["databases"]!.AsArray().Select(one => $"{one!["name"]}"));
         Assert.Equal(["stock"], manifest["leftOut"]!.AsArray().Select(one => $"{one}"));
+    }
+
+    [Fact]
+    public async Task A_wrong_database_is_noticed_although_it_has_no_table_of_Ccr()
+    {
+        Db[] databases = await DatabasesAsync();
+        await StartShopAsync(databases);
+        await StopReplicasAsync();
+        Db other = await DatabaseAsync("stock"), again = databases[0] with { Name = "stock" };
+        await other.AskAsync("DROP TABLE t");
+
+        Assert.Contains("last used as stock", await CcrctlAsync(1, [databases[0], other], "backup", Backup));
+        Assert.Contains("last used as stock", await CcrctlAsync(1, [databases[0], again], "backup", Backup));
+        await CcrctlAsync(ExitCodes.Done, databases, "backup", Backup);
+        Db[] restored = await RestoreAsync(Backup, "orders", "stock");
+
+        string[] command = ["after-restore", Backup, "--copy"];
+        Assert.Contains("tables in stock differ", await CcrctlAsync(1, [restored[0], other], command));
+        Assert.Contains("Not verified: stock", await CcrctlAsync(ExitCodes.Done, restored, command));
+    }
+
+    [Fact]
+    public async Task A_reader_on_a_copy_that_was_not_prepared_names_the_copied_slot()
+    {
+        Db[] databases = await DatabasesAsync();
+        await StartShopAsync(databases);
+        await CcrctlAsync(ExitCodes.Done, databases, "backup", Backup);
+        await StopReplicasAsync();
+        Db[] restored = await RestoreAsync(Backup, "orders", "stock");
+
+        CcrRuntime ccr = CcrOf(await StartReplicaAsync(DefaultsOf(restored)));
+
+        Assert.Contains("shop-r1 has another database under the name", await RefusalAsync(ccr, restored, false));
     }
 
     /// <summary>The relay deletes a message in a transaction that lasts while it is sent.</summary>

@@ -74,15 +74,16 @@ public sealed class SnapshotFaultTests(Servers servers, ITestOutputHelper output
         await WarmUpAsync(ccr, orders, stock);
         string write = $"DELETE FROM ccr{(isMariaDb ? '_' : '.')}{table} WHERE "
             + (table == "log" ? "position < 0" : "at < '2000-01-01'");
+        string waits = isMariaDb ? "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for table%'"
+            : "SELECT mode FROM pg_locks WHERE NOT granted";
         TaskCompletionSource<Task> writing = new();
 
         Task pause = PauseAsync(ccr, async () =>
         {
             orders.Gate.BlocksRequests = true;
             Task waiting = orders.AskAsync(write);
-            await Task.Delay(200);
-            writing.SetResult(
-                waiting.IsCompleted ? Task.FromException(new IOException("It has not waited.")) : waiting);
+            await Until.TrueAsync(async () => waiting.IsCompleted || await orders.AskAsync(waits) != "", "it waits");
+            writing.SetResult(waiting.IsCompleted ? Task.FromException(new IOException("Not paused.")) : waiting);
         });
         await (await writing.Task).WaitAsync(TimeSpan.FromSeconds(4));
         orders.Gate.Heal();

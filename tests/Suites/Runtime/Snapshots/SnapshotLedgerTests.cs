@@ -104,9 +104,9 @@ public sealed class SnapshotLedgerTests(Servers servers, ITestOutputHelper outpu
         {
             Task fault = (10 * one % steps == 0 ? 10 * one / steps : -1) switch
             {
-                2 => PauseBrieflyAsync(released),
+                2 => PauseWhileAsync(released, () => ledger.CommitsAsync(logging, more: 150)),
                 4 => killed.KillAsync(),
-                6 => PauseBrieflyAsync(logging),
+                6 => PauseWhileAsync(logging, () => ledger.CommitsAsync(released, more: 150)),
                 8 => logging.KillAsync(),
                 _ => Task.CompletedTask,
             };
@@ -117,10 +117,10 @@ public sealed class SnapshotLedgerTests(Servers servers, ITestOutputHelper outpu
         await ledger.AssertWholeAsync();
     }
 
-    private static async Task PauseBrieflyAsync(Worker worker)
+    private static async Task PauseWhileAsync(Worker worker, Func<Task> wait)
     {
         await worker.SignalAsync("STOP");
-        await Task.Delay(1_500);
+        await wait();
         await worker.SignalAsync("CONT");
     }
 }
