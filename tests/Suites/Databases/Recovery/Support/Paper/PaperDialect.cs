@@ -89,14 +89,20 @@ internal sealed class PaperDialect : XaDialect
     private static Task<EndResult> EndAsync(DbConnection connection, string branch, bool commits)
     {
         PaperLedger ledger = Of(connection).Ledger;
-        if (!ledger.Prepared.TryRemove(branch, out PaperPage? page))
+        lock (ledger.Prepared)
         {
-            return Task.FromResult(new EndResult(BranchEnd.Absent, Refusal.None, null));
-        }
+            if (!ledger.Prepared.TryGetValue(branch, out PaperPage? page))
+            {
+                return Task.FromResult(new EndResult(BranchEnd.Absent, Refusal.None, null));
+            }
 
-        if (commits)
-        {
-            ledger.Commit(page);
+            if (commits)
+            {
+                ledger.Commit(page);
+            }
+
+            // As in a real database, a branch stays listed until its changes are visible.
+            ledger.Prepared.TryRemove(branch, out _);
         }
 
         return Task.FromResult(Done);
