@@ -292,7 +292,7 @@ public sealed class AtomicAction : IAsyncDisposable
         }
     }
 
-    /// <summary>From now on, no further database or service can join. Whoever tries gets this message.</summary>
+    /// <summary>Rejects any further database or service, with this error message.</summary>
     internal void Seal(string why)
     {
         lock (State.Lock)

@@ -76,7 +76,7 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Does all that needs no pause, and rejects the requests for which a pause would be in vain.</summary>
+    /// <summary>Opens the sessions before the pause, and rejects the requests that cannot succeed.</summary>
     private async Task<PausedDatabase[]> PrepareAsync(SnapshotRequest[] requests, CancellationToken cancel)
     {
         HashSet<DatabaseDefinition> deciders = [.. setup.Deciders()], read = [.. requests.SelectMany(r => r.Databases)];

@@ -79,7 +79,6 @@ public sealed class SnapshotLedgerTests(Servers servers, ITestOutputHelper outpu
 
             rolledBack += (int)JsonNode.Parse(await CcrctlAsync(ExitCodes.Done, restored, command))!["rolledBack"]!;
 
-            await AssertWholeAsync(restored);
             Assert.Equal(await AssertWholeAsync(restored), await ReadAsync(await StartShopAsync(restored), restored));
             Assert.Equal("Healthy", await HealthAsync(LastReplica));
             await StopReplicasAsync();

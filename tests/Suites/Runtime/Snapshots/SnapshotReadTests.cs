@@ -167,6 +167,19 @@ public sealed class SnapshotReadTests(Servers servers, ITestOutputHelper output)
         Assert.Equal(["1 7", "1 7"], read);
     }
 
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task More_readers_than_pooled_connections_all_get_a_snapshot()
+    {
+        Db[] databases = await DatabasesAsync(isSecondMariaDb: true);
+        CcrRuntime ccr = await StartShopAsync(databases);
+        await using Writers writers = new(ccr, databases);
+
+        await Task.WhenAll(Enumerable.Range(0, 300).Select(_ => Task.Run(() => ReadAsync(ccr, databases))));
+
+        Assert.Equal("Healthy", await HealthOfAsync());
+    }
+
     private async Task<string> HealthOfAsync() => await HealthAsync(LastReplica);
 
     private sealed class NoSender : Messaging.IMessageSender
