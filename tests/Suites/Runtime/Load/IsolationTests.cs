@@ -35,7 +35,8 @@ public sealed class IsolationTests(LoadServers servers) : LoadTest(servers)
             {
                 await ExecuteAsync("orders", "SELECT sum(balance) FROM accounts");
                 await read();
-                await AddEverywhereAsync(n, between: written);
+                await AddEverywhereAsync(n);
+                await written(); // a statement could fail too, once the other transaction has prepared
             },
             level: IsolationLevel.Serializable)));
 
