@@ -94,7 +94,7 @@ public sealed class MariaDbInstance : IAsyncDisposable
         [
             $"datadir={Path.Combine(_folder, "data")}", $"socket={Socket}",
             $"port={Port.ToString(CultureInfo.InvariantCulture)}", "bind-address=127.0.0.1",
-            $"pid-file={Path.Combine(_folder, "pid")}", "innodb-buffer-pool-size=64M",
+            $"pid-file={Path.Combine(_folder, "pid")}", OwnTemporaryFiles(_folder), "innodb-buffer-pool-size=64M",
             "innodb-flush-log-at-trx-commit=1", "max-connections=300", "lc-messages=en_US",
             .. IsMySql ? [MySqlLogSize, "mysqlx=OFF"] : new[] { "innodb-log-file-size=16M", "skip-name-resolve" },
         ];
@@ -130,6 +130,9 @@ public sealed class MariaDbInstance : IAsyncDisposable
 
     private static string ProgramOf(bool isMySql) => Prerequisites.Find(isMySql ? CondaServers.MySql : "mariadbd");
 
+    /// <summary>A server deletes all temporary tables in this directory at its start, also another server's.</summary>
+    private static string OwnTemporaryFiles(string folder) => $"tmpdir={folder}";
+
     private static async Task<MariaDbInstance> StartNewAsync(bool isMySql, string[] settings)
     {
         string template = await Scratch.TemplateAsync(ProgramOf(isMySql), isMySql ? InstallMySqlAsync : InstallAsync);
@@ -145,7 +148,7 @@ public sealed class MariaDbInstance : IAsyncDisposable
     {
         await ServerProcess.RunAsync(
             true, ProgramOf(isMySql: true), "--no-defaults", "--initialize-insecure", $"--datadir={data}",
-            $"--{MySqlLogSize}");
+            $"--{MySqlLogSize}", $"--{OwnTemporaryFiles(Path.GetDirectoryName(data)!)}");
         File.Delete(Path.Combine(data, "auto.cnf")); // each copy needs its own server_uuid, for replication
     }
 
@@ -154,7 +157,7 @@ public sealed class MariaDbInstance : IAsyncDisposable
         await ServerProcess.RunAsync(true, "mkdir", data);
         await ServerProcess.RunAsync(
             true, "mariadb-install-db", "--no-defaults", $"--datadir={data}",
-            "--auth-root-authentication-method=normal",
+            "--auth-root-authentication-method=normal", $"--{OwnTemporaryFiles(Path.GetDirectoryName(data)!)}",
             "--skip-test-db", "--innodb-log-file-size=16M");
     }
 

@@ -19,7 +19,7 @@ internal sealed class StoredServer : IAsyncDisposable
     private const string StartMariaDb = $"""
         mount --rbind . /var/tmp && hostname db && exec mariadbd --no-defaults --user=root \
         --datadir=/var/tmp/{Top}/mariadb/server --socket=server.sock --bind-address=127.0.0.2 --port=26502 \
-        --skip-name-resolve --innodb-log-file-size=4M --innodb-buffer-pool-size=16M
+        --skip-name-resolve --innodb-log-file-size=4M --innodb-buffer-pool-size=16M --tmpdir=/var/tmp
         """;
 
     private static readonly string[] User =

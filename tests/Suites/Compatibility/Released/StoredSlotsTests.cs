@@ -42,7 +42,7 @@ public sealed class StoredSlotsTests : IDisposable
         using ServiceProcess? etcd = store == "etcd" ? Start(store, Etcd) : null;
         using ServiceProcess? maria = postgres is not null ? null : Start(
             store, "mariadbd", "--no-defaults", $"--datadir={data}", "--socket=server.sock", "--port=26472",
-            "--bind-address=127.0.0.1", "--skip-name-resolve", "--innodb-log-file-size=4M");
+            "--bind-address=127.0.0.1", "--skip-name-resolve", "--innodb-log-file-size=4M", $"--tmpdir={data}");
         await Until.TrueAsync(async () => await Record.ExceptionAsync(PreparedAsync) is null, "the server", 120_000);
         Assert.Equal(5, await PreparedAsync());
 
