@@ -40,6 +40,7 @@ internal static class Registry
         CommitBenchmark.TwoDatabases,
         CommitBenchmark.OneDatabase,
         CommitBenchmark.Service,
+        CommitBenchmark.LastRelease,
         new ShortProgramBenchmark(),
         new SnapshotBenchmark(),
         new EfCoreBenchmark(),

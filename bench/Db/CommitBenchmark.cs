@@ -6,7 +6,7 @@ namespace Ccr.Bench.Db;
 /// <summary>Ways to write one transaction take turns. Each has a process of its own, with default settings.</summary>
 internal sealed class CommitBenchmark(string name, string summary, params CommitBenchmark.Ratio[] ratios) : IBenchmark
 {
-    private const string Released = "released-call";
+    private const string Released = "released-";
 
     /// <summary>The JIT compiler needs that long to optimize a way, if all warm up at once on two CPUs.</summary>
     private const double WarmSecondsOfWay = 18;
@@ -21,7 +21,11 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
 
     public static CommitBenchmark Service => new(
         "db-service", "RunAsync with a call to a service, against the last release and separate commits",
-        new("ccr-call", Released, 1.2), new("ccr-call", "call", null));
+        new("ccr-call", $"{Released}call", 1.2), new("ccr-call", "call", null));
+
+    public static CommitBenchmark LastRelease => new(
+        "db-release", "RunAsync over two databases, against the last release",
+        new Ratio("ccr-run", $"{Released}run", 1.0));
 
     public string Name => name;
 
@@ -59,10 +63,10 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
     }
 
     private static async Task<CommitWay> StartAsync(string way, ReplicaServers servers) => await CommitWay.StartAsync(
-        way == Released ? "ccr-call" : way,
+        way.Replace(Released, "ccr-", StringComparison.Ordinal),
         servers.All[0].TcpConnectionString(DbAddresses.Names[0]),
         servers.All[1].TcpConnectionString(DbAddresses.Names[1]),
-        way != Released ? null : await ReleaseBuild.OfAsync(
+        !way.StartsWith(Released, StringComparison.Ordinal) ? null : await ReleaseBuild.OfAsync(
             ReleaseBuild.Last, "tests/Programs/CommitWays", "Ccr.CommitWays.dll", isCurrent: true));
 
     /// <summary>The first round only opens the connections. Every second one has the ways in reverse order.</summary>

@@ -31,8 +31,11 @@ internal sealed record BackupMember(string Name, ReadOnlyDatabase Database, Serv
 /// <param name="All">Each database once, also if the slots have several names for it.</param>
 /// <param name="Copied">Those that the backup contains.</param>
 /// <param name="Store">The one that has the slots.</param>
-internal sealed record BackupMembers(BackupMember[] All, BackupMember[] Copied, BackupMember Store)
+/// <param name="Current">The slots in use, or all if the application is stopped.</param>
+internal sealed record BackupMembers(BackupMember[] All, BackupMember[] Copied, BackupMember Store, SlotRow[] Current)
 {
+    public IEnumerable<string> LeftOut => All.Except(Copied).Select(one => one.Name).Concat(OnePhaseOf(Current));
+
     public static async Task<BackupMembers> OfAsync(
         ReadOnlyDatabase store, StoreOrphans databases, string[] without, CancellationToken cancel)
     {
@@ -52,12 +55,14 @@ internal sealed record BackupMembers(BackupMember[] All, BackupMember[] Copied, 
             named.Add(await BackupMember.OfAsync(name, database, cancel));
         }
 
-        RequireListedPlaces(named, await StoreReader.SlotsAsync(store, null, cancel));
-        if (without.Except(named.Select(one => one.Name)).FirstOrDefault() is { } unknown)
+        SlotRow[] slots = [.. (await StoreReader.SlotsAsync(store, null, cancel)).Select(one => one.Row)];
+        SlotRow[] current = Array.FindAll(slots, one => one.Status != SlotRow.Free) is [_, ..] inUse ? inUse : slots;
+        RequireListedPlaces(named, slots);
+        string[] names = [.. named.Select(one => one.Name).Union(OnePhaseOf(slots))];
+        if (without.Except(names).FirstOrDefault() is { } unknown)
         {
             throw new CommandFailedException(
-                ExitCodes.Usage,
-                $"There is no database '{unknown}'. These exist: {string.Join(", ", named.Select(one => one.Name))}.");
+                ExitCodes.Usage, $"There is no database '{unknown}'. These exist: {string.Join(", ", names)}.");
         }
 
         BackupMember[] all = [.. named.Where(one => named.Find(one.IsSameAs) == one)];
@@ -70,19 +75,23 @@ internal sealed record BackupMembers(BackupMember[] All, BackupMember[] Copied, 
                 ExitCodes.Refused, "The backup has to contain the store's database, which must be PostgreSQL.");
         }
 
-        return Array.Find(copied, one => one.Database.Kind.Name != ConnectionUrl.PostgreSql) is { } other
+        return copied.Where(one => one.Database.Kind.Name != ConnectionUrl.PostgreSql).Select(one => one.Name)
+            .Concat(OnePhaseOf(current).Except(without)).FirstOrDefault() is { } other
             ? throw new CommandFailedException(
                 ExitCodes.Refused,
-                $"{other.Name} is not PostgreSQL, and cannot be backed up. To omit it, add --without {other.Name}.")
-            : new BackupMembers(all, copied, ofStore);
+                $"{other} is not PostgreSQL, and cannot be backed up. To omit it, add --without {other}.")
+            : new BackupMembers(all, copied, ofStore, current);
     }
 
+    private static IEnumerable<string> OnePhaseOf(SlotRow[] slots) =>
+        slots.SelectMany(slot => OnePhaseNames.Of(slot) ?? []).Distinct();
+
     /// <summary>Free slots count too, so that a wrong variable is noticed while the application is stopped.</summary>
-    private static void RequireListedPlaces(List<BackupMember> named, List<StoredSlot> slots)
+    private static void RequireListedPlaces(List<BackupMember> named, SlotRow[] slots)
     {
         foreach (BackupMember member in named)
         {
-            string[] listed = [.. slots.Select(slot => slot.Row.Resources.GetValueOrDefault(member.Name, "-"))
+            string[] listed = [.. slots.Select(slot => slot.Resources.GetValueOrDefault(member.Name, "-"))
                 .Where(Fingerprint.IsKnown).Select(Fingerprint.IdentityOf)];
             if (listed.Length > 0 && !listed.Contains(Fingerprint.IdentityOf(member.Facts.PlaceAt(address: ""))))
             {

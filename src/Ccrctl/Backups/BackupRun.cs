@@ -36,6 +36,12 @@ internal sealed class BackupRun(StoreRequest request, bool hasRestorePoint)
         await using StoreOrphans databases = new(request, store) { SkipsRemoved = true, Further = with };
         await databases.ConnectAsync(null, cancel);
         BackupMembers members = await BackupMembers.OfAsync(store, databases, without, cancel);
+        if (members.Current.FirstOrDefault(slot => OnePhaseNames.Of(slot) is null) is { } older)
+        {
+            Say($"{older.Node} is of an older release, and does not list SQLite or SQL Server databases. If it has "
+                + "one, stop it for the backup.");
+        }
+
         foreach (BackupMember member in hasRestorePoint ? members.Copied.DistinctBy(one => one.Server) : [])
         {
             await member.Database.AskAsync(connection => CheckServerAsync(member, connection, cancel), cancel);
@@ -56,7 +62,7 @@ internal sealed class BackupRun(StoreRequest request, bool hasRestorePoint)
             BackupManifest manifest = new(
                 BackupManifest.CurrentFormat, snapshot.Time, snapshot.RestorePoint, members.Store.Name,
                 [.. copied.OrderBy(one => one.Name, StringComparer.Ordinal)],
-                [.. members.All.Except(members.Copied).Select(one => one.Name)]);
+                [.. members.LeftOut]);
             folder.Complete(manifest);
             Print(directory, manifest);
         }

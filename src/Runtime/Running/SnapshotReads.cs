@@ -21,6 +21,7 @@ internal sealed class SnapshotReads : IAsyncDisposable
             setup.Recovery.Kinds, setup.Time, () => catalog.Definitions.Where(one => !NeverDecides(one.Name)),
             (database, cancel) => catalog.Drivers.ConnectAsync(database, session, null, cancel))
         {
+            Tag = setup.Recovery.SessionTag ?? "",
             IsOwn = slot => parts.Manager?.Runner.Store?.Seen.Any(own => own.Identity.Node.Value == slot.Node) == true,
             NeverDecidesAsync = async (name, cancel) => NeverDecides(name) || (setup.Recovery.Tenants is { } tenants
                 && await tenants.FindAsync(name, cancel).ConfigureAwait(false) is not null),

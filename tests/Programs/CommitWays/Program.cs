@@ -10,10 +10,11 @@ if (way.EndsWith("call", StringComparison.Ordinal) || way.EndsWith("service", St
 }
 else if (way.StartsWith("ccr", StringComparison.Ordinal))
 {
+    string name = $"{way}{Environment.ProcessId}";
     await using CcrRuntime ccr = await CcrRuntime.StartAsync(setup =>
         _ = args is not [.., "mariadb"]
-            ? setup.UseName(way).AddPostgreSql("orders", orders).AddPostgreSql("stock", stock)
-            : setup.UseName(way).AddMariaDb("orders", orders).AddMariaDb("stock", stock));
+            ? setup.UseName(name).AddPostgreSql("orders", orders).AddPostgreSql("stock", stock)
+            : setup.UseName(name).AddMariaDb("orders", orders).AddMariaDb("stock", stock));
     await Turns.ServeAsync(way, new WithCcr(ccr).Named);
 }
 else

@@ -39,6 +39,13 @@ await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr =>
 #endif
 });
 Console.WriteLine(ccr.NodeFolder);
+#if SNAPSHOTS
+if (settings["Replica"] == "read")
+{
+    await Reader.RunAsync(ccr, Console.ReadLine()!.Split(' ')[1..]);
+}
+
+#endif
 if (settings["Replica"] is { } mode)
 {
     await new Replica(ccr, settings, mode, () => decider).RunAsync();

@@ -119,6 +119,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         if (replaces && Found is null)
         {
             _state[DatabaseNames.StateName] = _store.Databases.NamesFor(_listed);
+            _state[OnePhaseNames.StateName] = OnePhaseNames.Encode(
+                _store.Databases.Catalog.Options.OnePhase.Where(one => !one.IsReadOnly).Select(one => one.Name));
         }
 
         long fills = replaces ? 0 : _reservation.Next;

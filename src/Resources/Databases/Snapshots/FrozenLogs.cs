@@ -1,5 +1,6 @@
 using System.Formats.Asn1;
 using Ccr.AtomicActions;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
@@ -21,6 +22,9 @@ internal sealed class FrozenLogs
         _byLog = paused.Zip(rows).SelectMany(pair => pair.Second.Select(row => (Store: pair.First, Row: row)))
             .Where(one => one.Row.IsUsable).ToLookup(one => AssistedName.HashOf(one.Row.Log));
     }
+
+    /// <summary>The tags of the processes that have these slots.</summary>
+    public IEnumerable<string> Owners => _inUse.Select(slot => slot.Owner);
 
     public static async Task<FrozenLogs> ReadAsync(PausedDatabase[] paused, CancellationToken cancel) =>
         new(paused, await Task.WhenAll(paused.Select(one => one.SlotsAsync(cancel))).ConfigureAwait(false));
@@ -49,6 +53,12 @@ internal sealed class FrozenLogs
             if (!isOwn && read.Count(one => slot.Resources.Values.Any(place => IsAt(one, place))) < 2)
             {
                 continue;
+            }
+
+            if (read.Length > 1 && OnePhaseNames.Of(slot) is [string local, ..])
+            {
+                return $"{slot.Node} also uses the one-phase database {Printable.Clause(local)}, whose commits Ccr "
+                    + "cannot pause. Stop that replica first.";
             }
 
             foreach ((string name, string place) in slot.Resources)

@@ -31,6 +31,12 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     /// <summary>It then needs new sessions. MySQL's do not see a later GRANT, for example.</summary>
     public bool HasFailed { get; private set; }
 
+    /// <summary>That of the current attempt.</summary>
+    public CommitWatch Watch { get; private set; } = null!;
+
+    /// <summary>The result of <see cref="Watch"/>, once it has ended.</summary>
+    public string[] Suspects { get; private set; } = [];
+
     private bool HasLog => _tables.Contains(Store.Log) && _tables.Contains(Store.Slots);
 
     private SnapshotSql Statements => _kind.Snapshots!;
@@ -50,6 +56,7 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
             _user = (await RowsAsync(true, Statements.User, row => row.Text(0), cancel).ConfigureAwait(false))[0];
         }
 
+        (Watch, Suspects) = (Statements.NewWatch(), [CommitWatch.Anyone]);
         _wanted = decides ? [Statements.Decisions, Store.Log, Store.Slots] : [];
         _wanted = holdsOutbox ? [_kind.Messages!.Outbox, .. _wanted] : _wanted;
         await ExecuteAsync(_queries, Statements.BeginQueries, cancel).ConfigureAwait(false);
@@ -60,14 +67,9 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
         }
     }
 
-    public Task EnterQueueAsync(CancellationToken cancel) => Locked.Length == 0 ? Task.CompletedTask : RunAsync(
-        _locks!,
-        async connection =>
-        {
-            await Statements.EnterQueueAsync(connection, Locked).ConfigureAwait(false);
-            return true;
-        },
-        cancel);
+    public Task EnterQueueAsync(CancellationToken cancel) => Locked.Length == 0
+        ? Task.CompletedTask
+        : DoAsync(_locks!, connection => Statements.EnterQueueAsync(connection, Locked), cancel);
 
     public Task LockOutboxAsync(CancellationToken cancel) => LockAsync(Locked.Where(IsOutbox), cancel);
 
@@ -92,6 +94,11 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
             throw SnapshotRequest.NotNow($"The table {made} was just created in {Name}.");
         }
     }
+
+    public Task BeginWatchAsync(CancellationToken cancel) => DoAsync(_queries!, Watch.BeginAsync, cancel);
+
+    public async Task EndWatchAsync(IReadOnlySet<string> paused, CancellationToken cancel) =>
+        Suspects = await AskAsync(c => Watch.EndAsync(c, paused), cancel).ConfigureAwait(false);
 
     public async Task<PreparedBranch[]> ScanAsync(CancellationToken cancel) =>
         [.. (await AskAsync(c => _kind.Dialect.ScanAsync(c), cancel).ConfigureAwait(false)).Where(one => one.IsHere)];
@@ -140,6 +147,16 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
 
     private Task<int> ExecuteAsync(SerialSession session, string statements, CancellationToken cancel) =>
         RunAsync(session, c => Sql.ExecuteAsync(c, statements, default), cancel);
+
+    private Task<bool> DoAsync(SerialSession session, Func<DbConnection, Task> step, CancellationToken cancel) =>
+        RunAsync(
+            session,
+            async connection =>
+            {
+                await step(connection).ConfigureAwait(false);
+                return true;
+            },
+            cancel);
 
     private Task<T> AskAsync<T>(Func<DbConnection, Task<T>> ask, CancellationToken cancel) =>
         RunAsync(_queries!, ask, cancel);

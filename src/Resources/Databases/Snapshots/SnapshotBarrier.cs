@@ -120,11 +120,9 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
             FrozenLogs logs = await taking.ConfigureAwait(false);
             await unlocking.ConfigureAwait(false);
             await Task.WhenAll(all.Select(one => one.RequireSameTablesAsync(later.Token))).ConfigureAwait(false);
-            RejectUnfinished(
-                requests,
-                await ScanAsync(ReadBy(requests), logs, (_, branch) => logs.IsUncontrolled(branch), later.Token)
-                    .ConfigureAwait(false),
-                logs);
+            await RejectUncontrolledAsync(requests, ReadBy(requests), logs, later.Token).ConfigureAwait(false);
+            await EndWatchesAsync(Watched(requests, needsPause: false), logs, later.Token).ConfigureAwait(false);
+            RejectSuspected(requests);
             Array.ForEach(requests, one => one.Succeed());
         }
         catch (CcrRefusedException e)
@@ -143,19 +141,16 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
         FrozenLogs logs = await FrozenLogs.ReadAsync(all, cancel).ConfigureAwait(false);
         await RejectImpossibleAsync(requests, logs, cancel).ConfigureAwait(false);
         RejectUnfinished(requests, await WaitForBranchesAsync(all, requests, logs, cancel).ConfigureAwait(false), logs);
-        await Task.WhenAll(requests.Where(one => one.IsOpen).Select(async request =>
-        {
-            try
-            {
-                await request.Take().WaitAsync(cancel).ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                request.Fail(e is OperationCanceledException
-                    ? SnapshotRequest.NotNow("A database has not begun its snapshot within the pause.", e)
-                    : e);
-            }
-        })).ConfigureAwait(false);
+
+        // A branch that commits outside a watch is prepared at the scan next to it.
+        PausedDatabase[] watched = Watched(requests, needsPause: true);
+        await Task.WhenAll(watched.Select(one => one.BeginWatchAsync(cancel))).ConfigureAwait(false);
+        await RejectUncontrolledAsync(requests, watched is [] ? [] : ReadBy(requests), logs, cancel)
+            .ConfigureAwait(false);
+        await Task.WhenAll(requests.Where(one => one.IsOpen).Select(one => one.TakeAsync(cancel)))
+            .ConfigureAwait(false);
+        await RejectUncontrolledAsync(requests, watched, logs, cancel).ConfigureAwait(false);
+        await EndWatchesAsync(watched, logs, cancel).ConfigureAwait(false);
         return logs;
     }
 
@@ -220,6 +215,35 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
 
     private IEnumerable<PausedDatabase> ReadBy(SnapshotRequest[] requests) =>
         requests.Where(one => one.IsOpen).SelectMany(one => one.Databases).Distinct().Select(one => _databases[one]);
+
+    /// <summary>A snapshot of one database cannot be torn.</summary>
+    private PausedDatabase[] Watched(SnapshotRequest[] requests, bool needsPause) =>
+        [.. ReadBy([.. requests.Where(one => one.Databases.Length > 1)])
+            .Where(one => one.Watch.NeedsPause == needsPause)];
+
+    private Task EndWatchesAsync(PausedDatabase[] watched, FrozenLogs logs, CancellationToken cancel)
+    {
+        HashSet<string> paused = [.. logs.Owners, setup.Tag];
+        return Task.WhenAll(watched.Select(one => one.EndWatchAsync(paused, cancel)));
+    }
+
+    private void RejectSuspected(SnapshotRequest[] requests)
+    {
+        foreach (SnapshotRequest request in requests)
+        {
+            if (OtherCoordinators.WhySuspected([.. ReadBy([request])]) is { } why)
+            {
+                request.Fail(SnapshotRequest.NotNow(why));
+            }
+        }
+    }
+
+    private async Task RejectUncontrolledAsync(
+        SnapshotRequest[] requests, IEnumerable<PausedDatabase> scanned, FrozenLogs logs, CancellationToken cancel) =>
+        RejectUnfinished(
+            requests,
+            await ScanAsync(scanned, logs, (_, branch) => logs.IsUncontrolled(branch), cancel).ConfigureAwait(false),
+            logs);
 
     private async Task RejectImpossibleAsync(SnapshotRequest[] requests, FrozenLogs logs, CancellationToken cancel)
     {

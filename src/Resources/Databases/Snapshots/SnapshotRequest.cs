@@ -13,8 +13,6 @@ internal sealed class SnapshotRequest(DatabaseDefinition[] databases, Func<Task>
 
     public DatabaseDefinition[] Databases => databases;
 
-    public Func<Task> Take => take;
-
     /// <summary>Succeeds when the snapshot is known to be consistent. Until then it must not be used.</summary>
     public Task Outcome => _outcome.Task;
 
@@ -27,6 +25,20 @@ internal sealed class SnapshotRequest(DatabaseDefinition[] databases, Func<Task>
     /// <summary>The error for a cause that does not pass by itself.</summary>
     public static CcrRefusedException Impossible(string why, Exception? cause = null) =>
         new(new Refusal(RefusalCode.WrongState, $"A consistent snapshot is not possible. {why}"), cause);
+
+    public async Task TakeAsync(CancellationToken cancel)
+    {
+        try
+        {
+            await take().WaitAsync(cancel).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            Fail(e is OperationCanceledException
+                ? NotNow("A database has not begun its snapshot within the pause.", e)
+                : e);
+        }
+    }
 
     public void Succeed() => _outcome.TrySetResult();
 
@@ -44,6 +56,9 @@ internal sealed record SnapshotSetup(
     DatabaseKinds Kinds, TimeProvider Time, Func<IEnumerable<DatabaseDefinition>> Deciders,
     Func<DatabaseDefinition, CancellationToken, Task<DbConnection>> ConnectAsync)
 {
+    /// <summary>That of this process's sessions. It need not own a slot yet.</summary>
+    public string Tag { get; init; } = "";
+
     /// <summary>True for the slots whose databases have the same names as these.</summary>
     public Func<SlotRow, bool> IsOwn { get; init; } = static _ => true;
 

@@ -21,6 +21,8 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
 
     public string Name => database.Name;
 
+    public bool IsReadOnly => database.IsReadOnly;
+
     public DecisionDialect Dialect => dialect;
 
     /// <summary>The branch of this process that took the only write lock last. It may have lost that lock.</summary>

@@ -102,6 +102,23 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
     }
 
     [Fact]
+    public async Task An_application_with_SQLite_is_backed_up_only_without_it_and_while_it_is_stopped()
+    {
+        Db[] databases = await DatabasesAsync();
+        CcrRuntime ccr = CcrOf(await StartReplicaAsync(
+            DefaultsOf(databases), builder => builder.AddSqlite("cache", $"Data Source={Folder}/cache.db")));
+        await SellAsync(ccr, isAssisted: false, 1, databases);
+        string[] without = ["backup", Backup, "--without", "cache", "--json"];
+
+        Assert.Contains("uses the one-phase database cache", await CcrctlAsync(1, databases, without));
+        await StopReplicasAsync();
+        Assert.Contains("add --without cache", await CcrctlAsync(1, databases, "backup", Backup));
+        JsonNode manifest = JsonNode.Parse(await CcrctlAsync(ExitCodes.Done, databases, without))!;
+
+        Assert.Equal(["cache"], manifest["leftOut"]!.AsArray().Select(one => $"{one}"));
+    }
+
+    [Fact]
     public async Task A_wrong_database_is_noticed_although_it_has_no_table_of_Ccr()
     {
         Db[] databases = await DatabasesAsync();

@@ -24,6 +24,43 @@ public sealed class SnapshotLedgerTests(Servers servers, ITestOutputHelper outpu
         Assert.InRange(seen.Count, 20, 100);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Readers_that_are_frozen_or_killed_during_a_pause_stop_no_writer_and_see_nothing_torn(
+        bool isMariaDb)
+    {
+        Db[] databases = await DatabasesAsync(isSecondMariaDb: isMariaDb);
+        Ledger ledger = new(databases[0], databases[1]);
+        await using Worker writer = await StartProcessAsync(DefaultsOf(databases), "load");
+        await ledger.StartAsync(writer);
+        await using Worker reader = await StartProcessAsync(DefaultsOf(databases), "read");
+        reader.Write(0, databases);
+        HashSet<string> seen = [];
+
+        foreach (string signal in (string[])["CONT", "CONT", "CONT", "KILL"])
+        {
+            for (int more = seen.Count + 10; seen.Count < more;)
+            {
+                seen.Add(Assert.Single((await reader.AnswerAsync()).Split(',').Distinct()));
+            }
+
+            await Until.TrueAsync(() => FreezesInPauseAsync(reader, databases[0]), "it is frozen during a pause");
+            await (signal == "KILL" ? reader.KillAsync() : Task.CompletedTask);
+            await ledger.CommitsAsync(writer).WaitAsync(TimeSpan.FromSeconds(10));
+            await (signal == "KILL" ? Task.CompletedTask : reader.SignalAsync(signal));
+        }
+
+        while (await reader.ReadLineAsync() is { } late)
+        {
+            Assert.Single(late.Split(',').Distinct());
+        }
+
+        await writer.KillAsync();
+        await StartShopAsync(databases);
+        await ledger.AssertWholeAsync();
+    }
+
     [Fact]
     public async Task Every_restored_dump_is_whole()
     {
@@ -114,6 +151,16 @@ public sealed class SnapshotLedgerTests(Servers servers, ITestOutputHelper outpu
 
         await released.KillAsync();
         await ledger.AssertWholeAsync();
+    }
+
+    /// <summary>The reader continues unless it has locked the log.</summary>
+    private static async Task<bool> FreezesInPauseAsync(Worker reader, Db store)
+    {
+        await reader.SignalAsync("STOP");
+        bool hasLock = await store.AskAsync(
+            "SELECT mode FROM pg_locks WHERE mode = 'ShareLock' AND relation = 'ccr.log'::regclass") != "";
+        await (hasLock ? Task.CompletedTask : reader.SignalAsync("CONT"));
+        return hasLock;
     }
 
     private static async Task PauseWhileAsync(Worker worker, Func<Task> wait)

@@ -7,7 +7,9 @@ internal static class MariaDbCatalog
 {
     /// <summary>The views of lock waits are denied, so only a timeout ends a deadlock between servers.</summary>
     public static string Simplify(string sql) =>
-        sql.Contains("innodb_lock_waits", StringComparison.Ordinal) ? "SELECT denied()" : sql;
+        sql.Contains("innodb_lock_waits", StringComparison.Ordinal) ? "SELECT denied()"
+        : sql.Contains("Com_xa_", StringComparison.Ordinal) ? "SHOW xa"
+        : sql;
 
     public static object Setting(Server server, string name) => name switch
     {
@@ -51,6 +53,8 @@ internal static class MariaDbCatalog
     {
         "Uptime" => Relation.Of(
             "variable_name variable_value", [[what, Seconds(server.Clock.Now) - Seconds(server.Started)]]),
+        "xa" => Relation.Of("name value", server.XaCounts.Select(
+            one => new object?[] { $"Com_xa_{one.Key}", $"{one.Value}" })),
         "grants" => Relation.Of("grants", [["GRANT ALL PRIVILEGES ON *.* TO ccr"]]),
         ")" => Relation.Of("name value", [["innodb_flush_log_at_trx_commit", "1"], ["read_only", "OFF"]]),
         "status" => Relation.Of("type name status", [["InnoDB", "", string.Concat(server.Storage.Prepared.Select(one =>

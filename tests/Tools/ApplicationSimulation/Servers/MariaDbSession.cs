@@ -186,6 +186,8 @@ internal sealed class MariaDbSession(Server server) : Session(server)
 
     private void Xa(string verb, string name)
     {
+        string counter = verb == "one phase" ? "commit" : verb;
+        Server.XaCounts[counter] = Server.XaCounts.GetValueOrDefault(counter) + 1;
         if (verb == "start")
         {
             Require(_state == XaState.None);

@@ -8,11 +8,15 @@ internal static class PostgreSqlCatalog
 {
     private const long DatabaseId = 16_000, SchemaId = 16_001, PublicId = 2_200;
 
+    /// <summary>There is one role, and every session counts as active.</summary>
+    private const string WatchedSessions = "SELECT application_name, 'ccr', true, '', true FROM pg_stat_activity";
+
     private static readonly string ServerState = new PostgreSqlStore().ServerState;
 
     /// <summary>The views of lock waits are denied, so only a timeout ends a deadlock between servers.</summary>
     public static string Simplify(string sql) =>
         sql.Contains("pg_blocking_pids", StringComparison.Ordinal) ? "SELECT denied()"
+        : sql.Contains("pg_catalog.pg_user u", StringComparison.Ordinal) ? WatchedSessions
         : sql.Replace(ServerState, "server_state()", StringComparison.Ordinal)
             .Replace("USING (pid)", "", StringComparison.Ordinal);
 

@@ -27,6 +27,9 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
 
     public List<Session> Sessions { get; } = [];
 
+    /// <summary>MariaDB's count of each kind of XA statement.</summary>
+    public Dictionary<string, long> XaCounts { get; } = new() { ["prepare"] = 0, ["commit"] = 0 };
+
     /// <summary>PostgreSQL's system identifier, or MariaDB's server ID. Copies share it.</summary>
     public long SystemId { get; init; } = 1;
 

@@ -30,6 +30,8 @@ internal sealed class MySqlSnapshots : SnapshotSql
         + "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; "
         + $"START TRANSACTION READ ONLY, WITH CONSISTENT SNAPSHOT; {Savepoint}";
 
+    public override CommitWatch NewWatch() => new MySqlCommitWatch();
+
     /// <summary>The information schema would hide a table that the user may not read.</summary>
     public override async Task<string[]> ExistingAsync(DbConnection connection, string[] tables)
     {

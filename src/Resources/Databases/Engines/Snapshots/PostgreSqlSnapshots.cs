@@ -24,6 +24,8 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
 
     public override string TakeSnapshot => $"ROLLBACK AND CHAIN; SELECT 1; {Savepoint}";
 
+    public override CommitWatch NewWatch() => new PostgreSqlCommitWatch();
+
     public override async Task<string[]> ExistingAsync(DbConnection connection, string[] tables) =>
         [.. tables.Intersect(await Sql.RowsAsync(connection, Tables, r => r.Text(0), default).ConfigureAwait(false))];
 

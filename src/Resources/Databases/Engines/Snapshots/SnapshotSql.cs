@@ -37,6 +37,8 @@ internal abstract class SnapshotSql
     /// <summary>Fails unless the transaction is still the one of <see cref="TakeSnapshot"/>.</summary>
     public static string CheckSnapshot => $"RELEASE {Savepoint}";
 
+    public abstract CommitWatch NewWatch();
+
     /// <summary>Those of Ccr's tables that exist, in the given order.</summary>
     public abstract Task<string[]> ExistingAsync(DbConnection connection, string[] tables);
 
