@@ -25,6 +25,9 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     /// <inheritdoc/>
     public ApplicationCertificate? Certificate { get; init; }
 
+    /// <summary>Null: the system chooses the ports.</summary>
+    public PortRange? Ports { get; init; }
+
     public TimeProvider Time => time;
 
     /// <summary>The services whose addresses the program knows.</summary>
@@ -91,6 +94,16 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
 
         _announced = options.Host;
     }
+
+    /// <summary>Replaces the port 0 of a manager's address by one of <see cref="Ports"/>.</summary>
+    /// <exception cref="IOException">None is free.</exception>
+    public string WithPort(string listen, bool isAdopted) =>
+        Ports is not null && IPEndPoint.TryParse(listen, out IPEndPoint? any) && any.Port == 0
+            ? $"{new IPEndPoint(any.Address, Ports.Take(any.Address, isAdopted ? null : PortRange.OfManager))}"
+            : listen;
+
+    /// <inheritdoc/>
+    public int TakeForwardingPort() => Ports?.Take(ListenAddress, PortRange.OfForwarding) ?? 0;
 
     /// <inheritdoc/>
     public async Task<string?> IntroduceAsync(bool isUrgent, CancellationToken cancellation)

@@ -68,6 +68,7 @@ internal sealed record SlotPlan(
         made.Listen = !isAdopted ? made.Listen
             : network?.Certificate is null ? "127.0.0.1:0"
             : made.Listen[..(made.Listen.LastIndexOf(':') + 1)] + "0";
+        made.Listen = network?.WithPort(made.Listen, isAdopted) ?? made.Listen;
         ValidateOptionsResult result = new CcrManagerOptionsValidator().Validate(null, made);
         return result.Succeeded ? made : throw new OptionsValidationException(
             CcrManagerOptions.Section, typeof(CcrManagerOptions), result.Failures);

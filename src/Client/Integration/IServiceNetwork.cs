@@ -27,6 +27,10 @@ internal interface IServiceNetwork
     /// <summary>The service is not offered to callers until <see cref="AcceptsForwarded"/> is called.</summary>
     void ExpectForwarded();
 
+    /// <summary>A free port for forwarded requests, or 0 for any.</summary>
+    /// <exception cref="IOException">None is free.</exception>
+    int TakeForwardingPort();
+
     /// <summary>Publishes the port that accepts forwarded requests, and the key that they have to carry.</summary>
     void AcceptsForwarded(int port, string key);
 

@@ -88,7 +88,7 @@ internal sealed class ForwardListener : IHttpApplication<HttpContext>, IAsyncDis
         (kestrel.Limits.MinRequestBodyDataRate, kestrel.Limits.MinResponseDataRate) = (null, null);
         kestrel.Limits.MaxRequestHeadersTotalSize = kestrel.Limits.Http2.MaxRequestHeaderFieldSize = HeaderBytesMax;
         kestrel.Limits.MaxRequestHeaderCount = 1_000;
-        kestrel.Listen(network.ListenAddress, 0, port =>
+        kestrel.Listen(network.ListenAddress, network.TakeForwardingPort(), port =>
         {
             _port = port;
             port.Protocols = HttpProtocols.Http2;

@@ -27,6 +27,9 @@ internal sealed class CcrSettings
 
     public string? CertificateDirectory { get; set; }
 
+    /// <summary>The range of ports on which a replica listens for other replicas and applications.</summary>
+    public string? Ports { get; set; }
+
     public Dictionary<string, string> Services { get; } = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Declares that a server that takes the place of the log's database has all confirmed writes.</summary>

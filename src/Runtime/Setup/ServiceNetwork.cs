@@ -38,6 +38,7 @@ internal static class ServiceNetwork
             return new ReplicaNetwork(setup.Time)
             {
                 Certificate = settings.CertificateDirectory is { } path ? new ApplicationCertificate(path) : null,
+                Ports = string.IsNullOrWhiteSpace(settings.Ports) ? null : PortRange.Parse(settings.Ports),
                 Services = [.. settings.Services.Keys],
                 Options = ManagerOptionsOf(setup),
                 Discover = (service, isUrgent, cancellation) => OptionalHttp.Support!.DiscoverAsync(
