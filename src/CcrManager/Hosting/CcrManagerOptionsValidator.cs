@@ -54,6 +54,11 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
                 + $"'{application}' as a DNS name or as its common name.";
         }
 
+        if (self != default && SharedCertificateObjection(options, self) is { } unfit)
+        {
+            yield return unfit;
+        }
+
         if (options.Access.Complaint() is string wrong)
         {
             yield return wrong;
@@ -132,12 +137,30 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
         }
     }
 
+    private static string? SharedCertificateObjection(CcrManagerOptions options, NodeName self)
+    {
+        try
+        {
+            return options.Data.Length > 0 && new NodeLayout(options.Data).Tls is { IsShared: true } folder
+                && new ApplicationCertificate(folder.Root).Names is var names
+                && !names.Contains(SlotNames.ApplicationOf(self))
+                    ? $"The certificate in {folder.Root} is for '{string.Join(", ", names)}'. Name the node after it, "
+                        + $"with a number: {(names is [string first, ..] ? first : "NAME")}-0."
+                    : null;
+        }
+        catch (IOException e)
+        {
+            return e.Message;
+        }
+    }
+
     private static string? ListenObjection(CcrManagerOptions options)
     {
         try
         {
             bool hasCertificates = options.Network?.Certificate is not null
-                || (options.Data.Length > 0 && new NodeLayout(options.Data).Tls.Exists);
+                || (options.Data.Length > 0
+                    && new NodeLayout(options.Data).Tls is { Exists: true } or { IsShared: true });
             (string? tcp, string? osi) = ListenAddresses.Parse(options.Listen ?? "");
             return options.Listen?.Count(c => c == ',') > (tcp is null || osi is null ? 0 : 1)
                 ? $"'{options.Listen}' has too many listen addresses: give one HOST:PORT, one osi:HOST:PORT, or both."

@@ -36,7 +36,9 @@ internal static class NodeCommands
             // Then there are none.
         }
 
-        return tls;
+        return !tls.IsShared ? tls : throw new IOException(
+            $"This node has a shared certificate, {Path.Combine(tls.Root, "tls.crt")}. To renew it or to change whom "
+            + "it trusts, replace the files there.");
     }
 
     /// <summary>Says what was done, or gives the certificate to programs.</summary>

@@ -20,6 +20,7 @@ internal sealed class HttpTls(TlsFolder folder, IReadOnlyCollection<string> name
 
     private readonly Lock _lock = new();
     private (DateTime Written, SslStreamCertificateContext Context)? _issued;
+    private ApplicationCertificate? _shared;
 
     /// <summary>The handshake succeeds without a client certificate, because the probes are open.</summary>
     /// <exception cref="AuthenticationException">It failed.</exception>
@@ -69,6 +70,11 @@ internal sealed class HttpTls(TlsFolder folder, IReadOnlyCollection<string> name
         {
             try
             {
+                if (folder.IsShared)
+                {
+                    return (_shared ??= new ApplicationCertificate(folder.Root)).Accepting().ServerCertificateContext!;
+                }
+
                 DateTime written = folder.Exists ? File.GetLastWriteTimeUtc(folder.NodeCertificate)
                     : throw new IOException("The node has no certificates: create them with 'ccrctl node init'.");
                 if (_issued is not { } issued || issued.Written != written)

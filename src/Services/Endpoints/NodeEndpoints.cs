@@ -72,10 +72,11 @@ internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider
         IPAddress host = address.Address.Equals(IPAddress.Any) ? IPAddress.Loopback
             : address.Address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : address.Address;
         IPEndPoint reached = new(host, ((IPEndPoint)_server.Listener.LocalEndPoint!).Port);
-        Url = $"{(IPAddress.IsLoopback(host) || !Layout.Tls.Exists ? "http" : "https")}://{reached}/";
+        bool hasCertificate = Layout.Tls.Exists || Layout.Tls.IsShared;
+        Url = $"{(IPAddress.IsLoopback(host) || !hasCertificate ? "http" : "https")}://{reached}/";
         NodeLayout.WriteAddress(AddressFileOf(_node), Url);
         HttpListening(logger, Url);
-        if (!IPAddress.IsLoopback(address.Address) && !Layout.Tls.Exists)
+        if (!IPAddress.IsLoopback(address.Address) && !hasCertificate)
         {
             HttpWithoutCertificates(logger, address);
         }

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Net;
 using Ccr.CcrManager;
+using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Clustering;
 using Ccr.Resources.Databases;
@@ -48,6 +49,10 @@ internal static class ManagerPart
         {
             options.ExitOnFailure = true;
             configure(options);
+            if (options.Data.Length > 0 && new NodeLayout(options.Data).Tls.IsShared)
+            {
+                options.Peers.Remove(options.Node); // the pods of a StatefulSet have the same arguments
+            }
         });
     }
 

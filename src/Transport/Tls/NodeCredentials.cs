@@ -101,7 +101,9 @@ public sealed class NodeCredentials
     private static NodeCredentials? Of(TlsFolder folder, string name)
     {
         ArgumentNullException.ThrowIfNull(folder);
-        return folder.Exists ? new NodeCredentials(folder, name) : null;
+        return folder.Exists ? new NodeCredentials(folder, name)
+            : folder.IsShared ? Of(new ApplicationCertificate(folder.Root))
+            : null;
     }
 
     /// <summary>Read again when it was renewed; what cannot be read now changes nothing.</summary>

@@ -23,6 +23,9 @@ public sealed class TlsFolder(string path)
     /// <summary>True where the node has certificates: then it speaks TLS with every other node.</summary>
     public bool Exists => File.Exists(NodeCertificate);
 
+    /// <summary>True where it has the files of an <see cref="ApplicationCertificate"/> instead.</summary>
+    public bool IsShared => !Exists && File.Exists(Path.Combine(Root, "tls.crt"));
+
     /// <summary>How this node's certificates are renewed.</summary>
     public CertificateRenewal Renewal => new(this);
 
@@ -39,6 +42,11 @@ public sealed class TlsFolder(string path)
     /// </exception>
     public void Create(NodeName node, string? group, DateTimeOffset now)
     {
+        if (IsShared)
+        {
+            throw new IOException($"This node already has a shared certificate, tls.crt in '{Root}'.");
+        }
+
         if (Exists)
         {
             throw new IOException(

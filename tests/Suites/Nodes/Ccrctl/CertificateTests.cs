@@ -42,6 +42,19 @@ public sealed class CertificateTests : IDisposable
         Assert.Contains("A certificate already exists", _shell.Error.ToString(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("init ccr-0")]
+    [InlineData("certificates")]
+    [InlineData("renew")]
+    public async Task A_shared_certificate_is_not_managed_here(string command)
+    {
+        await File.WriteAllTextAsync(Path.Combine(_folder.CreateSubdirectory("tokyo/tls").FullName, "tls.crt"), "");
+
+        Assert.Equal(ExitCodes.Refused, await _shell.RunAsync(["--data", Tokyo, "node", .. command.Split(' ')]));
+
+        Assert.Contains("has a shared certificate", _shell.Error.ToString(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_nodes_folder_is_made_for_its_owner_alone()
     {
