@@ -2,6 +2,7 @@ using Ccr;
 using Ccr.Client.Settings;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -38,6 +39,15 @@ public static class CcrServiceCollectionExtensions
     public static IHealthChecksBuilder AddCcrReadiness(this IHealthChecksBuilder checks) =>
         checks.AddCheck<CcrReadinessCheck>("ccr-ready");
 
+    /// <summary>The same with tags. The check "ccr" loses them, so that a probe gets only this one.</summary>
+    public static IHealthChecksBuilder AddCcrReadiness(this IHealthChecksBuilder checks, params string[] tags)
+    {
+        ArgumentNullException.ThrowIfNull(checks);
+        checks.Services.PostConfigure<HealthCheckServiceOptions>(
+            all => all.Registrations.FirstOrDefault(one => one.Name == ProbeWatch.Check)?.Tags.ExceptWith(tags));
+        return checks.AddCheck<CcrReadinessCheck>("ccr-ready", tags: tags);
+    }
+
     private static void AddParts(IServiceCollection services)
     {
         services.AddSingleton(provider =>
@@ -56,7 +66,8 @@ public static class CcrServiceCollectionExtensions
         services.TryAddSingleton(provider => RuntimeOf(provider).Transactions);
         services.AddSingleton(provider => RuntimeOf(provider).Host);
         services.AddKeyedSingleton(KeyedService.AnyKey, (provider, name) => RuntimeOf(provider).Database($"{name}"));
-        services.AddHealthChecks().AddCheck<CcrHealthCheck>("ccr", tags: ["ready"]);
+        services.AddHealthChecks().AddCheck<CcrHealthCheck>(ProbeWatch.Check, tags: [ProbeWatch.Tag]);
+        ProbeWatch.AddTo(services);
         services.AddSingleton(provider => ApplicationConsole.Create(provider));
         OptionalHttp.Support?.AddTo(services, provider => RuntimeOf(provider).Parts.Service, CalledServices);
     }

@@ -308,7 +308,9 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
 
         TimeSpan tick = TimeSpan.FromMilliseconds(TickMs);
         _ticker = _time.CreateTimer(_ => Tick(), null, TimeSpan.Zero, tick);
-        ManagerLog.Started(_logger, Self.ToString(), isAlone ? "no port" : Address, Socket, _lanes.Count);
+        ManagerLog.Started(
+            _logger, Self.ToString(), isAlone ? "no port" : Address, _home.HasSocket ? Socket : "no socket",
+            _lanes.Count);
     }
 
     /// <summary>

@@ -28,7 +28,13 @@ internal sealed class CommandContext(Terminal terminal)
 
     public bool WantsJson(ParseResult parse) => parse.GetValue(Json);
 
-    public NodeLayout Node(ParseResult parse) => NodeChoice.Of(parse.GetValue(Data));
+    public NodeLayout Node(ParseResult parse) =>
+        NodeChoice.HasCandidate(parse.GetValue(Data)) || Terminal.Variable(Store.StoreOptions.Variable) is not [_, ..]
+            ? NodeChoice.Of(parse.GetValue(Data))
+            : throw new CommandFailedException(ExitCodes.Usage, NodeChoice.NoneNamed)
+            {
+                MoreLines = ["This command cannot use CCR_STORE. It needs a node, or the directory of a replica."],
+            };
 
     /// <summary>The node that is meant, or else the running managers of the application that is.</summary>
     public async Task<IReadOnlyList<NodeLayout>> ManagersAsync(ParseResult parse, CancellationToken cancellation) =>

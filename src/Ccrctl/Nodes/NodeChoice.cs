@@ -8,6 +8,8 @@ public static class NodeChoice
     /// <summary>The environment variable that names a node's data folder.</summary>
     public const string Variable = "CCR_DATA";
 
+    internal const string NoneNamed = $"Which node? Name its data directory with --data DIR, or in {Variable}.";
+
     private const string ManagerSocket = "manager.sock";
 
     /// <summary>The node that is meant.</summary>
@@ -30,8 +32,7 @@ public static class NodeChoice
         return below.Length switch
         {
             1 => below[0],
-            0 => throw new CommandFailedException(
-                ExitCodes.Usage, $"Which node? Name its data directory with --data DIR, or in {Variable}."),
+            0 => throw new CommandFailedException(ExitCodes.Usage, NoneNamed),
             _ => throw new CommandFailedException(
                 ExitCodes.Usage,
                 $"Which node? There are {string.Join(", ", below.Select(Path.GetFileName))}: name its data directory "

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.InteropServices;
 using Ccr.Client.Settings;
 using Ccr.Protocol;
 using Ccr.Resources.Databases;
@@ -143,6 +144,13 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
         NpgsqlSlimDataSourceBuilder builder = new(text);
         builder.ConnectionStringBuilder.ApplicationName = "ccrctl";
         builder.ConnectionStringBuilder.Enlist = false;
+        if (builder.ConnectionStringBuilder.GssEncryptionMode == GssEncryptionMode.Prefer && OperatingSystem.IsLinux()
+            && !NativeLibrary.TryLoad("libgssapi_krb5.so.2", out _))
+        {
+            // The attempt would only print an error. The container images of .NET lack this library.
+            builder.ConnectionStringBuilder.GssEncryptionMode = GssEncryptionMode.Disable;
+        }
+
         return builder.EnableTransportSecurity().EnableIntegratedSecurity()
             .ConfigureTypeLoading(types => types.EnableTypeLoading(false)).Build();
     }

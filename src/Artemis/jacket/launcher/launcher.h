@@ -89,7 +89,8 @@ void refuse_by_headers(int file, const char *exe);
 #define IN_CONTAINER \
     "If this is a container, start it with 'docker run --security-opt seccomp=unconfined --security-opt " \
     "apparmor=unconfined --security-opt systempaths=unconfined', or with 'podman run --security-opt " \
-    "seccomp=unconfined --security-opt unmask=ALL'."
+    "seccomp=unconfined --security-opt unmask=ALL'. In Kubernetes, give it 'securityContext: { runAsUser: 0, " \
+    "capabilities: { add: [SYS_ADMIN, SYS_TIME] }, seccompProfile: { type: Unconfined } }'."
 
 /* kernel.c: what the machine must offer, found out by trying. */
 void probe_kernel(char *const *environment);
