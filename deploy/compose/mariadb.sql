@@ -1,0 +1,6 @@
+CREATE USER shop IDENTIFIED BY 'shop';
+GRANT PROCESS ON *.* TO shop;
+CREATE DATABASE orders;
+CREATE DATABASE stock;
+GRANT ALL ON orders.* TO shop;
+GRANT ALL ON stock.* TO shop;

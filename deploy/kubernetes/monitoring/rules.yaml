@@ -1,0 +1,313 @@
+# The spec is deploy/prometheus-rules.yml, indented. A test keeps the two equal.
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: ccr
+spec:
+  # Alert rules for Ccr (docs/MONITORING.md). The manager decides what is a problem, and how severe it is.
+  # So an alert agrees with 'ccrctl check', which prints its cause and the first command to run.
+  # A problem that turns critical with its age has no 'for', because the change of severity would restart that wait.
+  # runbook_url needs the external label ccr_docs: the URL at which you serve the directory docs.
+  groups:
+    - name: ccr
+      rules:
+        # The replicas of an application have the slots NAME-r1, NAME-r2 and so on. Here their ccr_node is NAME.
+        - record: ccr:application_problems
+          expr: |
+            max by (job, namespace, ccr_node, ccr_kind, ccr_severity) (
+              label_replace(ccr_problems{ccr_node=~".+-r[0-9]+"}, "ccr_node", "$1", "ccr_node", "(.+)-r[0-9]+"))
+
+        # One series for each problem of a node or of a whole application, with its worst severity.
+        - record: ccr:problems
+          expr: |
+            ccr_problems{ccr_node!~".+-r[0-9]+"} > 0
+            or ccr:application_problems{ccr_severity="critical"} > 0
+            or ignoring (ccr_severity) ccr:application_problems > 0
+
+        # For the summaries. As a label of an alert, the subject would split one alert into several.
+        - record: ccr:subjects
+          expr: |
+            max by (job, namespace, ccr_node, ccr_kind, ccr_subject) (
+              label_replace(ccr_problem_subject{}, "ccr_node", "$1", "ccr_node", "(.+)-r[0-9]+"))
+
+        - alert: CcrApplicationDown
+          expr: |
+            max by (job, namespace, ccr_node) (max_over_time(ccr:application_problems{ccr_kind=~"in-doubt"}[1d]))
+              unless on (job, namespace, ccr_node) ccr:application_problems
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: No replica is left, so nobody recovers its transactions."
+            runbook: TROUBLESHOOTING.md#application-down
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#application-down{{ end }}"
+
+        - alert: CcrNodeDown
+          expr: up{job=~"ccr.*"} == 0
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: "{{ $labels.instance }}: The node cannot be scraped."
+            runbook: TROUBLESHOOTING.md#node-down
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#node-down{{ end }}"
+
+        # A manager with databases is left out: it sees their failed transactions, but not most of the commits.
+        # So is an application that tells failures from the rollbacks that it asked for. The floor is three in 5 minutes.
+        - alert: CcrManyRollbacks
+          expr: |
+            (sum by (job, instance) (rate(ccr_action_duration_seconds_count{ccr_outcome="rolled_back"}[5m])) > 0.01)
+              / sum by (job, instance) (rate(ccr_action_duration_seconds_count[5m])) > 0.5
+              unless on (job, instance) ccr_problems{ccr_kind=~"transactions-failing"}
+            or
+            (sum by (job, instance) (rate(ccr_transaction_duration_seconds_count{ccr_outcome="rolled_back"}[5m])) > 0.01)
+              / sum by (job, instance) (rate(ccr_transaction_duration_seconds_count[5m])) > 0.5
+              unless on (job, instance) (ccr_action_duration_seconds_count or ccr_database_up)
+          for: 10m
+          labels: { severity: warning }
+          annotations:
+            summary: "{{ $labels.instance }}: Most transactions are rolled back."
+            runbook: TROUBLESHOOTING.md#many-rollbacks
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#many-rollbacks{{ end }}"
+
+        # Its severity can change with each commit, which must not restart the wait.
+        - alert: CcrTransactionsFailing
+          expr: max without (ccr_severity) (ccr:problems{ccr_kind="transactions-failing"}) > 0
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: >-
+              {{ $labels.ccr_node }}: Transactions are failing.
+              {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+              $labels.ccr_node $labels.ccr_kind | query }} Most often at {{ .Labels.ccr_subject }}.{{ end }}
+            runbook: TROUBLESHOOTING.md#transactions-failing
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#transactions-failing{{ end }}"
+
+        - alert: CcrInDoubt
+          expr: ccr:problems{ccr_kind="in-doubt"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: A transaction is in doubt, and holds its locks."
+            runbook: TROUBLESHOOTING.md#in-doubt
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#in-doubt{{ end }}"
+
+        - alert: CcrUnconfirmed
+          expr: ccr:problems{ccr_kind="unconfirmed"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: A decided transaction is not confirmed by all its branches."
+            runbook: TROUBLESHOOTING.md#unconfirmed
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#unconfirmed{{ end }}"
+
+        - alert: CcrHeuristicDamage
+          expr: ccr:problems{ccr_kind="heuristic-damage"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: A transaction has heuristic damage."
+            runbook: TROUBLESHOOTING.md#heuristic-damage
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#heuristic-damage{{ end }}"
+
+        - alert: CcrQuarantined
+          expr: ccr:problems{ccr_kind="quarantined"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: A transaction is quarantined."
+            runbook: TROUBLESHOOTING.md#quarantined
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#quarantined{{ end }}"
+
+        - alert: CcrPreparedBranches
+          expr: |
+            ccr:problems{ccr_kind="prepared-branches"} > 0
+              unless ignoring (ccr_kind, ccr_severity) ccr:problems{ccr_kind=~"in-doubt|unconfirmed"}
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: >-
+              {{ $labels.ccr_node }}: A branch stays prepared in a database.
+              {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+              $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
+            runbook: TROUBLESHOOTING.md#prepared-branches
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#prepared-branches{{ end }}"
+
+        - alert: CcrOrphanedBranches
+          expr: ccr:problems{ccr_kind="orphaned-branches"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: >-
+              {{ $labels.ccr_node }}: A database has prepared branches of another log.
+              {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+              $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
+            runbook: TROUBLESHOOTING.md#orphaned-branches
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#orphaned-branches{{ end }}"
+
+        - alert: CcrForeignBranches
+          expr: ccr:problems{ccr_kind="foreign-branches"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: >-
+              {{ $labels.ccr_node }}: Sessions wait for another program's prepared transaction.
+              {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+              $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
+            runbook: TROUBLESHOOTING.md#foreign-branches
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#foreign-branches{{ end }}"
+
+        - alert: CcrDatabaseUnreachable
+          expr: |
+            ccr:problems{ccr_kind="database-unreachable"} > 0
+              unless ignoring (ccr_kind, ccr_severity) ccr:problems{ccr_kind=~"store-unreachable"}
+          for: 1m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: >-
+              {{ $labels.ccr_node }}: A database does not respond.
+              {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+              $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
+            runbook: TROUBLESHOOTING.md#database-unreachable
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#database-unreachable{{ end }}"
+
+        - alert: CcrPeerUnreachable
+          expr: ccr:problems{ccr_kind="peer-unreachable"} > 0
+          for: 2m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: >-
+              {{ $labels.ccr_node }}: A peer does not respond.
+              {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
+              $labels.ccr_node $labels.ccr_kind | query }} Peer: {{ .Labels.ccr_subject }}.{{ end }}
+            runbook: TROUBLESHOOTING.md#peer-unreachable
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#peer-unreachable{{ end }}"
+
+        - alert: CcrLogSpace
+          expr: ccr:problems{ccr_kind="log-space"} > 0
+          for: 1m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The transaction log is near its limit."
+            runbook: TROUBLESHOOTING.md#log-space
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#log-space{{ end }}"
+
+        - alert: CcrLogFull
+          expr: ccr:problems{ccr_kind="log-full"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The transaction log is full."
+            runbook: TROUBLESHOOTING.md#log-full
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#log-full{{ end }}"
+
+        - alert: CcrDiskSpace
+          expr: ccr:problems{ccr_kind="disk-space"} > 0
+          for: 5m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The disk is nearly full."
+            runbook: TROUBLESHOOTING.md#disk-space
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#disk-space{{ end }}"
+
+        - alert: CcrDiskFull
+          expr: ccr:problems{ccr_kind="disk-full"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The disk is full."
+            runbook: TROUBLESHOOTING.md#disk-full
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#disk-full{{ end }}"
+
+        - alert: CcrCertificateExpiry
+          expr: ccr:problems{ccr_kind="certificate-expiry"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: A certificate expires soon, or has expired."
+            runbook: TROUBLESHOOTING.md#certificate-expiry
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#certificate-expiry{{ end }}"
+
+        - alert: CcrArtemisUnprotected
+          expr: ccr:problems{ccr_kind="artemis-unprotected"} > 0
+          for: 1m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: An ARTEMIS group is not protected."
+            runbook: TROUBLESHOOTING.md#artemis-unprotected
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#artemis-unprotected{{ end }}"
+
+        - alert: CcrStoreUnreachable
+          expr: ccr:problems{ccr_kind="store-unreachable"} > 0
+          for: 30s
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The log store does not respond."
+            runbook: TROUBLESHOOTING.md#store-unreachable
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#store-unreachable{{ end }}"
+
+        - alert: CcrStoreDegraded
+          expr: ccr:problems{ccr_kind="store-degraded"} > 0
+          for: 2m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The log store is degraded."
+            runbook: TROUBLESHOOTING.md#store-degraded
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#store-degraded{{ end }}"
+
+        - alert: CcrTakeoverFailed
+          expr: ccr:problems{ccr_kind="takeover-failed"} > 0
+          for: 1m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The log of a lost process cannot be taken over."
+            runbook: TROUBLESHOOTING.md#takeover-failed
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#takeover-failed{{ end }}"
+
+        - alert: CcrServerLost
+          expr: ccr:problems{ccr_kind="server-lost"} > 0
+          for: 1m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: A Server is lost."
+            runbook: TROUBLESHOOTING.md#server-lost
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#server-lost{{ end }}"
+
+        - alert: CcrDraining
+          expr: ccr:problems{ccr_kind="draining"} > 0
+          for: 1h
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The node has been drained for an hour."
+            runbook: TROUBLESHOOTING.md#draining
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#draining{{ end }}"
+
+        - alert: CcrManagerFailed
+          expr: ccr:problems{ccr_kind="manager-failed"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The manager has failed."
+            runbook: TROUBLESHOOTING.md#manager-failed
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#manager-failed{{ end }}"
+
+        - alert: CcrOutboxBacklog
+          expr: ccr:problems{ccr_kind="outbox-backlog"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The outbox has messages that are not being sent."
+            runbook: TROUBLESHOOTING.md#outbox-backlog
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#outbox-backlog{{ end }}"
+
+        - alert: CcrDeadLetters
+          expr: ccr:problems{ccr_kind="dead-letters"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The outbox has dead letters."
+            runbook: TROUBLESHOOTING.md#dead-letters
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#dead-letters{{ end }}"
+
+        - alert: CcrMessagesHeld
+          expr: ccr:problems{ccr_kind="messages-held"} > 0
+          for: 1m
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The outbox holds messages after a clone, a restore or a failover."
+            runbook: TROUBLESHOOTING.md#messages-held
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#messages-held{{ end }}"
+
+        - alert: CcrCheckFailed
+          expr: ccr:problems{ccr_kind="check-failed"} > 0
+          for: 2m
+          labels: { severity: warning }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: A health check cannot run."
+            runbook: TROUBLESHOOTING.md#check-failed
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#check-failed{{ end }}"
