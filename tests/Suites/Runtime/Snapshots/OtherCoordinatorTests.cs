@@ -23,7 +23,7 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
-    [Trait("Category", "Integration")]
+    [Trait("Category", "Long")]
     public async Task A_replica_with_a_database_that_the_reader_lacks_is_a_reason_to_refuse()
     {
         Db[] databases = await DatabasesAsync();
@@ -52,7 +52,7 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
-    [Trait("Category", "Integration")]
+    [Trait("Category", "Long")]
     public async Task Another_application_with_a_log_of_its_own_is_a_reason_to_refuse_also_between_its_commits()
     {
         Db[] databases = await DatabasesAsync();

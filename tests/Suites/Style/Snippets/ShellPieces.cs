@@ -51,7 +51,7 @@ internal static partial class ShellPieces
     {
         string[] words = Words(command);
         string? missing = words.FirstOrDefault(
-            word => Folders.Any(f => word.StartsWith(f, StringComparison.Ordinal)) && !IsThere(word));
+            word => Folders.Any(f => word.StartsWith(f, StringComparison.Ordinal)) && !IsThere(word.TrimEnd(')', '"')));
         return missing is not null ? $"there is no {missing}" : words switch
         {
             ["./ccr", "ctl", .. string[] rest] => Error(Ctl, rest),
