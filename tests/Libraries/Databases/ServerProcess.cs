@@ -9,6 +9,9 @@ internal sealed partial class ServerProcess : IDisposable
     /// <summary>The user that servers run as when the tests run as root, which PostgreSQL refuses.</summary>
     internal const string User = "nobody";
 
+    private const string Segments = "/proc/sysvipc/shm";
+    private const int RemoveSegment = 0;
+
     private readonly TestProcess _process;
 
     private ServerProcess(TestProcess process) => _process = process;
@@ -69,6 +72,7 @@ internal sealed partial class ServerProcess : IDisposable
             _process.WaitForExit();
         }
 
+        RemoveSharedMemory();
         _process.Dispose();
     }
 
@@ -94,7 +98,25 @@ internal sealed partial class ServerProcess : IDisposable
         {
             SignalAll(9);
         }
+
+        RemoveSharedMemory();
     }
+
+    /// <summary>A killed PostgreSQL leaves its System V segment of 56 bytes.</summary>
+    private void RemoveSharedMemory()
+    {
+        foreach (string line in File.Exists(Segments) ? File.ReadAllLines(Segments) : [])
+        {
+            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, string id, _, "56", string creator, ..]
+                && creator == $"{Pid}")
+            {
+                _ = shmctl(int.Parse(id, CultureInfo.InvariantCulture), RemoveSegment, 0);
+            }
+        }
+    }
+
+    [LibraryImport("libc")]
+    private static partial int shmctl(int id, int command, nint status);
 
     [LibraryImport("libc")]
     private static partial int kill(int pid, int signal);

@@ -19,4 +19,20 @@ public sealed class TestServerTests
 
         Assert.True(File.Exists(table));
     }
+
+    /// <summary>Linux has 4,096 segments. When they are used up, no PostgreSQL starts until the next boot.</summary>
+    [Fact]
+    public async Task A_PostgreSQL_leaves_no_segment_of_shared_memory()
+    {
+        PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
+        string segment = (await server.ScalarAsync("SELECT pg_read_file('postmaster.pid')")).Split('\n')[6]
+            .Split(' ')[^1];
+        bool Exists() => File.ReadLines("/proc/sysvipc/shm")
+            .Any(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1] == segment);
+        Assert.True(Exists());
+
+        await server.DisposeAsync();
+
+        await Until.TrueAsync(() => !Exists(), "the segment is removed", 5_000);
+    }
 }
