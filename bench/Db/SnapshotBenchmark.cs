@@ -42,10 +42,14 @@ internal sealed class SnapshotBenchmark : IBenchmark
         List<double> pauses = [];
         for (int pair = 0; pair < Pairs; pair++)
         {
-            await few.AddAsync(
-                () => TurnAsync(2, 1, SnapshotAsync, everyMs: 1_000), () => TurnAsync(2, 0, SnapshotAsync));
             pauses.Add(await MedianPauseAsync());
             pause.Add(pauses[^1], Median(_commitsMs));
+        }
+
+        for (int pair = 0; pair < 3 * Pairs; pair++)
+        {
+            await few.AddAsync(
+                () => TurnAsync(1, 1, SnapshotAsync, everyMs: 1_000), () => TurnAsync(1, 0, SnapshotAsync));
         }
 
         for (int pair = 0; pair < Pairs; pair++)
@@ -111,6 +115,7 @@ internal sealed class SnapshotBenchmark : IBenchmark
     /// <summary>Returns the writers' commits a second.</summary>
     private async Task<double> TurnAsync(double seconds, int readers, Func<Task> read, int everyMs = 0)
     {
+        await (readers > 0 ? read() : Task.CompletedTask); // a steady reader has its connections open
         _commitsMs.Clear();
         _pausesMs.Clear();
         long began = Stopwatch.GetTimestamp();
