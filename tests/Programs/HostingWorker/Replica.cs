@@ -68,6 +68,7 @@ internal sealed class Replica(CcrRuntime ccr, IConfiguration settings, string mo
         }
         catch (Exception e)
         {
+            await (mode == "burst" ? Console.Error.WriteLineAsync($"{e}") : Task.CompletedTask);
             return IsTransient(e) ? "transient" : $"failed {e}".ReplaceLineEndings(" ");
         }
     }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
@@ -22,7 +23,13 @@ public sealed class ThreadPoolTests(Servers servers, ITestOutputHelper output) :
 
         worker.Write(1, orders, stock);
 
-        Assert.Matches("^((manager|database|committed) ?){6}$", await worker.AnswerAsync());
+        string answer = await worker.AnswerAsync();
+        if (!Regex.IsMatch(answer, "^((manager|database|committed) ?){6}$"))
+        {
+            await worker.KillAsync();
+            Assert.Fail($"{answer}\n{await worker.Errors}");
+        }
+
         await AssertEndedAsync(6, isThere: true, orders, stock);
     }
 

@@ -15,21 +15,26 @@ internal sealed record CiSelection(List<Cost> Classes, string[] ChangedAreas, Li
         string[] changedAreas =
             [.. changes?.SelectMany(areas.Of).Distinct().Order(StringComparer.Ordinal) ?? areas.All];
 
-        // A new class always runs. So does one whose own file has changed, but not its repetition on other servers.
-        bool IsEdited(Cost row) =>
-            row.Slice == 0 || (!row.Class.UsesConda && changes?.Contains(row.Class.Files[0]) == true);
+        // The repetition of an edited class on other servers counts only for its area.
+        bool IsEdited(Cost row) => !row.Class.UsesConda && changes?.Contains(row.Class.Files[0]) == true;
         Cost[] longs = [.. all.Where(row => row.Class.Tier == Tier.Long)];
-        List<Cost> classes = [.. longs.Where(row => row.Slice == slice || IsEdited(row))], deferred = [];
-        double left = CostTable.LongMinutes - classes.Sum(row => row.Minutes);
-        foreach (Cost[] unit in longs.Except(classes).Where(row => changedAreas.Contains(row.Area))
-            .GroupBy(UnitOf, (_, rows) => rows.ToArray()).OrderBy(MinutesOf).ToList())
-        {
-            left -= MinutesOf(unit);
-            (left >= 0 ? classes : deferred).AddRange(unit);
-        }
+        List<Cost> classes = [.. longs.Where(row => row.Slice == slice || row.Slice == 0)], deferred = [];
+        double Left() => CostTable.LongMinutes - classes.Sum(row => row.Minutes);
+        Add(IsEdited, Math.Max(Left(), CostTable.EditedMinutes));
+        Add(row => changedAreas.Contains(row.Area), Left());
 
         classes.AddRange(all.Where(row => row.Class.Tier == Tier.Integration));
         return new CiSelection(classes, changedAreas, deferred);
+
+        void Add(Func<Cost, bool> isWanted, double left)
+        {
+            foreach (Cost[] unit in longs.Except(classes).Except(deferred).Where(isWanted)
+                .GroupBy(UnitOf, (_, rows) => rows.ToArray()).OrderBy(MinutesOf).ToList())
+            {
+                left -= MinutesOf(unit);
+                (left >= 0 ? classes : deferred).AddRange(unit);
+            }
+        }
     }
 
     /// <summary>Packaging classes run together, because only the first one's cost includes their build.</summary>

@@ -13,6 +13,9 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
     /// <summary>The budget for long tests in one CI run. The changed areas get what the slice leaves of it.</summary>
     public const double LongMinutes = 9;
 
+    /// <summary>Long classes whose own file has changed get at least this much, also beside a full slice.</summary>
+    public const double EditedMinutes = 2;
+
     private const string Header = "group\tclass\ttier\tarea\tslice\tcores\tseconds";
 
     private readonly Dictionary<string, Cost> _rows = rows.ToDictionary(row => row.Class.Key);

@@ -42,7 +42,9 @@ public sealed class SelectionTests : IDisposable
     [InlineData("src/Xa/a.cs", 1, "Cheap First Integration", "Costly")]
     [InlineData("src/Xa/a.cs", 3, "Cheap Costly Integration", "")]
     [InlineData("unknown", 2, "Cheap First Integration", "Costly")]
-    [InlineData("docs/Costly.cs", 1, "Costly First Integration", "")]
+    [InlineData("docs/Costly.cs", 2, "Cheap Costly Integration", "")]
+    [InlineData("docs/Cheap.cs", 3, "Cheap Costly Integration", "")]
+    [InlineData("docs/Costly.cs", 1, "First Integration", "Costly")]
     public void CI_takes_the_slice_and_what_fits_of_the_changed_areas(
         string changed, int slice, string runs, string deferred)
     {
