@@ -60,6 +60,7 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
         long began = time.GetTimestamp();
         try
         {
+            using BlockedThreads.Region blocked = BlockedThreads.Enter(); // a socket's event may need another thread
             serve([.. round.Select(seat => seat.One)]);
         }
         finally

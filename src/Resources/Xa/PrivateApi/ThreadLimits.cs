@@ -59,6 +59,16 @@ internal sealed class ThreadLimits
         }
 
         limit.SetValue(RuntimePool.Instance, (short)value);
+
+        // The pool reads the field again only when it hears of a blocked thread. A driver's socket tells it nothing.
+        const BindingFlags Method = BindingFlags.Instance | BindingFlags.Public;
+        Type pool = RuntimePool.Instance.GetType();
+        if (pool.GetMethod("NotifyThreadUnblocked", Method, []) is { } unblocked
+            && pool.GetMethod("NotifyThreadBlocked", Method, [])?.Invoke(RuntimePool.Instance, null) is true)
+        {
+            unblocked.Invoke(RuntimePool.Instance, null);
+        }
+
         return true;
     }
 

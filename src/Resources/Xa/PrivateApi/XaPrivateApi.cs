@@ -44,6 +44,6 @@ internal static class XaPrivateApi
             "System.Exception _message"),
         new(PrivateUse.Runtime, "[Raises fixed limits of the thread pool](adr/0028-blocked-threads.md).",
             "Blocking calls can use up a thread pool whose limits the runtime's configuration has fixed.",
-            "System.Threading.PortableThreadPool _minThreads _maxThreads"),
+            "System.Threading.PortableThreadPool _minThreads _maxThreads NotifyThreadBlocked NotifyThreadUnblocked"),
     ];
 }
