@@ -66,8 +66,7 @@ internal sealed class StoredOutbox
         ReadOnlyDatabase database, string? application, CancellationToken cancel)
     {
         List<string> names = await ApplicationsAsync(database, cancel) ?? throw new CommandFailedException(
-            ExitCodes.Refused,
-            $"The database {database.Name} has no outbox. Connect to the one that the application gives to AddOutbox.");
+            ExitCodes.Refused, $"The database {database.Name} has no outbox. Name the one of AddOutbox.");
         if (application is not null && !names.Contains(application))
         {
             throw new CommandFailedException(
