@@ -103,7 +103,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
         _beat = row.Beat + 1;
         if (hasLostWrites || !Fingerprint.AreSame(row.Origin, _store.Table.Origin)
-            || _resources != Resources)
+            || _resources != Resources
+            || (Found is null && _state.GetValueOrDefault(DirectDatabases.StateName) != _store.Databases.Direct))
         {
             RewriteLater(_store.RunLater);
         }
@@ -119,6 +120,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         if (replaces && Found is null)
         {
             _state[DatabaseNames.StateName] = _store.Databases.NamesFor(_listed);
+            _state[DirectDatabases.StateName] = _store.Databases.Direct;
             _state[OnePhaseNames.StateName] = OnePhaseNames.Encode(
                 _store.Databases.Catalog.Options.OnePhase.Where(one => !one.IsReadOnly).Select(one => one.Name));
         }

@@ -12,6 +12,7 @@ internal sealed partial class StoreDatabases
     private readonly DatabasesOptions _options;
     private readonly DatabaseDefinition _store;
     private readonly ConcurrentDictionary<DatabaseDefinition, string> _places = [];
+    private readonly ConcurrentDictionary<string, bool> _isDirect = [];
     private readonly ConditionalWeakTable<SqlDatabase, StrongBox<long>> _readAt = [];
     private int _waiting;
 
@@ -41,6 +42,9 @@ internal sealed partial class StoreDatabases
 
     /// <summary>The <see cref="Fingerprint"/> of each database, when it was last reached.</summary>
     public IReadOnlyDictionary<string, string> Places => All.ToDictionary(one => one.Name, PlaceOf);
+
+    /// <summary>The state of <see cref="DirectDatabases"/>.</summary>
+    public string Direct => DirectDatabases.Encode(Tag, _isDirect.Where(one => one.Value).Select(one => one.Key));
 
     /// <summary>True when the program has named the store's database: its tables are then created at once.</summary>
     public bool IsNamed { get; init; } = true;
@@ -156,6 +160,12 @@ internal sealed partial class StoreDatabases
         {
             ServerFacts facts = await database.UseAsync(c => database.Kind.Store!.Facts.ReadAsync(c, cancel), cancel)
                 .ConfigureAwait(false);
+            if (!_options.IsTenant(database.Name) && !_isDirect.ContainsKey(database.Name))
+            {
+                _isDirect[database.Name] = await database
+                    .UseAsync(c => database.Kind.Snapshots!.IsDirectAsync(c, cancel), cancel).ConfigureAwait(false);
+            }
+
             _seenAt[(database.Definition, _places[database.Definition] = facts.PlaceAt(database.Address))] = true;
             readAt.Value = started;
         }

@@ -23,9 +23,6 @@ internal sealed class FrozenLogs
             .Where(one => one.Row.IsUsable).ToLookup(one => AssistedName.HashOf(one.Row.Log));
     }
 
-    /// <summary>The tags of the processes that have these slots.</summary>
-    public IEnumerable<string> Owners => _inUse.Select(slot => slot.Owner);
-
     public static async Task<FrozenLogs> ReadAsync(PausedDatabase[] paused, CancellationToken cancel) =>
         new(paused, await Task.WhenAll(paused.Select(one => one.SlotsAsync(cancel))).ConfigureAwait(false));
 
@@ -34,6 +31,13 @@ internal sealed class FrozenLogs
         branch.Managed is { } name ? AssistedName.HashOf(name.Manager.Log) : branch.Assisted?.LogHash;
 
     public bool Has(ulong log) => _byLog.Contains(log);
+
+    /// <summary>The tags of the processes that the pause stops, and that share no session in the database.</summary>
+    public IEnumerable<string> OwnersIn(PausedDatabase database) =>
+        from slot in _inUse
+        where OnePhaseNames.Of(slot) is [] && DirectDatabases.Of(slot)
+            .Any(name => slot.Resources.GetValueOrDefault(name) is { } place && IsAt(database, place))
+        select slot.Owner;
 
     /// <summary>True for a branch of Ccr whose decision the pause does not prevent.</summary>
     public bool IsUncontrolled(PreparedBranch branch) =>

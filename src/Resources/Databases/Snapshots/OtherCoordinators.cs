@@ -18,22 +18,12 @@ internal sealed class OtherCoordinators(TimeProvider time)
         OutcomeTable.MayDecide(branch.DecidedAt) ? "a one-phase database decides its transactions"
         : $"the log of {branch.Managed?.Manager.Node.Value ?? "its application"} is in none of the reader's databases";
 
-    /// <summary>Returns null unless the watches of two of the databases may mean the same program.</summary>
-    public static string? WhySuspected(PausedDatabase[] read)
-    {
-        string[] named = [.. read.SelectMany(one => one.Suspects).Distinct().OrderBy(who => who == CommitWatch.Anyone)];
-        foreach (string who in named)
-        {
-            if (Array.FindAll(read, one => one.Suspects.Contains(who) || one.Suspects.Contains(CommitWatch.Anyone))
-                is [var first, var second, ..])
-            {
-                return $"Another program may have committed a transaction over {first.Name} and {second.Name} "
-                    + $"meanwhile, and cannot be paused. It is {who}.";
-            }
-        }
-
-        return null;
-    }
+    /// <summary>A transaction that a snapshot splits has been active in two of the databases.</summary>
+    public static string? WhySuspected(IEnumerable<PausedDatabase> read) =>
+        read.Where(one => !one.Watch.IsQuiet).ToArray() is [var first, var second, ..]
+            ? $"Another program may have committed a transaction over {first.Name} and {second.Name} meanwhile. "
+                + "Sessions that Ccr cannot pause were active in both, and other transactions kept ending."
+            : null;
 
     /// <summary>Standalone branches are left out, because they end with the outage of the store.</summary>
     public void Note(DatabaseDefinition database, PreparedBranch branch)

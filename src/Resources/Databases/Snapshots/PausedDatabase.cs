@@ -17,6 +17,8 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     private ServerFacts? _facts;
     private string _user = "";
     private string[] _wanted = [], _tables = [];
+    private HashSet<string> _paused = [];
+    private bool _isDirect;
 
     public DatabaseDefinition Definition => definition;
 
@@ -31,11 +33,7 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     /// <summary>It then needs new sessions. MySQL's do not see a later GRANT, for example.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>That of the current attempt.</summary>
-    public CommitWatch Watch { get; private set; } = null!;
-
-    /// <summary>The result of <see cref="Watch"/>, once it has ended.</summary>
-    public string[] Suspects { get; private set; } = [];
+    public CommitWatch Watch => field ??= Statements.NewWatch();
 
     private bool HasLog => _tables.Contains(Store.Log) && _tables.Contains(Store.Slots);
 
@@ -54,9 +52,9 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
             _queries = await ConnectAsync(cancel).ConfigureAwait(false);
             _facts = await AskAsync(c => Store.Facts.ReadAsync(c, default), cancel).ConfigureAwait(false);
             _user = (await RowsAsync(true, Statements.User, row => row.Text(0), cancel).ConfigureAwait(false))[0];
+            _isDirect = await AskAsync(c => Statements.IsDirectAsync(c, default), cancel).ConfigureAwait(false);
         }
 
-        (Watch, Suspects) = (Statements.NewWatch(), [CommitWatch.Anyone]);
         _wanted = decides ? [Statements.Decisions, Store.Log, Store.Slots] : [];
         _wanted = holdsOutbox ? [_kind.Messages!.Outbox, .. _wanted] : _wanted;
         await ExecuteAsync(_queries, Statements.BeginQueries, cancel).ConfigureAwait(false);
@@ -95,10 +93,16 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
         }
     }
 
-    public Task BeginWatchAsync(CancellationToken cancel) => DoAsync(_queries!, Watch.BeginAsync, cancel);
+    public Task WatchBeforePauseAsync(FrozenLogs logs, CancellationToken cancel)
+    {
+        _paused = [.. logs.OwnersIn(this).Append(_isDirect ? setup.Tag : "")
+            .Where(tag => tag.Length > 0 && tag.All(char.IsAsciiHexDigit))];
+        return WatchAsync(Watch.BeforePauseAsync, cancel);
+    }
 
-    public async Task EndWatchAsync(IReadOnlySet<string> paused, CancellationToken cancel) =>
-        Suspects = await AskAsync(c => Watch.EndAsync(c, paused), cancel).ConfigureAwait(false);
+    /// <summary>Runs one of the steps of <see cref="Watch"/>.</summary>
+    public Task WatchAsync(Func<DbConnection, IReadOnlySet<string>, Task> step, CancellationToken cancel) =>
+        DoAsync(_queries!, connection => step(connection, _paused), cancel);
 
     public async Task<PreparedBranch[]> ScanAsync(CancellationToken cancel) =>
         [.. (await AskAsync(c => _kind.Dialect.ScanAsync(c), cancel).ConfigureAwait(false)).Where(one => one.IsHere)];

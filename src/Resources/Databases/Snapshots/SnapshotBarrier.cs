@@ -32,7 +32,7 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
         TimeSpan pause = default;
         try
         {
-            PausedDatabase[] all = await PrepareAsync(requests, cancel).ConfigureAwait(false);
+            (PausedDatabase[] all, FrozenLogs logs) = await PrepareAsync(requests, cancel).ConfigureAwait(false);
             if (requests.Any(one => one.IsOpen))
             {
                 using Deadline late = new(StepMax, setup.Time, cancel);
@@ -42,6 +42,8 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
                     await one.EnterQueueAsync(late.Token).ConfigureAwait(false);
                 }
 
+                await Task.WhenAll(Watched(requests).Select(one => one.WatchBeforePauseAsync(logs, late.Token)))
+                    .ConfigureAwait(false);
                 pause = await PauseAsync(all, requests, cancel).ConfigureAwait(false);
                 Paused?.Invoke(pause);
                 await Task.Delay(RestFactor * pause, setup.Time, cancel).ConfigureAwait(false);
@@ -77,7 +79,8 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
     }
 
     /// <summary>Opens the sessions before the pause, and rejects the requests that cannot succeed.</summary>
-    private async Task<PausedDatabase[]> PrepareAsync(SnapshotRequest[] requests, CancellationToken cancel)
+    private async Task<(PausedDatabase[] All, FrozenLogs Logs)> PrepareAsync(
+        SnapshotRequest[] requests, CancellationToken cancel)
     {
         HashSet<DatabaseDefinition> deciders = [.. setup.Deciders()], read = [.. requests.SelectMany(r => r.Databases)];
         await CloseAsync([.. _databases.Keys.Where(
@@ -101,7 +104,7 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
             .ConfigureAwait(false);
         Array.ForEach(all, one => _stuck.Remove(one.Definition));
         RejectUnfinished(requests, stuck, logs);
-        return all;
+        return (all, logs);
     }
 
     /// <summary>Returns how long commits were paused.</summary>
@@ -121,7 +124,8 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
             await unlocking.ConfigureAwait(false);
             await Task.WhenAll(all.Select(one => one.RequireSameTablesAsync(later.Token))).ConfigureAwait(false);
             await RejectUncontrolledAsync(requests, ReadBy(requests), logs, later.Token).ConfigureAwait(false);
-            await EndWatchesAsync(Watched(requests, needsPause: false), logs, later.Token).ConfigureAwait(false);
+            await Task.WhenAll(Watched(requests).Select(one => one.WatchAsync(one.Watch.AfterPauseAsync, later.Token)))
+                .ConfigureAwait(false);
             RejectSuspected(requests);
             Array.ForEach(requests, one => one.Succeed());
         }
@@ -143,14 +147,14 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
         RejectUnfinished(requests, await WaitForBranchesAsync(all, requests, logs, cancel).ConfigureAwait(false), logs);
 
         // A branch that commits outside a watch is prepared at the scan next to it.
-        PausedDatabase[] watched = Watched(requests, needsPause: true);
-        await Task.WhenAll(watched.Select(one => one.BeginWatchAsync(cancel))).ConfigureAwait(false);
+        PausedDatabase[] watched = [.. Watched(requests).Where(one => one.Watch.NeedsPause)];
+        await Task.WhenAll(watched.Select(one => one.WatchAsync(one.Watch.BeginAsync, cancel))).ConfigureAwait(false);
         await RejectUncontrolledAsync(requests, watched is [] ? [] : ReadBy(requests), logs, cancel)
             .ConfigureAwait(false);
         await Task.WhenAll(requests.Where(one => one.IsOpen).Select(one => one.TakeAsync(cancel)))
             .ConfigureAwait(false);
         await RejectUncontrolledAsync(requests, watched, logs, cancel).ConfigureAwait(false);
-        await EndWatchesAsync(watched, logs, cancel).ConfigureAwait(false);
+        await Task.WhenAll(watched.Select(one => one.WatchAsync(one.Watch.EndAsync, cancel))).ConfigureAwait(false);
         return logs;
     }
 
@@ -217,21 +221,14 @@ internal sealed class SnapshotBarrier(SnapshotSetup setup)
         requests.Where(one => one.IsOpen).SelectMany(one => one.Databases).Distinct().Select(one => _databases[one]);
 
     /// <summary>A snapshot of one database cannot be torn.</summary>
-    private PausedDatabase[] Watched(SnapshotRequest[] requests, bool needsPause) =>
-        [.. ReadBy([.. requests.Where(one => one.Databases.Length > 1)])
-            .Where(one => one.Watch.NeedsPause == needsPause)];
-
-    private Task EndWatchesAsync(PausedDatabase[] watched, FrozenLogs logs, CancellationToken cancel)
-    {
-        HashSet<string> paused = [.. logs.Owners, setup.Tag];
-        return Task.WhenAll(watched.Select(one => one.EndWatchAsync(paused, cancel)));
-    }
+    private IEnumerable<PausedDatabase> Watched(SnapshotRequest[] requests) =>
+        ReadBy([.. requests.Where(one => one.Databases.Length > 1)]);
 
     private void RejectSuspected(SnapshotRequest[] requests)
     {
         foreach (SnapshotRequest request in requests)
         {
-            if (OtherCoordinators.WhySuspected([.. ReadBy([request])]) is { } why)
+            if (OtherCoordinators.WhySuspected(ReadBy([request])) is { } why)
             {
                 request.Fail(SnapshotRequest.NotNow(why));
             }

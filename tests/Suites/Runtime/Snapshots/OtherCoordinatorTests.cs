@@ -107,14 +107,16 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
     [Trait("Category", "Integration")]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Transactions_over_one_database_do_not_void_it(bool isMariaDb)
+    public async Task The_application_s_transactions_over_one_database_do_not_void_it(bool isMariaDb)
     {
         Db[] databases = await DatabasesAsync(isMariaDb, isMariaDb);
         CcrRuntime ccr = await StartShopAsync(databases);
         Task WriteAsync(int row) => Task.WhenAll(databases.Select(async one =>
         {
             await SellAsync(ccr, isAssisted: false, row, [one]);
-            await one.AskAsync($"INSERT INTO t VALUES ({row + 1})");
+            await (isMariaDb || one == databases[0]
+                ? one.AskAsync($"INSERT INTO t VALUES ({row + 1})")
+                : SellAsync(ccr, isAssisted: false, row + 1, [one]));
         }));
         await WriteAsync(1);
 
@@ -124,8 +126,88 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
+    public async Task A_coordinator_without_a_tag_voids_it_although_its_sessions_have_ended()
+    {
+        Db[] databases = await DatabasesAsync();
+        CcrRuntime ccr = await StartShopAsync(databases);
+        async Task CommitAsync()
+        {
+            await Task.WhenAll(databases.Select(
+                one => one.AskAsync($"BEGIN; INSERT INTO t VALUES (1); PREPARE TRANSACTION '{Folder}/{one.Name}'")));
+            await Task.WhenAll(databases.Select(one => one.AskAsync($"COMMIT PREPARED '{Folder}/{one.Name}'")));
+        }
+
+        await Assert.ThrowsAsync<CcrRefusedException>(() => PauseAsync(ccr, CommitAsync));
+
+        Assert.Equal("1 1", await ReadAsync(ccr, databases));
+    }
+
+    [Fact]
     [Trait("Category", "Long")]
-    public async Task With_a_binary_log_MariaDB_tells_another_user_from_the_application()
+    public async Task Another_application_voids_it_although_it_shares_the_sessions_of_a_pooler()
+    {
+        await using PgBouncer bouncer = await PgBouncer.StartAsync(PostgreSql, sessions: 12);
+        using TcpProxy gate = new(bouncer.Port);
+        Db[] databases =
+            [.. (await DatabasesAsync()).Select(one => With(one, "No Reset On Close=true") with { Gate = gate })];
+        CcrRuntime ccr = await StartShopAsync(databases);
+        await using Worker other = await StartProcessAsync(
+            [$"Ccr:LogFolder={Folder}", InLog, .. databases.SelectMany(one => one.Settings)]);
+        await GoesOnAsync(other, 0, databases);
+
+        await Assert.ThrowsAsync<CcrRefusedException>(() => PauseAsync(ccr, async () =>
+        {
+            await GoesOnAsync(other, 1, databases);
+            await Task.WhenAll(databases.Select(one => SellAsync(ccr, isAssisted: false, 0, [one])));
+        }));
+
+        Assert.Equal("1 1", await ReadAsync(ccr, databases));
+        await StopReplicasAsync();
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task The_commits_of_a_replica_count_as_unknown_unless_its_slot_lists_its_one_phase_databases()
+    {
+        Db[] databases = await DatabasesAsync();
+        CcrRuntime ccr = await StartShopAsync(databases), other = await StartShopAsync(databases);
+        Task SellEachAsync() => Task.WhenAll(databases.Select(one => SellAsync(other, isAssisted: false, 0, [one])));
+        await Until.TrueAsync(
+            async () => await Record.ExceptionAsync(() => PauseAsync(ccr, SellEachAsync)) is null, "it is trusted");
+
+        await databases[0].AskAsync("UPDATE ccr.slots SET state = ''"); // as release 0.3.0 writes it
+
+        await Assert.ThrowsAsync<CcrRefusedException>(() => PauseAsync(ccr, SellEachAsync));
+    }
+
+    [Fact]
+    [Trait("Category", "Integration")]
+    public async Task A_plain_program_that_keeps_writing_to_both_databases_only_delays_it()
+    {
+        Db[] databases = await DatabasesAsync();
+        CcrRuntime ccr = await StartShopAsync(databases);
+        Task reading = Task.Run(async () =>
+        {
+            for (int read = 0; read < 3; read++)
+            {
+                Assert.Equal("0 0", await ReadAsync(ccr, databases));
+            }
+        });
+
+        while (!reading.IsCompleted)
+        {
+            await Task.WhenAll(databases.Select(one => one.AskAsync("INSERT INTO t VALUES (0)")));
+        }
+
+        await reading;
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("billing")]
+    [InlineData(null)]
+    public async Task With_a_binary_log_MariaDB_tells_another_program_from_the_application(string? user)
     {
         await using MariaDbInstance server = await MariaDbInstance.StartNewAsync("log-bin=binlog", "sync-binlog=1");
         using TcpProxy gate = new(server.Port);
@@ -133,19 +215,15 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
         Db[] databases = [await CreateAsync("orders"), await CreateAsync("stock")];
         CcrRuntime ccr = await StartShopAsync(databases);
         await using Worker other = await StartProcessAsync(
-            [$"Ccr:LogFolder={Folder}", .. databases.SelectMany(one => (one with { User = "billing" }).Settings)]);
+            [$"Ccr:LogFolder={Folder}", .. databases.SelectMany(db => (db with { User = user ?? db.User }).Settings)]);
         await GoesOnAsync(other, 0, databases);
         Task SellEachAsync() => Task.WhenAll(databases.Select(one => SellAsync(ccr, isAssisted: false, 0, [one])));
 
         await Assert.ThrowsAsync<CcrRefusedException>(() => PauseAsync(ccr, () => GoesOnAsync(other, 1, databases)));
         await other.KillAsync();
+
         await Until.TrueAsync(
-            async () => await server.ScalarAsync("SELECT id FROM information_schema.processlist WHERE user = 'billing'")
-                == "",
-            "its sessions have ended");
-
-        Assert.Null(await Record.ExceptionAsync(() => PauseAsync(ccr, SellEachAsync)));
-
+            async () => await Record.ExceptionAsync(() => PauseAsync(ccr, SellEachAsync)) is null, "it is trusted");
         await StopReplicasAsync();
 
         async Task<Db> CreateAsync(string name)

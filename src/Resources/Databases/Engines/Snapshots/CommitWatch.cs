@@ -3,22 +3,33 @@ using System.Data.Common;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Tells who may have committed a prepared transaction in one database during one attempt of a snapshot (ADR 0039).
-/// A scan for branches misses a transaction that begins and ends between two scans.
+/// Proves that no unpaused program has prepared and committed a transaction in one database during an attempt of a
+/// snapshot (ADR 0039). A scan for branches misses a transaction that begins and ends between two scans. Each proof
+/// compares two readings, and a reading that is missing proves nothing.
 /// </summary>
 internal abstract class CommitWatch
 {
-    /// <summary>The suspect where the server does not say who it was.</summary>
-    public const string Anyone = "a program that uses XA";
+    /// <summary>True when one of the proofs has succeeded in this attempt.</summary>
+    public bool IsQuiet { get; protected set; }
 
-    /// <summary>True if it cannot tell the application's commits from others, and so only works in the pause.</summary>
-    public abstract bool NeedsPause { get; }
+    /// <summary>True if this attempt needs the readings within the pause.</summary>
+    public virtual bool NeedsPause => true;
 
-    /// <summary>Only needed with <see cref="NeedsPause"/>. Otherwise it began with the session's transaction.</summary>
-    public virtual Task BeginAsync(DbConnection connection) => Task.CompletedTask;
+    /// <summary>Begins an attempt, before its first scan.</summary>
+    /// <param name="connection">All readings of the attempt use this one.</param>
+    /// <param name="paused">The tags of the processes that the pause stops, and that share no session.</param>
+    public virtual Task BeforePauseAsync(DbConnection connection, IReadOnlySet<string> paused)
+    {
+        IsQuiet = false;
+        return Task.CompletedTask;
+    }
 
-    /// <summary>Describes each suspect in the same words in all databases.</summary>
-    /// <param name="connection">The one that it began on.</param>
-    /// <param name="paused">The tags of the processes whose decisions the pause stops.</param>
-    public abstract Task<string[]> EndAsync(DbConnection connection, IReadOnlySet<string> paused);
+    /// <summary>Reads within the pause, before the scan that precedes the snapshots.</summary>
+    public abstract Task BeginAsync(DbConnection connection, IReadOnlySet<string> paused);
+
+    /// <summary>Reads within the pause, after the scan that follows the snapshots.</summary>
+    public abstract Task EndAsync(DbConnection connection, IReadOnlySet<string> paused);
+
+    /// <summary>Ends an attempt, after its last scan.</summary>
+    public virtual Task AfterPauseAsync(DbConnection connection, IReadOnlySet<string> paused) => Task.CompletedTask;
 }

@@ -1,55 +1,83 @@
 using System.Data.Common;
-using System.Text.RegularExpressions;
-using Ccr.Protocol;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// PostgreSQL does not count prepared transactions, so this looks for the sessions of other programs that use Ccr. They
-/// have a tag (ADR 0021), or their manager has a session on the server (ADR 0019).
+/// PostgreSQL does not count prepared transactions, so there are two other proofs. Either no session of an unknown
+/// program has begun or ended a transaction in the database, or no writing transaction has ended on the whole server.
 /// </summary>
-internal sealed partial class PostgreSqlCommitWatch : CommitWatch
+internal sealed class PostgreSqlCommitWatch : CommitWatch
 {
-    /// <summary>The state of another role's session is hidden, so it counts as active.</summary>
-    private const string Sessions = """
-        SELECT DISTINCT a.application_name, a.usename::text, u.usesuper,
-            lpad(to_hex(l.classid::bigint), 8, '0') || lpad(to_hex(l.objid::bigint), 8, '0'),
-            a.datname = current_database() AND coalesce(a.state <> 'idle' OR a.state_change >= now(), true)
-        FROM pg_catalog.pg_stat_activity a JOIN pg_catalog.pg_user u ON u.usesysid = a.usesysid
-        LEFT JOIN pg_catalog.pg_locks l
-            ON l.pid = a.pid AND l.locktype = 'advisory' AND l.objsubid = 1 AND l.mode = 'ShareLock'
-            AND a.application_name NOT LIKE 'ccr-manager %'
-        WHERE a.application_name <> 'ccrctl' AND a.datname IS NOT NULL
-        """;
+    /// <summary>Its text changes whenever a transaction ends that has an ID.</summary>
+    private const string Transactions = "SELECT pg_catalog.pg_current_snapshot()::text";
 
-    private const string Manager = "ccr-manager ";
+    private Sessions _sessions = Sessions.Unknown;
+    private object? _transactions;
+    private bool _wereSessionsQuiet = true;
 
-    public override bool NeedsPause => false;
+    /// <summary>The second proof makes the pause longer, so it is left out while the first is likely to do.</summary>
+    public override bool NeedsPause => !_wereSessionsQuiet || _sessions is not { Others: "" };
 
-    public override async Task<string[]> EndAsync(DbConnection connection, IReadOnlySet<string> paused)
+    public override async Task BeforePauseAsync(DbConnection connection, IReadOnlySet<string> paused) =>
+        (IsQuiet, _sessions) = (false, await Sessions.ReadAsync(connection, paused).ConfigureAwait(false));
+
+    public override async Task BeginAsync(DbConnection connection, IReadOnlySet<string> paused) =>
+        _transactions = await Sql.ScalarAsync(connection, Transactions, default).ConfigureAwait(false);
+
+    public override async Task EndAsync(DbConnection connection, IReadOnlySet<string> paused) =>
+        IsQuiet = _transactions!.Equals(await Sql.ScalarAsync(connection, Transactions, default).ConfigureAwait(false));
+
+    public override async Task AfterPauseAsync(DbConnection connection, IReadOnlySet<string> paused)
     {
-        List<Session> sessions = await Sql.RowsAsync(connection, Sessions, Session.Read, default).ConfigureAwait(false);
-        Session[] active = [.. sessions.Where(one => one.IsActiveHere)];
-
-        // A manager can finish only the branches of its own role, unless it is a superuser.
-        IEnumerable<string> untagged =
-            from manager in sessions
-            where manager.Tag == "" && manager.Name.StartsWith(Manager, StringComparison.Ordinal)
-                && active.Any(one => one.Tag == "" && (manager.IsSuperuser || one.Role == manager.Role))
-            select $"the manager {Printable.Clause(manager.Name[Manager.Length..])}";
-        return [.. active.Where(one => one.Tag != "" && !paused.Contains(one.Tag))
-            .Select(one => $"the process whose sessions have the tag {one.Tag}").Union(untagged)];
+        _wereSessionsQuiet = _sessions != Sessions.Unknown
+            && _sessions == await Sessions.ReadAsync(connection, paused).ConfigureAwait(false);
+        IsQuiet |= _wereSessionsQuiet;
     }
 
-    [GeneratedRegex(@"^ccr(?:-manager \S+)? ([0-9a-f]{16})$")]
-    private static partial Regex TaggedName();
-
-    private sealed record Session(string Name, string Role, bool IsSuperuser, string Tag, bool IsActiveHere)
+    /// <param name="Others">Each session of an unknown program, with the time of its last transaction.</param>
+    /// <param name="Count">All sessions so far. It shows one that has connected and left again.</param>
+    private sealed record Sessions(string Others, long Count)
     {
-        public static Session Read(DbDataReader row) => new(
-            row.Text(0), row.Text(1), row.Number(2) != 0,
-            TaggedName().Match(row.Text(0)) is { Success: true } named ? named.Groups[1].Value : row.Text(3),
-            row.Number(4) != 0);
+        /// <summary>Earlier versions publish the count with a delay.</summary>
+        private const int FirstVersion = 15;
+
+        /// <summary>The times of another role's session are hidden, unless the user has pg_read_all_stats.</summary>
+        private const string Hidden = "hidden";
+
+        public static Sessions Unknown { get; } = new(Hidden, 0);
+
+        public static async Task<Sessions> ReadAsync(DbConnection connection, IReadOnlySet<string> paused)
+        {
+            if (!int.TryParse(string.Concat(connection.ServerVersion.TakeWhile(char.IsAsciiDigit)), out int version)
+                || version < FirstVersion)
+            {
+                return Unknown;
+            }
+
+            Sessions read = (await Sql.RowsAsync(
+                connection, Query(paused), row => new Sessions(row.Text(0), row.Number(1)), default)
+                .ConfigureAwait(false))[0];
+            return read.Others.Contains(Hidden, StringComparison.Ordinal) ? Unknown : read;
+        }
+
+        /// <summary>The server reads the count after the sessions, and the last column drops its cache.</summary>
+        private static string Query(IReadOnlySet<string> paused)
+        {
+            string tags = $"'{string.Join("', '", paused.DefaultIfEmpty("none"))}'";
+            return $"""
+                SELECT coalesce(string_agg(
+                        pid || ' ' || coalesce(coalesce(xact_start, state_change)::text, '{Hidden}'), ',' ORDER BY pid
+                    ), ''),
+                    pg_catalog.pg_stat_get_db_sessions(
+                        (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database())),
+                    pg_catalog.pg_stat_clear_snapshot()::text
+                FROM pg_catalog.pg_stat_activity
+                WHERE datname = current_database() AND usesysid IS NOT NULL AND pid <> pg_backend_pid()
+                    AND coalesce(backend_type, 'client backend') = 'client backend'
+                    AND right(application_name, 16) NOT IN ({tags})
+                    AND pid NOT IN ({PostgreSqlDialect.TaggedBackends(tags)})
+                """;
+        }
     }
 }

@@ -26,6 +26,9 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
 
     public override CommitWatch NewWatch() => new PostgreSqlCommitWatch();
 
+    public override Task<bool> IsDirectAsync(DbConnection connection, CancellationToken cancel) =>
+        PostgreSqlDialect.Instance.KeepsStatementsAsync(connection, cancel).AsTask();
+
     public override async Task<string[]> ExistingAsync(DbConnection connection, string[] tables) =>
         [.. tables.Intersect(await Sql.RowsAsync(connection, Tables, r => r.Text(0), default).ConfigureAwait(false))];
 

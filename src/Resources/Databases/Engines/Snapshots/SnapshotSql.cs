@@ -39,6 +39,9 @@ internal abstract class SnapshotSql
 
     public abstract CommitWatch NewWatch();
 
+    /// <summary>False behind a pooler, where a session with this process's tag may just have served another.</summary>
+    public virtual Task<bool> IsDirectAsync(DbConnection connection, CancellationToken cancel) => Task.FromResult(true);
+
     /// <summary>Those of Ccr's tables that exist, in the given order.</summary>
     public abstract Task<string[]> ExistingAsync(DbConnection connection, string[] tables);
 
