@@ -7,7 +7,12 @@
 
 /* mask: as inotify_add_watch takes it. */
 void watched_note(const char *path, uint32_t mask);
-/* The name that the file had then, in SECTION_STRINGS; 0: it is not known, or leads elsewhere now. */
-uint32_t watched_name(uint64_t device, uint64_t inode);
+/*
+ * On Btrfs and overlays, fdinfo shows other numbers than stat. This replaces them by those of stat.
+ * handle: the file's handle in hexadecimal, as in fdinfo.
+ */
+void watched_identify(const char *handle, uint64_t *device, uint64_t *inode);
+/* The file's last known path, in SECTION_STRINGS, or 0. is_there: whether that still leads to the file. */
+uint32_t watched_name(uint64_t device, uint64_t inode, bool *is_there);
 
 #endif

@@ -97,6 +97,11 @@ bool inotify_save(const struct descriptor *descriptor, const char *info)
         uint64_t device = read_field(at, "sdev:", 16, 0), major = device >> 20, minor = device & 0xfffff;
         watch->device = (minor & 0xff) | (major << 8) | ((minor & ~0xffull) << 12);
         watch->events = (uint32_t)read_field(at, "mask:", 16, 0);
+        const char *handle = at;
+        while (*handle && *handle != '\n' && !text_starts(handle, "f_handle:"))
+            handle++;
+        if (*handle == 'f')
+            watched_identify(handle + 9, &watch->device, &watch->data);
         watch->path = UINT32_MAX;
         watch->through = -1;
         at += 11;
@@ -171,9 +176,16 @@ static bool inotify_resolve(struct watch *watch)
             watch->through = has_name ? -1 : all[k].fd;
             return true;
         }
-    watch->path = watched_name(watch->device, watch->data);
-    return watch->path || fail_number(FAILURE_UNSUPPORTED, "The inotify descriptor ", blame(watch->fd),
-                                      " watches a file that was deleted or moved to another directory.");
+    bool is_there;
+    watch->path = watched_name(watch->device, watch->data, &is_there);
+    if (is_there)
+        return true;
+    if (!watch->path)
+        return fail_number(FAILURE_UNSUPPORTED, "The inotify descriptor ", blame(watch->fd),
+                           " has a watch that was added without the C library, so its path is unknown.");
+    blame(watch->fd);
+    return fail_with(FAILURE_UNSUPPORTED, "The program watches a file that was deleted or moved far away, with "
+                     "inotify. Its path was ", string_at(watch->path), ". Move it back.");
 }
 
 /* A restart has another descriptor in its place when it tells epoll what to watch. */
