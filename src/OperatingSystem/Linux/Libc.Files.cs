@@ -120,6 +120,16 @@ internal static partial class Libc
     internal static partial int fdatasync(SafeFileHandle file);
 
     [LibraryImport("libc", SetLastError = true)]
+    internal static partial int fanotify_init(uint flags, uint openFlags);
+
+    [LibraryImport("libc", SetLastError = true)]
+    internal static partial int fanotify_mark(
+        SafeFileHandle group, uint flags, ulong events, SafeFileHandle file, nint noPath);
+
+    [LibraryImport("libc", EntryPoint = "read", SetLastError = true)]
+    internal static partial nint ReadEvents(SafeFileHandle group, ref byte bytes, nint count);
+
+    [LibraryImport("libc", SetLastError = true)]
     internal static partial int ftruncate(SafeFileHandle file, long length);
 
     [LibraryImport("libc", SetLastError = true)]

@@ -20,6 +20,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(1);
     private readonly Slabs _slabs = new();
     private readonly BusyFiles _busyFiles = new();
+    private readonly WriteTracker _writes = new(options.Folder);
     private readonly ManifestCapture _manifest = new(store);
     private readonly OutsideCapture _outside = new(options.Folder, options.Settings);
     private readonly ExtendedAttributes _attributes = new();
@@ -86,7 +87,11 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         }
     }
 
-    public void Dispose() => _slabs.Dispose();
+    public void Dispose()
+    {
+        _slabs.Dispose();
+        _writes.Dispose();
+    }
 
     /// <summary>No process is paused until it is known that all can be, and safely.</summary>
     private async Task AwaitReachableAsync(Func<string?> whyNot, CancellationToken cancellation)
@@ -132,7 +137,8 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     {
         using FrozenGroup frozen = new()
         {
-            Reader = new FileReader(options.Folder.Root, _busyFiles),
+            Reader = new FileReader(options.Folder.Root, _busyFiles, _writes),
+            Writes = _writes,
             Manifest = _manifest,
             Outside = _outside,
             Attributes = _attributes,

@@ -18,6 +18,8 @@ internal sealed class FrozenGroup : IDisposable
     /// <summary>For the files that it writes.</summary>
     internal required FileReader Reader { get; init; }
 
+    internal required WriteTracker Writes { get; init; }
+
     /// <summary>For the files that it maps or reads.</summary>
     internal required ManifestCapture Manifest { get; init; }
 
@@ -73,13 +75,16 @@ internal sealed class FrozenGroup : IDisposable
         ScanDirectories(options);
         try
         {
+            int inDirectories = _inFolders!.Count;
+            Writes.BeginPause(pid);
             _files = FileCapture.Read(pid, new SlabView(Head), Before, Reader);
             _hasOutside = Outside.IsActive;
-            _inFolders!.AddRange(_hasOutside ? Outside.Select(_files) : []);
+            _inFolders.AddRange(_hasOutside ? Outside.Select(_files) : []);
             DirectoryCapture.Read(_inFolders, Before, _files, Reader);
             Attributes.Read(_inFolders, Before);
             _manifest = Manifest.NeedsPause ? ReadManifest() : null;
             Reader.EndPause();
+            Writes.EndPause(_files, _inFolders.Take(inDirectories).Select(one => one.State));
         }
         catch (IOException e)
         {

@@ -92,21 +92,28 @@ internal sealed class CheckpointScheduler(
     }
 
     /// <summary>
-    /// The program runs for at least as long as it was paused, however many wait. Many clients that were just released
-    /// get that time for their next requests. They then share one checkpoint, instead of taking turns in two.
+    /// A busy program runs for at least as long as it was paused, however many wait. Many clients that were just
+    /// released get that time for their next requests. They then share one checkpoint, instead of taking turns in two.
     /// </summary>
-    private TimeSpan Rest()
+    private async Task RestAsync(CancellationToken cancellation)
     {
         if (_last is not var (_, taken, at))
         {
-            return TimeSpan.Zero;
+            return;
         }
 
         TimeSpan pause = TimeSpan.FromMicroseconds(taken.Figures.PauseNs / 1000.0);
-        bool isBusy = options.Participants.Any(one => one.WaitingClients >= ManyClients)
-            && options.Time.GetElapsedTime(_releasedAt) < BatchDelayMax;
-        long batchTicks = isBusy ? Math.Min(pause.Ticks, BatchDelayMax.Ticks) : 0;
-        return TimeSpan.FromTicks(Math.Max(batchTicks, (pause - options.Time.GetElapsedTime(at)).Ticks));
+        if (pause > Soon && options.Participants.Any(one => one.WaitingClients >= ManyClients)
+            && options.Time.GetElapsedTime(_releasedAt) < BatchDelayMax)
+        {
+            await Task.Delay(pause < BatchDelayMax ? pause : BatchDelayMax, options.Time, cancellation)
+                .ConfigureAwait(false);
+        }
+
+        if (pause - options.Time.GetElapsedTime(at) is var rest && rest > Soon)
+        {
+            await IdleWait.RunAsync(options.Folder, rest, options.Time, cancellation).ConfigureAwait(false);
+        }
     }
 
     private async Task TakeUntilCommittedAsync(CheckpointPipeline pipeline, CancellationToken cancellation)
@@ -119,8 +126,7 @@ internal sealed class CheckpointScheduler(
                 await Task.Delay(wait, options.Time, cancellation).ConfigureAwait(false);
             }
 
-            TimeSpan rest = Rest();
-            await Task.Delay(rest > Soon ? rest : TimeSpan.Zero, options.Time, cancellation).ConfigureAwait(false);
+            await RestAsync(cancellation).ConfigureAwait(false);
             wanted.Reset();
             if (await TakeOneAsync(pipeline, cancellation).ConfigureAwait(false))
             {

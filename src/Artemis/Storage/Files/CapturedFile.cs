@@ -12,6 +12,13 @@ internal sealed class CapturedFile
     /// <summary>Its state, if the program has it open.</summary>
     internal FileState? Opened { get; init; }
 
+    /// <summary>Its state, if it has content.</summary>
+    internal FileState? State
+    {
+        get => field ?? Opened;
+        init;
+    }
+
     /// <summary>What may have changed of it; empty: nothing has.</summary>
     internal List<FileChunk> Chunks { get; } = [];
 

@@ -2,7 +2,7 @@ namespace Ccr.Artemis;
 
 /// <summary>
 /// Captures the files in the --files directories during the pause, whichever process changes them. An unchanged file
-/// costs one stat.
+/// costs one stat, unless its file system does not timestamp every write.
 /// </summary>
 internal static class DirectoryCapture
 {
@@ -81,9 +81,12 @@ internal static class DirectoryCapture
     {
         FileImage? image = earlier?.Files.GetValueOrDefault(state.Key);
         FileVersion? before = image?.Version;
-        bool same = before is not null && FileCapture.IsAsBefore(before, state.Size, state.ChangedNs);
+        bool same = before is not null && FileCapture.IsAsBefore(before, state.Size, state.ChangedNs)
+            && (flags != CaptureFlags.None // the server's own files are never mapped for writing
+                || FileCapture.IsDated(reader.Systems, state.Device, path, before.Flags, flags));
         CapturedFile captured = new()
         {
+            State = state,
             Version = new FileVersion
             {
                 Key = state.Key,

@@ -103,7 +103,7 @@ internal static class FileCapture
     /// <param name="name">A name of the file.</param>
     /// <param name="then">What it was at that checkpoint.</param>
     /// <param name="now">What it is now: one that was mapped since is dated by the first write.</param>
-    private static bool IsDated(
+    internal static bool IsDated(
         FileSystems systems, ulong device, string name, CaptureFlags then, CaptureFlags now) =>
         IsDatedFrom(then) && systems.DateChanges(device, name, (then | now).HasFlag(CaptureFlags.Mapped));
 

@@ -48,6 +48,27 @@ internal static class FileContent
         parts.AddRange(read.SelectMany(share => share));
     }
 
+    /// <summary>Keeps the blocks that some ranges touch, each once.</summary>
+    internal static void ReadRanges(
+        SafeFileHandle file, long size, IEnumerable<(long Start, long End)> ranges, FileChunkBuffer room,
+        List<FileChunk> parts)
+    {
+        byte[] piece = s_piece ??= new byte[PieceBytes];
+        long at = 0;
+        foreach ((long start, long end) in ranges.Where(one => one.Start < one.End).OrderBy(one => one.Start))
+        {
+            long until = Math.Min(FileVersion.EndOf(end), size);
+            for (at = Math.Max(at, start / Page * Page); at < until;)
+            {
+                int length = (int)Math.Min(PieceBytes, until - at);
+                Span<byte> bytes = piece.AsSpan(0, (int)FileVersion.EndOf(length));
+                bytes[FileRanges.Fill(file, bytes[..length], at)..].Clear();
+                parts.Add(room.Take(at, bytes));
+                at += bytes.Length;
+            }
+        }
+    }
+
     private static List<FileChunk> Read(
         SafeFileHandle file, long from, long to, KnownBlocks known, FileChunkBuffer room)
     {

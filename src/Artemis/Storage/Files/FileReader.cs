@@ -6,12 +6,14 @@ namespace Ccr.Artemis;
 /// Reads the content of files for one checkpoint attempt. A small file is read during the pause. Of a large one only
 /// the change time is taken then, and the content is read after the program resumes: it is valid if that time has not
 /// changed. So large files do not lengthen the pause, unless they are written all the time.
+/// If the tracker knows what was written, only that is read.
 /// </summary>
-internal sealed class FileReader(string folder, BusyFiles busyFiles) : IDisposable
+internal sealed class FileReader(string folder, BusyFiles busyFiles, WriteTracker? tracker = null) : IDisposable
 {
     /// <summary>What takes less than a millisecond to read.</summary>
     internal const long SmallBytes = 1 << 20;
 
+    private const long KnownBytesMax = 16 << 20; // to be read during the pause
     private const int LaterMax = 256; // descriptors that are held
     private const int TicksMax = 20;
     private const long TickNs = 1_000_000;
@@ -32,7 +34,17 @@ internal sealed class FileReader(string folder, BusyFiles busyFiles) : IDisposab
     internal void Take(SafeFileHandle file, FileState state, CapturedFile captured, FileImage? before)
     {
         PendingFile one = new(file, state, captured, before);
-        if (_hasPaused || state.Size <= SmallBytes || _later.Count + _copies.Count >= LaterMax)
+        if (!_hasPaused && state.Size > SmallBytes && before is not null
+            && tracker?.ChangesOf(file, state, before, Systems) is { } written
+            && written.Sum(range => range.End - range.Start) + state.Size - before.Version.Size <= KnownBytesMax)
+        {
+            using (file)
+            {
+                FileContent.ReadRanges(
+                    file, state.Size, [.. written, (before.Version.Size, state.Size)], _room, captured.Chunks);
+            }
+        }
+        else if (_hasPaused || state.Size <= SmallBytes || _later.Count + _copies.Count >= LaterMax)
         {
             Read(one);
         }

@@ -12,7 +12,7 @@ internal sealed class FileSystems
     private const long Xfs = 0x58465342;
     private const long Btrfs = 0x9123683E;
     private const long Overlay = 0x794C7630; // overlayfs
-    private const long Tmpfs = 0x01021994;
+    private const long Tmpfs = 0x01021994, Ramfs = 0x858458F6, HugePages = 0x958458F6;
 
     private readonly Dictionary<ulong, long> _kinds = [];
 
@@ -24,7 +24,8 @@ internal sealed class FileSystems
     /// <param name="path">A file in it.</param>
     /// <param name="isMapped">Whether some of the file may be written through a mapping.</param>
     internal bool DateChanges(ulong device, string path, bool isMapped) =>
-        isMapped ? KindOf(device, path) is Ext or F2fs or Xfs or Btrfs : KindOf(device, path) != Tmpfs;
+        isMapped ? KindOf(device, path) is Ext or F2fs or Xfs or Btrfs
+        : KindOf(device, path) is not (Tmpfs or Ramfs or HugePages);
 
     /// <summary>The same, and the time is that of this machine's clock.</summary>
     internal bool DateByOurClock(ulong device, string path, bool isMapped) =>

@@ -6,9 +6,11 @@
 #include <sys/stat.h>
 #include "syscalls.h"
 #include "tcp_lookup.h"
+#include "write_log.h"
 
 #define PART_BYTES (4ull << 20) /* of each of the two; only what is touched takes memory */
-_Static_assert(sizeof(struct common) <= PART_BYTES, "what is common is larger than its place");
+_Static_assert(sizeof(struct common) <= WRITE_LOG_OFFSET, "what is common is larger than its place");
+_Static_assert(WRITE_LOG_OFFSET + sizeof(struct write_log) <= PART_BYTES, "the write log is larger than its place");
 
 struct writer in_group_folder(char *to, const char *name)
 {
@@ -54,6 +56,7 @@ static void note_what_was_given(void)
     in_group_folder(path, COMMON_FOLDER OWN_NETWORK_FILE);
     COMMON->has_own_network = RAW(SYS_access, path, 0) == 0;
     COMMON->pid_namespace = pid_namespace();
+    WRITE_LOG->version = WRITE_LOG_VERSION;
     COMMON->is_begun = 1;
 }
 

@@ -13,7 +13,7 @@ static uint64_t noted;
 
 void hints_note(uint64_t start, uint64_t length, int advice)
 {
-    if (advice <= MADV_SEQUENTIAL || (advice >= MADV_MERGEABLE && advice <= MADV_NOHUGEPAGE))
+    if (advice <= MADV_SEQUENTIAL || (advice >= MADV_MERGEABLE && advice <= MADV_DODUMP))
         hints[__atomic_fetch_add(&noted, 1, __ATOMIC_SEQ_CST) % HINTS_MOST] = (struct hint){start, length, advice};
 }
 

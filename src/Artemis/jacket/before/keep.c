@@ -16,6 +16,7 @@
 #include <sys/sysmacros.h>
 #include <time.h>
 #include "common.h"
+#include "copies.h"
 #include "folders.h"
 #include "identity.h"
 #include "keeper.h"
@@ -24,6 +25,7 @@
 #include "outside.h"
 #include "syscalls.h"
 #include "text.h"
+#include "writes.h"
 
 bool keep_is_recording(void)
 {
@@ -95,16 +97,24 @@ static bool kernel_makes_it(const char *path)
     return text_starts(path, "/proc/") || text_starts(path, "/sys/");
 }
 
+/* The reverse of device_of. */
+static uint64_t stat_device(uint64_t device)
+{
+    uint64_t major = device >> 32, minor = (uint32_t)device;
+    return (minor & 0xff) | (major << 8) | ((minor & ~0xffull) << 12);
+}
+
 static void keep_octets(int folder, const char *path, const struct found *file, bool goes_on)
 {
     enum known known = known_of_file(file, file->device);
     if (known == KNOWN_WHOLE || (known == KNOWN_LENGTH && goes_on))
         return;
-    if (file->links && find_path(folder, path) && !kernel_makes_it(KEEPER->path)) {
+    bool is_held = writes_is_held(stat_device(file->device), file->inode);
+    if (file->links && !is_held && find_path(folder, path) && !kernel_makes_it(KEEPER->path)) {
         begin_note();
         if (goes_on || !file->size || !KEEPER->is_on)
             note("-length-", file, file->size);
-        else if (copy_apart())
+        else if (copies_keep())
             note("-content-", file, file->size);
         else
             lose();

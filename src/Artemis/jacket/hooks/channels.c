@@ -6,6 +6,8 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "file_writes.h"
+#include "syscalls.h"
 #include "shared_with_traps.h"
 #include "accepting.h"
 #include "ccr_guard.h"
@@ -234,8 +236,10 @@ static bool add_part(struct transfer *transfer, ssize_t more, size_t octets, ssi
 
 HOOK ssize_t write(int descriptor, const void *buffer, size_t octets)
 {
-    struct transfer transfer = transfer_begin(descriptor, SO_SNDTIMEO);
     ssize_t result;
+    if (write_tracked((struct write_call){SYS_write, descriptor, buffer, octets, AT_POSITION, 0}, &result))
+        return result;
+    struct transfer transfer = transfer_begin(descriptor, SO_SNDTIMEO);
     do
         result = real()->write(descriptor, buffer, octets);
     while (transfer_again(&transfer, result));
@@ -275,8 +279,10 @@ static size_t octets_of(const struct iovec *parts, int count)
 
 HOOK ssize_t writev(int descriptor, const struct iovec *parts, int count)
 {
-    struct transfer transfer = transfer_begin(descriptor, SO_SNDTIMEO);
     ssize_t result;
+    if (write_tracked((struct write_call){SYS_writev, descriptor, parts, (uint64_t)count, AT_POSITION, 0}, &result))
+        return result;
+    struct transfer transfer = transfer_begin(descriptor, SO_SNDTIMEO);
     do
         result = real()->writev(descriptor, parts, count);
     while (transfer_again(&transfer, result));

@@ -6,12 +6,14 @@
 #define _GNU_SOURCE
 #include "real.h"
 #include "generated_code.h"
+#include "writes.h"
 
 #include <stdarg.h>
 
 static void begin_child(void)
 {
     jacket_in_child();
+    writes_note_mapping(-1);
     generated_code_add_thread();
 }
 

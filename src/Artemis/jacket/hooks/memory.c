@@ -12,7 +12,9 @@
 #include "notes.h"
 #include "pagemap.h"
 #include "syscalls.h"
+#include "writes.h"
 
+#include <linux/futex.h>
 #include <stdarg.h>
 #include <sys/mman.h>
 
@@ -26,9 +28,15 @@ static long answer(long result)
     return -1;
 }
 
+/* .NET keeps its reserved addresses out of core dumps. They have no content, so that advice is only a hint. */
+static bool is_inaccessible(const void *address)
+{
+    return RAW(SYS_futex, address, FUTEX_CMP_REQUEUE_PRIVATE, 0, 0, address, 0) == -EFAULT;
+}
+
 long advise_memory(void *address, size_t octets, int advice)
 {
-    if (advice == MADV_DONTFORK || advice == MADV_DONTDUMP || advice == WIPE_ON_FORK)
+    if (advice == MADV_DONTFORK || advice == WIPE_ON_FORK || (advice == MADV_DONTDUMP && !is_inaccessible(address)))
         hooks_note_advice();
     if (advice == MADV_REMOVE)
         hooks_note_unmarked();
@@ -55,6 +63,8 @@ HOOK void *mmap(void *address, size_t octets, int protection, int flags, int des
     long result = RAW(SYS_mmap, address, octets, protection, flags, descriptor, offset);
     if (result > 0)
         hints_forget((uint64_t)result, octets);
+    if (result > 0 && (flags & MAP_SHARED) && !(flags & MAP_ANONYMOUS))
+        writes_note_mapping(descriptor);
     return (void *)answer(result);
 }
 
@@ -67,8 +77,10 @@ HOOK void *mremap(void *address, size_t octets, size_t new_octets, int flags, ..
     void *to = flags & (MREMAP_FIXED | MREMAP_DONTUNMAP) ? va_arg(more, void *) : 0;
     va_end(more);
     long result = RAW(SYS_mremap, address, octets, new_octets, flags, to);
-    if (!octets || (flags & MREMAP_DONTUNMAP))
+    if (!octets || (flags & MREMAP_DONTUNMAP)) {
         hooks_note_unmarked();
+        writes_note_mapping(-1);
+    }
     return (void *)answer(result);
 }
 

@@ -71,6 +71,7 @@ FILE *_IO_fopen(const char *path, const char *mode);
     X(nanosleep) X(clock_nanosleep) X(pause) X(sem_timedwait) X(sem_clockwait) \
     X(read) X(readv) X(write) X(writev) X(recv) X(recvfrom) X(recvmsg) X(recvmmsg) X(send) X(sendto) X(sendmsg) \
     X(sendmmsg) X(accept4) X(connect) X(setsockopt) X(shutdown) X(listen) X(getsockname) X(getpeername) X(flock) \
+    X(pwrite) X(pwritev) X(pwritev2) \
     X(close) X(close_range) X(dup) X(dup2) X(dup3) X(fcntl) X(fcntl64) \
     X(timer_create) X(timer_delete) X(timer_settime) X(eventfd) X(pthread_create) X(sigaltstack) \
     X(_Fork) X(clone) X(execve) X(execvpe) X(fexecve) X(execveat) X(posix_spawn) X(posix_spawnp) X(system) X(popen) \

@@ -14,6 +14,7 @@
 #include "common.h"
 #include "conversation.h"
 #include "descriptors.h"
+#include "file_marks.h"
 #include "keep.h"
 #include "mapped.h"
 #include "maps.h"
@@ -54,6 +55,7 @@ static bool take(void)
     bool full = (asked()->flags & PREPARE_FULL) || ARENA->must_be_full || ARENA->tracking == TRACKING_WHOLE;
     if (!read_kernel_state())
         return false;
+    file_marks_report();
     mapped_let_go();
     if (!ARENA->in_group) /* else process 1 has */
         keep_from_here();

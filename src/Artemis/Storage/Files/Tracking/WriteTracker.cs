@@ -1,0 +1,156 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Ccr.Artemis;
+
+/// <summary>
+/// Tells <see cref="FileReader"/> which parts of a large file have changed (ADR 40). It believes the jacket's
+/// <see cref="WriteLog"/> only if the kernel confirms that nothing else has written to the file.
+/// </summary>
+internal sealed class WriteTracker(GroupFolder folder) : IDisposable
+{
+    /// <summary>A recorded write costs the program about as much time as reading so many bytes.</summary>
+    private const int BytesPerWrite = 32 << 10;
+
+    private const int WritesLeast = 64, WritesMost = 8192, IdlePausesMax = 256;
+
+    private readonly Dictionary<FileKey, Tracked> _files = [];
+    private readonly HashSet<ulong> _unsupported = [];
+    private Dictionary<FileKey, bool> _closed = [];
+    private WriteLog? _log;
+
+    /// <summary>Call it in each pause, before any file is read.</summary>
+    internal void BeginPause(int pid)
+    {
+        _log?.Dispose();
+        _log = WriteLog.Read(pid, folder);
+        foreach (Tracked file in _files.Values)
+        {
+            file.Collect(_log);
+        }
+    }
+
+    /// <summary>The ranges below the earlier size that may differ from an image. Null if that is unknown.</summary>
+    internal List<(long Start, long End)>? ChangesOf(
+        SafeFileHandle handle, FileState state, FileImage before, FileSystems systems)
+    {
+        if (_files.TryGetValue(state.Key, out Tracked? file))
+        {
+            return file.ChangesSince(before.Version, state);
+        }
+
+        string name = $"/proc/self/fd/{handle.DangerousGetHandle()}";
+        if (_log is not null && _files.Count < WriteLog.FilesMax && !_unsupported.Contains(state.Device)
+            && systems.DateByOurClock(state.Device, name, before.Version.Flags.HasFlag(CaptureFlags.Mapped)))
+        {
+            _ = FileEvents.Watch(handle) is { } events
+                ? _files.TryAdd(state.Key, new Tracked(state.Key, events))
+                : _unsupported.Add(state.Device);
+        }
+
+        return null;
+    }
+
+    /// <summary>Call it at the end of the pause, with all files that the checkpoint has.</summary>
+    /// <param name="captured">Those files.</param>
+    /// <param name="inDirectories">Those of them that a restart restores even if they are closed.</param>
+    internal void EndPause(List<CapturedFile> captured, IEnumerable<FileState> inDirectories)
+    {
+        using WriteLog? log = _log;
+        _log = null;
+        Dictionary<FileKey, CapturedFile> tracked =
+            captured.Where(one => _files.ContainsKey(one.Version.Key)).ToDictionary(one => one.Version.Key);
+        List<WriteLog.Entry> entries = [];
+        foreach (Tracked file in _files.Values.ToArray())
+        {
+            if (tracked.GetValueOrDefault(file.Key) is { State: { } state } now && file.IdlePauses < IdlePausesMax)
+            {
+                entries.Add(file.Restart(now.Version, state));
+            }
+            else if (_files.Remove(file.Key))
+            {
+                file.Events.Dispose();
+            }
+        }
+
+        log?.Reset([.. entries], [.. Held(inDirectories).Take(WriteLog.HeldMax)]);
+    }
+
+    public void Dispose()
+    {
+        _log?.Dispose();
+        _files.Values.ToList().ForEach(one => one.Events.Dispose());
+    }
+
+    /// <summary>
+    /// A file that was moved here may be outside an older checkpoint, and then still needs its undo records. The record
+    /// of that move is a second link to the file, or names a directory.
+    /// </summary>
+    private IEnumerable<FileKey> Held(IEnumerable<FileState> inDirectories)
+    {
+        Lazy<bool> hasMoves = new(
+            () => folder.UndoLog.Since(0).Any(one => one.Kind is UndoKind.Moved or UndoKind.Exchanged));
+        Dictionary<FileKey, bool> now = [];
+        foreach (FileState file in inDirectories.Where(one => one is { IsPlain: true, Size: > FileReader.SmallBytes }))
+        {
+            now[file.Key] = file.Links == 1 && (_closed.GetValueOrDefault(file.Key) || !hasMoves.Value);
+        }
+
+        _closed = now;
+        return now.Where(one => one.Value).Select(one => one.Key);
+    }
+
+    private sealed class Tracked(FileKey key, FileEvents events)
+    {
+        private FileVersion? _since;
+        private WriteLog.Entry? _entry;
+        private List<(long Start, long End)> _ranges = [];
+        private uint _mappings; // that were watched from the last pause on
+        private int _writers;
+        private bool _isShared; // another process may have mapped it, unseen
+
+        internal FileKey Key => key;
+
+        internal FileEvents Events => events;
+
+        internal int IdlePauses { get; private set; }
+
+        internal void Collect(WriteLog? log)
+        {
+            (bool wasOpened, _writers) = events.Take();
+            _isShared |= wasOpened && _mappings > 0;
+            _since = _entry is null ? _since : null; // the last pause has not ended in order
+            int index = Array.FindIndex(log?.Files ?? [], one => one.Key == key);
+            _entry = index < 0 ? null : log!.Files[index];
+            _ranges = [.. (log?.Ranges ?? []).Where(one => one.File == index).Select(one => (one.Start, one.End))];
+        }
+
+        internal List<(long Start, long End)>? ChangesSince(FileVersion before, FileState now) =>
+            _since is { } since && _entry is { IsIncomplete: 0, Writers: 0 } entry && now.Size >= since.Size
+            && (before.CapturedAtNs, before.ChangedNs, before.Size) == (since.CapturedAtNs, since.ChangedNs, since.Size)
+            && (IsOnlyWritten(entry, now) || IsOnlyMapped(entry))
+                ? _ranges
+                : null;
+
+        internal WriteLog.Entry Restart(FileVersion version, FileState state)
+        {
+            // Within the tick of the last change, only the jacket's mark makes the next one visible.
+            bool showsChanges = FileCapture.IsDatedFrom(version.Flags)
+                && (HasMark(state) || FileClock.IsOver(state.ChangedNs, FileClock.NowNs));
+            IdlePauses = version.ChangedNs == _since?.ChangedNs ? IdlePauses + 1 : 0;
+            (_since, _mappings, _entry) = (version, _entry?.MappingsWatched ?? 0, null);
+            return new WriteLog.Entry(
+                key, showsChanges ? state.WrittenNs : 0, state.ChangedNs,
+                (uint)Math.Clamp(state.Size / BytesPerWrite, WritesLeast, WritesMost), IsIncomplete: 0);
+        }
+
+        private bool HasMark(FileState now) =>
+            _entry is { } entry && (entry.WrittenNs, entry.ChangedNs) == (now.WrittenNs, now.ChangedNs);
+
+        /// <summary>A write through a mapping changes the file's times too.</summary>
+        private bool IsOnlyWritten(WriteLog.Entry entry, FileState now) =>
+            _mappings == 0 && HasMark(now) && _writers == entry.Processes;
+
+        private bool IsOnlyMapped(WriteLog.Entry entry) =>
+            _mappings > 0 && entry.MappingsReported == _mappings && _writers == 0 && !_isShared;
+    }
+}

@@ -1,0 +1,95 @@
+/*
+ * The mappings of a tracked file are write-protected with userfaultfd, as the program's memory is. The log counts the
+ * mappings that are watched, and those that are reported at the next checkpoint. The server reads the whole file unless
+ * the two numbers agree: a mapping may have been removed, or its process may have ended.
+ */
+#define _GNU_SOURCE
+#include "file_marks.h"
+#include <linux/userfaultfd.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include "keeper.h"
+#include "pagemap.h"
+#include "syscalls.h"
+#include "text.h"
+#include "writes.h"
+
+#define MAPPINGS_MAX 128
+#define MAPPED_BYTES_MAX (64ULL << 30U) /* the marks take 2 MiB for each GiB */
+
+struct mapping {
+    uint64_t start;
+    uint64_t end;
+    uint64_t file_offset;
+    uint64_t device;
+    uint64_t inode;
+};
+
+/* A child inherits the list, but not the protection, so its reports fail. */
+static struct mapping watched[MAPPINGS_MAX];
+static uint32_t watched_count;
+
+static bool report(struct tracked_file *file, const struct mapping *mapping)
+{
+    runs_clear();
+    if (RAW(SYS_msync, mapping->start, mapping->end - mapping->start, MS_ASYNC) < 0 ||
+        !pagemap_unprotected(mapping->start, mapping->end))
+        return false;
+    const struct run *runs = TABLE_AT(SECTION_DIRTY, struct run);
+    uint64_t base = mapping->start - mapping->file_offset;
+    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_DIRTY, struct run); i++)
+        writes_add(file, runs[i].start - base, runs[i].end - base);
+    return true;
+}
+
+static bool protect(const struct mapping *mapping)
+{
+    struct uffdio_range all = {mapping->start, mapping->end - mapping->start};
+    struct uffdio_register request = {.range = all, .mode = UFFDIO_REGISTER_MODE_WP};
+    struct uffdio_writeprotect protection = {.range = all, .mode = UFFDIO_WRITEPROTECT_MODE_WP};
+    return ARENA->tracking == TRACKING_SCAN && all.len <= MAPPED_BYTES_MAX &&
+           RAW(SYS_ioctl, ARENA->own_fds[OWN_USERFAULT], UFFDIO_REGISTER, &request) >= 0 &&
+           RAW(SYS_ioctl, ARENA->own_fds[OWN_USERFAULT], UFFDIO_WRITEPROTECT, &protection) >= 0;
+}
+
+static bool was_watched(const struct mapping *mapping, const struct mapping *before, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (same_octets(mapping, &before[i], sizeof *mapping))
+            return true;
+    return false;
+}
+
+/* A mapping that is read-only now is not watched. If it is written to, the file's times show that. */
+static void watch(const struct region *region, const struct mapping *before, uint32_t count)
+{
+    struct mapping mapping = {region->start, region->end, region->file_offset, region->device, region->inode};
+    struct tracked_file *file = region->kind & REGION_MAY_WRITE ? writes_file(region->device, region->inode) : 0;
+    if (!file)
+        return;
+    bool is_writable = region->protection & PROT_WRITE;
+    bool is_reported = is_writable && was_watched(&mapping, before, count) && report(file, &mapping);
+    file->mappings_reported = is_reported ? file->mappings_reported + 1 : UINT32_MAX / 2;
+    if (is_writable && watched_count < MAPPINGS_MAX && (is_reported || protect(&mapping))) {
+        watched[watched_count++] = mapping;
+        file->mappings_watched++;
+    }
+}
+
+void file_marks_report(void)
+{
+    struct mapping before[MAPPINGS_MAX];
+    uint32_t count = watched_count;
+    copy_octets(before, watched, count * sizeof *before);
+    watched_count = 0;
+    if (!WRITE_LOG->file_count)
+        return;
+    keeper_lock();
+    if (WRITE_LOG->reported_at && WRITE_LOG->reported_at != ARENA->number)
+        writes_note_mapping(-1); /* the server has not read the reports of the last attempt */
+    WRITE_LOG->reported_at = ARENA->number;
+    const struct region *regions = TABLE_AT(SECTION_REGIONS, struct region);
+    for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_REGIONS, struct region); i++)
+        watch(&regions[i], before, count);
+    keeper_unlock();
+}
