@@ -67,6 +67,7 @@ internal static class Registry
         new BackupBenchmark(),
         new ReleaseBenchmark(),
         new DoorBenchmark(),
+        new DataBenchmark(),
         new NoDoorBenchmark(),
         new TakeOverBenchmark(),
         new SwitchoverBenchmark(),

@@ -97,7 +97,8 @@ internal sealed class DoorBenchmark : IBenchmark
         }
     }
 
-    private static async Task<Load> CallAsync(Cluster cluster, int clients, int seconds, CancellationToken cancellation)
+    internal static async Task<Load> CallAsync(
+        Cluster cluster, int clients, int seconds, CancellationToken cancellation)
     {
         using Process callers = JacketedProgram.Plain(
         [
@@ -112,5 +113,5 @@ internal sealed class DoorBenchmark : IBenchmark
         double Number(int index) => double.Parse(words[index], CultureInfo.InvariantCulture);
     }
 
-    private sealed record Load(double MedianUs, double TailUs, double Rate);
+    internal sealed record Load(double MedianUs, double TailUs, double Rate);
 }

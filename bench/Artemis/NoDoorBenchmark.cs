@@ -2,13 +2,13 @@ using System.Globalization;
 using Ccr.Bench.Log;
 using Ccr.Bench.Replicas;
 using Ccr.Client;
-using static Ccr.Bench.Artemis.DoorBenchmark;
 
 namespace Ccr.Bench.Artemis;
 
 /// <summary>Whether programs without a door have become slower. This build and a release take turns.</summary>
 internal sealed class NoDoorBenchmark : IBenchmark
 {
+    private const string Release = "84610335";
     private const int Pauses = 200, Runs = 5;
     private const double Target = 1.05;
 

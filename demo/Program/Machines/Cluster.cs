@@ -35,6 +35,9 @@ internal sealed class Cluster : IDisposable
     /// <summary>After which the backup takes over, and the primary goes on alone.</summary>
     internal TimeSpan Silence { get; }
 
+    /// <summary>Another time for the primary, such as "5min".</summary>
+    internal string? AloneAfter { get; set; }
+
     internal WorldMachine Primary { get; private set; }
 
     internal WorldMachine Backup { get; private set; }
@@ -91,8 +94,9 @@ internal sealed class Cluster : IDisposable
             .ConfigureAwait(false);
         _serving[Primary] = Primary.ArtemisAsync("run",
         [
-            "--backup", Backup.Name, "--witness", witness, "--alone-after", SilenceWord, "--address", Address,
-            "--door", $"{new IPEndPoint(IPAddress.Parse(Address), Port)}={WorldMachine.GroupName}:8080", .. words,
+            "--backup", Backup.Name, "--witness", witness, "--alone-after", AloneAfter ?? SilenceWord,
+            "--door", $"{new IPEndPoint(IPAddress.Parse(Address), Port)}={WorldMachine.GroupName}:8080",
+            "--address", Address, .. words,
         ]);
     }
 

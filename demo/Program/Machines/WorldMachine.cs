@@ -34,7 +34,7 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     /// <summary>What its processes have printed, and the group's log.</summary>
     internal string Said => string.Concat(new[] { Log, ProgramLog, Path.Combine(Group.Root, "server.log") }
         .Where(File.Exists)
-        .SelectMany(file => File.ReadLines(file).TakeLast(25).Prepend($"--- {file}")).Select(line => line + "\n"));
+        .SelectMany(file => LinesOf(file).TakeLast(25).Prepend($"--- {file}")).Select(line => line + "\n"));
 
     /// <summary>Variables for its manager, as "NAME=VALUE".</summary>
     internal string[] ManagerVariables { get; set; } = [];
@@ -128,6 +128,18 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     {
         _shell?.Dispose();
         _shell = null;
+    }
+
+    private static string[] LinesOf(string file)
+    {
+        try
+        {
+            return File.ReadAllLines(file);
+        }
+        catch (IOException failed)
+        {
+            return [failed.Message]; // its disk is dead
+        }
     }
 
     private Task<int> StartServiceAsync(string kind, int port, IEnumerable<WorldMachine> peers, string[] variables) =>

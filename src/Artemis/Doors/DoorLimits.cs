@@ -24,6 +24,9 @@ internal static class DoorLimits
     /// </summary>
     internal static readonly TimeSpan RestartTimeout = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long responses wait while the program cannot be checkpointed.</summary>
+    internal static readonly TimeSpan RejectionTimeout = TimeSpan.FromSeconds(30);
+
     /// <summary>How long one that was never opened waits for a server.</summary>
     internal static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
 

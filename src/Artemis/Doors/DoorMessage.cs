@@ -35,6 +35,9 @@ internal enum DoorMessageKind
     /// <summary>The backup is about to take the address: stop announcing it.</summary>
     Switchover,
 
+    /// <summary>No checkpoint can be taken: reset the clients whose responses are held.</summary>
+    Abort,
+
     /// <summary>It has ended by itself: everything leaves, and the door ends.</summary>
     End,
 

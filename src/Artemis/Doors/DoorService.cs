@@ -169,6 +169,9 @@ public sealed class DoorService : IDisposable
             case DoorMessageKind.End or DoorMessageKind.Close:
                 End(letsGo: message.Kind == DoorMessageKind.End);
                 break;
+            case DoorMessageKind.Abort:
+                Reset(_connections.All.Where(one => one is { Door.LeadsIn: true, Stream.Holds: true }));
+                break;
             case DoorMessageKind.Switchover:
                 _listeners.StopAnnouncing();
                 break;
@@ -208,9 +211,11 @@ public sealed class DoorService : IDisposable
         ResetAll();
     }
 
-    private void ResetAll()
+    private void ResetAll() => Reset(_connections.All);
+
+    private void Reset(IEnumerable<DoorConnection> connections)
     {
-        foreach (DoorConnection connection in _connections.All.ToArray())
+        foreach (DoorConnection connection in connections.ToArray())
         {
             _connections.Do(connection, connection.Reset);
         }

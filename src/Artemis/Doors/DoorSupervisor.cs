@@ -17,6 +17,8 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     private DoorControlClient? _link;
     private (DoorControlClient Link, long Number)? _restart;
     private volatile bool _isOver;
+    private (long Since, bool HasTold)? _rejected;
+    private Task _aborting = Task.CompletedTask;
 
     internal ClientEndpoints Clients { get; } = new();
 
@@ -70,8 +72,37 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     }
 
     /// <inheritdoc/>
+    public Task StoredAsync(long number, CancellationToken cancellation)
+    {
+        _rejected = null;
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Clients get an error in the end, instead of waiting for ever.</summary>
+    public void AttemptFailed(string why)
+    {
+        (long since, bool hasTold) = _rejected ??= (options.Time.GetTimestamp(), false);
+        if (options.Time.GetElapsedTime(since) < DoorLimits.RejectionTimeout || !_aborting.IsCompleted)
+        {
+            return;
+        }
+
+        _rejected = (since, true);
+        _aborting = AbortAsync();
+        if (!hasTold)
+        {
+            options.Events.WaitingClientsReset((int)DoorLimits.RejectionTimeout.TotalSeconds, why);
+        }
+
+        // A door of an earlier release rejects the message.
+        async Task AbortAsync() => await ((Task)AskAsync(new(DoorMessageKind.Abort), CancellationToken.None))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <inheritdoc/>
     public async Task RestoringAsync(long number, bool isChosen, CancellationToken cancellation)
     {
+        _rejected = null;
         await AskAsync(new DoorMessage(DoorMessageKind.Restart, isChosen ? 0 : number), cancellation)
             .ConfigureAwait(false);
         _restart = (_link!, number);

@@ -64,8 +64,9 @@ public sealed class CheckpointServer : IAsyncDisposable
         _status.Start(empty => checks.Run(empty, _trials?.Report), own => _backup?.WithBackup(own) ?? own);
         _jackets.ReconnectSurvivor();
         _scheduling = Task.Run(() => scheduler.RunAsync(_pipeline, _stopping.Token));
-        _backup?.StartHeartbeats(
-            () => _jackets.Runs, () => _status.Own, options.Settings.Address is null ? null : _doors?.Clients);
+        _backup?.Start(
+            () => _jackets.Runs, () => scheduler.Trying, () => _status.Own,
+            options.Settings.Address is null ? null : _doors?.Clients);
     }
 
     /// <summary>The Server's name, with which a transaction enlists it.</summary>
@@ -123,7 +124,8 @@ public sealed class CheckpointServer : IAsyncDisposable
         new[]
         {
             NoCheckpoint, ReplicationLog.WithoutBackup, ReplicationLog.NoWitness, ReplicationLog.NeedsUpgrade,
-            MultiNodeLog.StopsWithPart, MultiNodeLog.WaitsForPart, CrashLoop.Prefix,
+            ReplicationLog.GivesWay, DoorLog.ResetsClients, MultiNodeLog.StopsWithPart, MultiNodeLog.WaitsForPart,
+            CrashLoop.Prefix,
         }.Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal))
         || line.Split(' ') is ["The", "trial", "restore", "of", "checkpoint", _, "failed:", ..];
 
@@ -227,10 +229,10 @@ public sealed class CheckpointServer : IAsyncDisposable
     private void EndProgram(string node)
     {
         _closingDoors = _doors?.CloseAsync() ?? Task.CompletedTask;
-        if (_jackets.Runs && _options.Folder.Member is { } pid)
+        if (_jackets.Runs && (_options.Folder.Member ?? _jackets.Member?.Pid) is { } pid) // the disk may be dead
         {
+            _options.Kill(pid); // before the log, whose disk may hang
             _options.Events.ProgramTakenOver(node, pid);
-            _options.Kill(pid);
         }
     }
 
@@ -249,7 +251,12 @@ public sealed class CheckpointServer : IAsyncDisposable
                 + "Use 'artemis stop' to end a program that is to be resumed.");
         }
 
-        _options.Folder.LastEnd = null;
+        if (restart is not null && BackupLag.Loss(_options.Folder, _store) is { } loss)
+        {
+            tell(loss);
+        }
+
+        (_options.Folder.MissedCheckpoint, _options.Folder.LastEnd) = (0, null);
         _options.Folder.NoteCrashCodes(_options.Settings.CrashExitCodes);
     }
 }

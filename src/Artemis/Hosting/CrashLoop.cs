@@ -14,6 +14,9 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
     /// <summary>The cause may be a request that the door replays. Dropping it loses nothing acknowledged.</summary>
     private const int CrashesBeforeReset = 4;
 
+    private const int DoublingsMax = 6;
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CrashedSoon = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan KilledSoon = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
@@ -21,6 +24,37 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
     private (long At, long Number, int Crashes) _launch;
 
     internal bool IsDetected => folder.Crashes >= GroupFolder.CrashesMax;
+
+    /// <summary>True if the program has also crashed in the single attempt of a later 'up'.</summary>
+    internal bool HasFailedAgain => folder.Crashes > GroupFolder.CrashesMax;
+
+    /// <summary>
+    /// Delays the attempt of a later 'up', twice as long after each crash. A paired backup gets the time to take over.
+    /// The group is not served meanwhile, so 'artemis reset' works, and ends the wait.
+    /// </summary>
+    internal async Task PauseAsync(Action<string> tell, CancellationToken cancellation)
+    {
+        int doublings = Math.Clamp(folder.Exists ? folder.Crashes - GroupFolder.CrashesMax : -1, -1, DoublingsMax);
+        if (doublings < 0 || folder.LastEnd is not null)
+        {
+            return;
+        }
+
+        TimeSpan pause = Pairing.Read(folder) is { Role: PairingRole.Primary }
+            ? FirstPause * (1 << DoublingsMax)
+            : FirstPause * (1 << doublings);
+        TimeSpan left = pause - (time.GetUtcNow() - folder.LastCrashAt).Duration();
+        if (left > FirstPause)
+        {
+            tell($"The program of '{folder.Name}' keeps crashing. The next attempt is in {left.TotalSeconds:F0} s.");
+        }
+
+        for (long began = time.GetTimestamp();
+            time.GetElapsedTime(began) < left && IsDetected && folder.LastEnd is null;)
+        {
+            await Task.Delay(FirstPause / 2, time, cancellation).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>The program is about to be started or resumed.</summary>
     internal void Launching(long lastCheckpoint) => _launch = (time.GetTimestamp(), lastCheckpoint, folder.Crashes);

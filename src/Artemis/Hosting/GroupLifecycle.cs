@@ -8,7 +8,7 @@ internal sealed class GroupLifecycle(
     CheckpointServerOptions options, FinalCheckpoint final, CheckpointScheduler scheduler, BackupBranch? backup,
     DoorSupervisor? doors, GroupHome? home)
 {
-    private const int SigTerm = 15, SigCont = 18;
+    private const int SigTerm = 15;
     private const int Aborted = 128 + 6, Terminated = 128 + SigTerm;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
@@ -87,14 +87,13 @@ internal sealed class GroupLifecycle(
         // Behind a door, the last committed checkpoint already covers everything that clients have seen.
         bool isSaved = await final.TakeAsync(static () => true, _ended.Task).ConfigureAwait(false) is not null
             || doors is not null;
-        StatusProblem? obstacle = backup?.Obstacles().FirstOrDefault(one => one.Kind is not (StatusProblem.Starting
-            or StatusProblem.NoCheckpoint or StatusProblem.TrialPostponed or StatusProblem.MissingDirectory
-            or StatusProblem.Witness)); // the backup repeats its claim until the witness is back
+        StatusProblem? obstacle = backup?.Obstacles().FirstOrDefault(one => !BackupBranch.MayPass(one));
+        string[] warnings = UncoveredWrites.WarningsForMove(options.Folder);
         ProgramExit exit = await EndAsync(
             !isSaved ? ProgramEnd.Exited
             : backup is null || obstacle is not null ? ProgramEnd.Stopped
             : ProgramEnd.SwitchedOver).ConfigureAwait(false);
-        return exit.IsTakenOver ? $"{options.Settings.Backup} has taken '{Name}' over."
+        return exit.IsTakenOver ? string.Join(' ', [$"{options.Settings.Backup} has taken '{Name}' over.", .. warnings])
             : isSaved ? $"'{Name}' was stopped. {obstacle?.Text}".TrimEnd()
             : $"'{Name}' was terminated, because no final checkpoint was committed. The next 'up' keeps its files, "
                 + "and deletes its checkpoints. To go back to the last one instead, use 'artemis restart'.";
@@ -121,7 +120,8 @@ internal sealed class GroupLifecycle(
         while ((backup?.Obstacles() ?? [new(StatusProblem.Backup, "The group has no backup.")]) is [_, ..] obstacles)
         {
             if (options.Time.GetElapsedTime(began) > TrialTimeout
-                || obstacles.Any(one => one.Kind is not (StatusProblem.Starting or StatusProblem.NoCheckpoint)))
+                || obstacles.Any(one => one.Kind is not (StatusProblem.Starting or StatusProblem.NoCheckpoint
+                    or StatusProblem.Behind)))
             {
                 throw new CheckpointFailedException(
                     $"'{Name}' keeps running here. {string.Join(' ', obstacles.Select(one => one.Text))}");
@@ -166,17 +166,12 @@ internal sealed class GroupLifecycle(
         }
     }
 
-    /// <summary>Parents come first, so that none replaces a child that has just ended.</summary>
     internal void TerminateAll()
     {
         options.Folder.NoteCrashCodes(null);
-        int[] processes = [.. Processes()];
-        _hasTerminatedSeveral |= processes.Length > 1;
-        Array.ForEach(processes, pid => _ = Libc.kill(pid, SigTerm));
-        foreach (int pid in processes.Where(pid => ProcessStatus.OfLiving(pid) is { IsStopped: true }))
-        {
-            _ = Libc.kill(pid, SigCont);
-        }
+        OrderedTermination termination = new(options.Folder.PartFolders.Prepend(options.Folder));
+        _hasTerminatedSeveral |= termination.Count > 1;
+        _ = termination.RunAsync(options.Time);
     }
 
     /// <summary>All on this machine, including daemons, joined commands and adopted parts.</summary>

@@ -43,7 +43,13 @@ internal sealed class PrimaryChecks(
             wanted.Set();
         }
 
-        return new UncoveredWrites(server.Options.Folder, Settings).AddTo(_settings.AddTo(status));
+        status = new UncoveredWrites(server.Options.Folder, Settings).AddTo(_settings.AddTo(status));
+        if (!status.Has(StatusProblem.Checkpoints))
+        {
+            backup?.NoteFindings(status);
+        }
+
+        return status;
     }
 
     private IEnumerable<StatusProblem> CheckpointProblems()

@@ -42,7 +42,8 @@ internal sealed class PartBackup : IAsyncDisposable
         _living = options.Time.CreateTimer(
             _ => line.Say(new PartAlive(hasManager(), Interlocked.Exchange(ref _hasHeard, 0) != 0)), null,
             TimeSpan.Zero, PartLimits.HeartbeatInterval);
-        _heartbeats = _sender.SendHeartbeatsAsync(static () => true, static () => true, null, _stopping.Token);
+        _heartbeats = _sender.SendHeartbeatsAsync(
+            runs: static () => true, isWhole: static () => true, givesWay: static () => false, null, _stopping.Token);
     }
 
     /// <summary>Completes when all that the checkpoint needs is durable at the backup.</summary>

@@ -9,6 +9,7 @@ internal static partial class ReplicationLog
     internal const string WithoutBackup = "The program continues without its backup";
     internal const string NoWitness = "No response from the witness";
     internal const string NeedsUpgrade = "The backup needs an upgrade";
+    internal const string GivesWay = "This node cannot store checkpoints";
 
     [LoggerMessage(300, LogLevel.Error, WithoutBackup + ", with the witness's consent: {Reason}")]
     internal static partial void ContinuingAlone(this ILogger logger, string reason);
@@ -59,4 +60,7 @@ internal static partial class ReplicationLog
 
     [LoggerMessage(313, LogLevel.Warning, "A claim could not be decided: {Reason}")]
     internal static partial void ClaimFailed(this ILogger logger, string reason);
+
+    [LoggerMessage(314, LogLevel.Error, GivesWay + ", and lets {Backup} take over. {Reason}")]
+    internal static partial void GivingWay(this ILogger logger, string backup, string reason);
 }

@@ -163,7 +163,7 @@ internal static class ArtemisBackupCommand
                 + (isSwitchover ? "is being switched over" : $"has been silent for {silence.TotalSeconds:0.#} s");
             string? whyNot = server.HasWitness || (fence is null && !isSwitchover)
                 ? await server.ClaimAsync(silence, cancellation)
-                : null;
+                : server.Loss;
             if (whyNot is null)
             {
                 // Scripts for release 0.2.0 recognize a failover by this line.

@@ -47,13 +47,9 @@ internal static class ArtemisStopCommands
         command.SetAction(async (parse, cancellation) =>
         {
             GroupFolder folder = options.ExistingOf(parse, parse.GetRequiredValue(name));
-            GroupStatus before = UncoveredWrites.Update(new GroupStatus("", [], []), folder);
+            string[] warnings = UncoveredWrites.WarningsForMove(folder);
             string result = await SendAsync(folder, GroupControl.Switchover, cancellation);
-            foreach (StatusProblem problem in before.Problems.Where(one => one.Kind == StatusProblem.UnrecordedWrites))
-            {
-                options.Terminal.Error.WriteLine($"ccrctl: Files may have stayed on this node. {problem.Text}");
-            }
-
+            Array.ForEach(warnings, warning => options.Terminal.Error.WriteLine($"ccrctl: {warning}"));
             return Print(options, parse, folder, result);
         });
         return command;

@@ -16,13 +16,13 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
           1  the start was refused
           2  the command line is wrong
           3  the node cannot be reached
-          117  it keeps crashing, and is no longer resumed
+          117  it keeps crashing; the next 'up' tries once more
 
         """;
 
     private const int EveryMsWithoutDoor = 1_000;
 
-    /// <summary>The systemd unit does not restart 'up' after this exit code. Few programs use it.</summary>
+    /// <summary>A service manager can tell it from the program's own codes, because few programs use it.</summary>
     private const int KeepsCrashing = 117;
 
     private static readonly TimeSpan CrashPeriod = TimeSpan.FromSeconds(30);
@@ -121,16 +121,24 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         GroupFolder folder = backup.Folder;
         List<long> crashes = [];
         int? lastCrash = null;
+        if (!parse.GetValue(_program.Anew) && !parse.GetValue(_crashes.Anew))
+        {
+            await service.CrashLoop.PauseAsync(Tell, service.Cancellation);
+        }
+
         for (bool anew = parse.GetValue(_program.Anew); ; anew = false)
         {
             ServicePlan plan = await ServicePlan.MakeAsync(folder, settings, Tell, service.Cancellation);
             plan = anew && plan.Step == ServiceStep.Restart ? plan with { Step = ServiceStep.Run } : plan;
-            if (plan.Step == ServiceStep.Restart && service.CrashLoop.IsDetected)
+
+            // The cause may have passed, so each 'up' tries at least once.
+            if (plan.Step == ServiceStep.Restart && service.CrashLoop.IsDetected
+                && (lastCrash is not null || parse.GetValue(_crashes.Anew)))
             {
                 if (!parse.GetValue(_crashes.Anew))
                 {
                     await service.CrashLoop.GiveUpAsync();
-                    return lastCrash ?? KeepsCrashing;
+                    return service.CrashLoop.HasFailedAgain ? KeepsCrashing : lastCrash!.Value;
                 }
 
                 RequireSameFiles(folder, plan.Settings);

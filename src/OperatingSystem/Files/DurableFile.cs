@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Os;
 
-/// <summary>Small files that are replaced whole.</summary>
+/// <summary>Changes to small files that survive a power failure once the call has returned.</summary>
 internal static class DurableFile
 {
     /// <summary>
@@ -26,6 +26,45 @@ internal static class DurableFile
         FileOwner.TakeFromFolder(fresh);
         Disk.Rename(fresh, path);
         Folder.Force(Path.GetDirectoryName(path)!);
+    }
+
+    /// <summary>Replaces content of a fixed length, and less than a sector, in place. That needs one flush.</summary>
+    internal static void Overwrite(string path, ReadOnlySpan<byte> content)
+    {
+        if (!File.Exists(path))
+        {
+            Replace(path, content);
+            return;
+        }
+
+        using SafeFileHandle file = File.OpenHandle(path, FileMode.Open, FileAccess.Write);
+        RandomAccess.Write(file, content, 0);
+        Disk.Force(file, path);
+    }
+
+    /// <summary>Costs no flush if there is no such file.</summary>
+    internal static void Delete(string path)
+    {
+        if (File.Exists(path))
+        {
+            File.Delete(path);
+            Folder.Force(Path.GetDirectoryName(path)!);
+        }
+    }
+
+    /// <summary>Also creates the directories above it, with the process's mask.</summary>
+    internal static void CreateDirectory(string path, UnixFileMode? mode = null)
+    {
+        if (Directory.Exists(path) || Path.GetDirectoryName(path) is not { } parent)
+        {
+            return;
+        }
+
+        CreateDirectory(parent);
+        _ = OperatingSystem.IsWindows() || mode is null
+            ? Directory.CreateDirectory(path)
+            : Directory.CreateDirectory(path, mode.Value);
+        Folder.Force(parent);
     }
 
     private static FileStream Create(string path, UnixFileMode? mode)

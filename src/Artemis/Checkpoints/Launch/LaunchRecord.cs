@@ -63,17 +63,8 @@ internal static class LaunchRecord
     }
 
     /// <summary>Puts a whole record in the place of the one that is there; it may hold secrets.</summary>
-    internal static void Write(string path, byte[] bytes)
-    {
-        string draft = path + ".fresh";
-        File.WriteAllBytes(draft, bytes);
-        if (!OperatingSystem.IsWindows())
-        {
-            File.SetUnixFileMode(draft, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        }
-
-        File.Move(draft, path, overwrite: true);
-    }
+    internal static void Write(string path, byte[] bytes) =>
+        DurableFile.Replace(path, bytes, UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
     private static void Write(BinaryWriter writer, byte[] text)
     {

@@ -38,6 +38,8 @@ internal sealed class ProcessStatus
 
     internal bool Blocks(int signal) => (Bits("SigBlk") & Bit(signal)) != 0;
 
+    internal bool Ignores(int signal) => (Bits("SigIgn") & Bit(signal)) != 0;
+
     internal bool Catches(int signal) => (Bits("SigCgt") & Bit(signal)) != 0;
 
     /// <summary>

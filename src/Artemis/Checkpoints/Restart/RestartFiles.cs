@@ -30,7 +30,8 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
 
         Dictionary<int, string> files = FileRestore.All(
             image, store.Segments, options.Folder.Unlinked,
-            [.. new SlabView(head).Captures.ToArray().Select(capture => capture.MtimeNs)]);
+            [.. new SlabView(head).Captures.ToArray().Select(capture => capture.MtimeNs)],
+            path => !options.Settings.Files.Any(root => SystemPaths.IsIn(path, root)));
         if (metadata is not null)
         {
             // A directory that the image no longer has is reserved here.

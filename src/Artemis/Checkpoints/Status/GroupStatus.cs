@@ -58,8 +58,8 @@ internal sealed record GroupStatus(
     });
 
     internal static string KeepsCrashing(GroupFolder folder) =>
-        $"The program crashed {GroupFolder.CrashesMax} times in a row from its checkpoints, and is no longer resumed "
-        + "on this node. A backup may have taken it over. "
+        $"The program crashed {GroupFolder.CrashesMax} times in a row from its checkpoints. Each further 'up' on "
+        + "this node tries once more. A backup may have taken it over. "
         + "To start it from the beginning, with its files but without its memory, repeat 'artemis up' with --anew. "
         + $"Or run 'ccrctl artemis reset {folder.InShell}', and start the service again. "
         + "If you have removed the cause, add --resume to that command, which keeps the memory.";

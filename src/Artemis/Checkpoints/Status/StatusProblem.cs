@@ -14,6 +14,7 @@ internal sealed record StatusProblem(string Kind, string Text)
     internal const string Disk = "disk";
     internal const string Primary = "primary";
     internal const string Backup = "backup";
+    internal const string Behind = "backup-behind";
     internal const string Witness = "witness";
     internal const string Settings = "settings";
     internal const string Network = "network";

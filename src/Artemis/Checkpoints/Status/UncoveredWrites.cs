@@ -19,11 +19,12 @@ internal sealed class UncoveredWrites
         if (settings.Backup is not null && !folder.UndoLog.IsComplete
             && OldJacketCheck.DatabasesAtRisk(folder) is [_, ..] databases)
         {
-            Problems.Add(new(
+            AgainstMove.Add(new(
                 StatusProblem.UncoveredFiles,
                 "An earlier release started the program, so SQLite could lose writes to "
                 + $"{UncoveredPaths.Quoted(databases)} after a move. End it with 'artemis stop --terminate', and "
                 + "start it again."));
+            Problems.AddRange(AgainstMove);
         }
 
         AddConnections(folder, hasDoor: settings.HasOwnNetwork);
@@ -32,7 +33,16 @@ internal sealed class UncoveredWrites
 
     internal List<StatusProblem> Problems { get; } = [];
 
+    /// <summary>The problems with which a move would damage files, and not only leave them behind.</summary>
+    internal List<StatusProblem> AgainstMove { get; } = [];
+
     internal List<string> Notes { get; } = [];
+
+    /// <summary>A warning for each kind of file that a move to the backup would leave behind.</summary>
+    internal static string[] WarningsForMove(GroupFolder folder) =>
+        [.. Update(new GroupStatus("", [], []), folder).Problems
+            .Where(one => one.Kind is StatusProblem.UnrecordedWrites or StatusProblem.UncoveredFiles)
+            .Select(one => $"Files may have stayed on this node. {one.Text}")];
 
     /// <summary>Adds what has happened since the server's report, from any process.</summary>
     internal static GroupStatus Update(GroupStatus status, GroupFolder folder)

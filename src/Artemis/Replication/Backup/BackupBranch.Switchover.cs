@@ -11,8 +11,18 @@ internal sealed partial class BackupBranch
     /// <summary>Whether each checkpoint commits on the backup too.</summary>
     internal bool IsPaired => Now is not null;
 
-    internal bool NeedsCheckpoint => IsPaired && _sender.Partner.Current is { } backup
-        && (backup.Has(StatusProblem.NoCheckpoint) || backup.Problems.Contains(StatusProblem.EarlierRun));
+    internal bool NeedsCheckpoint => IsPaired && (IsUnconfirmed || (_sender.Partner.Current is { } backup
+        && (backup.Has(StatusProblem.NoCheckpoint) || backup.Has(StatusProblem.Behind)
+            || backup.Problems.Contains(StatusProblem.EarlierRun))));
+
+    /// <summary>The backup has not shown on this connection that it has what it must have.</summary>
+    private bool IsUnconfirmed => IsPaired && _sender.IsConnected
+        && Volatile.Read(ref _newest) is > 0 and var last && !_sender.HasConfirmed(last);
+
+    /// <summary>True for a problem with which a failover is still likely to succeed.</summary>
+    internal static bool MayPass(StatusProblem problem) => problem.Kind is StatusProblem.Starting
+        or StatusProblem.NoCheckpoint or StatusProblem.TrialPostponed or StatusProblem.MissingDirectory
+        or StatusProblem.Witness; // the backup repeats its claim until the witness is back
 
     /// <summary>What the primary itself knows against a failover.</summary>
     internal IEnumerable<StatusProblem> Problems()
@@ -22,6 +32,18 @@ internal sealed partial class BackupBranch
             yield return new(
                 StatusProblem.Backup,
                 $"The program runs without its backup {_options.Settings.Backup}. {_primary!.Why}".TrimEnd());
+        }
+
+        if (!_options.WantsDirectCommits)
+        {
+            _newest = _released = BackupLag.NewestIn(_store); // also those of applications' transactions
+        }
+
+        if (IsUnconfirmed)
+        {
+            yield return new(
+                StatusProblem.Starting,
+                $"The backup {_options.Settings.Backup} has not confirmed that it has the last checkpoint.");
         }
 
         if (_primary?.WitnessProblem is { } witness)
@@ -45,8 +67,43 @@ internal sealed partial class BackupBranch
     internal StatusProblem[] Obstacles() =>
         [.. WithBackup(new GroupStatus("", [.. Problems()], [])).Problems
             .Where(one => one.Kind != StatusProblem.OldJacket),
-            .. new UncoveredWrites(_options.Folder, _options.Settings).Problems
-                .Where(one => one.Kind == StatusProblem.UncoveredFiles)];
+            .. new UncoveredWrites(_options.Folder, _options.Settings).AgainstMove];
+
+    /// <summary>
+    /// This node's disk may have been put back to a snapshot. A backup with a newer checkpoint has all responses that
+    /// were released, so it resumes the program instead.
+    /// </summary>
+    private async Task YieldToNewerBackupAsync(
+        PrimaryPairing primary, Action<string> tell, CancellationToken cancellation)
+    {
+        long own = _store.Read(state => state.Checkpoints.Select(one => one.Number).DefaultIfEmpty().Max());
+        TimeSpan timeout = IsPaired ? AloneAfterDefault : AloneAfterDefault / 4;
+        if (await PartnerQuery.NewestAsync(_options, timeout, cancellation).ConfigureAwait(false) is not { } newer
+            || newer <= own)
+        {
+            return;
+        }
+
+        string found = $"{_options.Settings.Backup} has checkpoint {newer} of '{_options.Folder.Name}', and this node "
+            + $"only checkpoint {own}.";
+        await _sender.TellEndedAsync(new BackupEnded(128 + Libc.SigKill) { Switchover = true }, awaitsAnswer: false)
+            .ConfigureAwait(false);
+        if (await PartnerQuery.AwaitServingAsync(_options, SwitchoverTimeout).ConfigureAwait(false))
+        {
+            await primary.ConcedeAsync(hasResponded: true, cancellation).ConfigureAwait(false);
+            throw new CheckpointFailedException(
+                $"{found} The program has continued there. This node can become its backup: ccrctl artemis backup "
+                + _options.Folder.InShell);
+        }
+
+        if (IsPaired)
+        {
+            throw new CheckpointFailedException(
+                $"{found} Resume it there. To accept the loss of the newer one instead, restart with --alone.");
+        }
+
+        tell($"{found} That node has not taken over, so the program resumes here.");
+    }
 
     /// <summary>
     /// The program has ended at a checkpoint that the backup has committed. The backup still claims at the witness, so

@@ -17,11 +17,14 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
     private readonly Action<string> _takenOver;
     private readonly BackupSender _sender;
     private readonly IRemoteParts? _parts;
+    private readonly PrimaryDisk _disk;
     private readonly PrimaryPairing? _primary;
     private readonly CancellationTokenSource _stopping = new();
     private Task _heartbeats = Task.CompletedTask;
     private Task? _pairing;
     private Task _probing = Task.CompletedTask;
+    private Task _watchingDisk = Task.CompletedTask;
+    private long _released, _newest; // after a crash, the newest checkpoint may never have reached the backup
     private long _heardAt; // or when the server's own work has last ended
     private volatile bool _isTaking;
 
@@ -36,11 +39,17 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
     {
         (_options, _store, _wanted, _takenOver, _parts) = (options, store, wanted, takenOver, parts);
         parts?.OnProgress(Heard);
-        _primary = options.Settings.Witness is null ? null : new PrimaryPairing(options, store, parts);
+        long[] kept = store.Read(state => state.Candidates.Select(one => one.Number).ToArray());
+        (_released, _newest) = (kept is [.., var before, _] ? before : 0, kept.LastOrDefault());
+        _disk = new PrimaryDisk(options, store);
+        _primary = options.Settings.Witness is null
+            ? null
+            : new PrimaryPairing(options, store, parts) { Disk = _disk, AloneAfter = AloneAfter };
         _sender = new BackupSender(options, store)
         {
             TakenOver = _primary is null ? takenOver : node => Fail(Now, $"{node} serves the group itself."),
             Heard = Heard,
+            Released = () => Released,
         };
     }
 
@@ -56,11 +65,16 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
         ? TimeSpan.FromMilliseconds(_options.Settings.AloneAfterMs)
         : AloneAfterDefault;
 
-    /// <inheritdoc cref="BackupSender.SendHeartbeatsAsync"/>
-    internal void StartHeartbeats(Func<bool> runs, Func<byte[]?> status, ClientEndpoints? clients)
+    /// <summary>The last checkpoint that the backup must have, or null.</summary>
+    private long? Released => IsPaired && Volatile.Read(ref _released) is > 0 and var number ? number : null;
+
+    /// <summary>Starts the heartbeats, and the watch of this node's disk.</summary>
+    internal void Start(Func<bool> runs, Func<TimeSpan> trying, Func<byte[]?> status, ClientEndpoints? clients)
     {
         _sender.OwnStatus = status;
-        _heartbeats = _sender.SendHeartbeatsAsync(runs, () => _parts?.AreAllAlive ?? true, clients, _stopping.Token);
+        _heartbeats = _sender.SendHeartbeatsAsync(
+            runs, () => _parts?.AreAllAlive ?? true, () => _givesWayFor is not null, clients, _stopping.Token);
+        _watchingDisk = _primary is null || _options.Settings.Doors.Count == 0 ? _watchingDisk : WatchDiskAsync(trying);
     }
 
     /// <inheritdoc cref="PrimaryPairing.SettleAsync"/>
@@ -70,6 +84,11 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
         if (_primary is not null && _pairing is null)
         {
             await _primary.SettleAsync(tell, cancellation).ConfigureAwait(false);
+            if (restart is { At: null, IsTakeOver: false } && _options.Folder.Door is null)
+            {
+                await YieldToNewerBackupAsync(_primary, tell, cancellation).ConfigureAwait(false);
+            }
+
             _pairing = Task.Run(() => KeepPairedAsync(_primary), CancellationToken.None);
             _probing = Task.Run(() => _primary.ProbeAsync(_wanted, _stopping.Token), CancellationToken.None);
         }
@@ -130,6 +149,11 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
             return;
         }
 
+        if (_givesWayFor is { } why)
+        {
+            throw new CheckpointFailedException($"{ReplicationLog.GivesWay}. {why}"); // an offer is a heartbeat too
+        }
+
         try
         {
             // Journaled first: the backup may prepare before this node does, and no number may be used twice.
@@ -152,7 +176,11 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
         : Task.CompletedTask;
 
     /// <inheritdoc/>
-    public void Committed(long number) => _primary?.Committed();
+    public void Committed(long number)
+    {
+        _newest = _released = number;
+        _primary?.Committed();
+    }
 
     /// <summary>Tells the backup, so that it does not resume a program that has exited by itself.</summary>
     public async Task ProgramEndedAsync(ProgramExit exit)
@@ -164,6 +192,12 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
         if (ended.Switchover == true)
         {
             exit.IsTakenOver = await SwitchOverAsync(ended).ConfigureAwait(false);
+            return;
+        }
+
+        if (await HasFailedWithDiskAsync(exit).ConfigureAwait(false))
+        {
+            exit.MayResumeElsewhere = true;
             return;
         }
 
@@ -185,7 +219,7 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _heartbeats.ConfigureAwait(false);
         await (_pairing ?? Task.CompletedTask).ConfigureAwait(false);
-        await _probing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_probing, _watchingDisk).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Until the result is disposed of, a backup that makes no progress is given up.</summary>
@@ -254,7 +288,7 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
         {
             try
             {
-                _takenOver(await primary.RunAsync(_sender, _wanted, _stopping.Token).ConfigureAwait(false));
+                await primary.RunAsync(_sender, _wanted, _takenOver, _stopping.Token).ConfigureAwait(false);
                 return;
             }
             catch (OperationCanceledException)

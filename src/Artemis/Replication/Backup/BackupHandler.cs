@@ -106,9 +106,18 @@ internal sealed partial class BackupHandler(
     /// <summary>Under the lock, as all that follows.</summary>
     private void Follow(FramedConnection connection, BackupMessage? message, BerStatus status)
     {
+        if (message is BackupRunning { Checkpoint: { } released })
+        {
+            BackupLag.Note(options.Folder, store, released);
+        }
+
         if (message is BackupRunning { Status: not null })
         {
-            Say(connection, new BackupRunning { Status = OwnStatus?.Invoke() ?? [] });
+            Say(connection, new BackupRunning
+            {
+                Status = OwnStatus?.Invoke() ?? [],
+                Checkpoint = BackupLag.NewestIn(store),
+            });
         }
 
         if (message is BackupRunning { Status.IsEmpty: true } || connection == _stoppedOn)

@@ -33,9 +33,6 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
     /// <summary>Whether that node is known to keep the backup: only then it counts what it serves instead.</summary>
     internal bool HasSent { get; set; }
 
-    /// <summary>This node's findings, which heartbeats carry to the backup.</summary>
-    internal Func<byte[]?>? OwnStatus { get; set; }
-
     /// <summary>The backup's findings, with which it responds.</summary>
     internal PartnerStatus Partner { get; } = new(options.Time);
 
@@ -130,6 +127,7 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
                 throw new CheckpointFailedException($"The backup {Server} rejected the checkpoint: {refusal.Text}");
             }
 
+            Confirm(connection, message is BackupOffer or BackupCommit ? number : 0);
             return connection;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -145,81 +143,6 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
         }
     }
 
-    /// <summary>Sends heartbeats while the program runs, until it is cancelled.</summary>
-    /// <param name="runs">Whether it does.</param>
-    /// <param name="isWhole">Whether all its parts do. If not, the backup is only kept in touch with.</param>
-    /// <param name="clients">Told at once when they change; null: the backup need not know them.</param>
-    /// <param name="cancellation">Ends it.</param>
-    internal async Task SendHeartbeatsAsync(
-        Func<bool> runs, Func<bool> isWhole, ClientEndpoints? clients, CancellationToken cancellation)
-    {
-        TimeSpan every = options.Settings is { Witness: null, Doors.Count: 0 }
-            ? BackupLimits.HeartbeatInterval
-            : BackupLimits.FastHeartbeatInterval;
-        FramedConnection? knows = null;
-        byte[]? sent = null;
-        try
-        {
-            while (true)
-            {
-                await (clients?.Changed.WaitAsync(every, options.Time, cancellation)
-                    ?? Task.Delay(every, options.Time, cancellation)).ConfigureAwait(false);
-                if (runs())
-                {
-                    await TryTellAsync(isWhole() ? Running : _ => [], BackupLimits.ConnectTimeout, cancellation)
-                        .ConfigureAwait(false);
-                }
-
-                if (Open is null)
-                {
-                    await Task.Delay(BackupLimits.FastHeartbeatInterval, options.Time, cancellation)
-                        .ConfigureAwait(false);
-                }
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // The server ends.
-        }
-
-        IEnumerable<BackupMessage> Running(FramedConnection connection)
-        {
-            IReadOnlyList<BackupCallers> changes = clients?.Changes(anew: knows != connection) ?? [];
-            knows = connection;
-            List<BackupRunning> messages = [.. changes.Select(some => new BackupRunning { Callers = some })];
-            if (OwnStatus?.Invoke() is { } status && status != sent) // each evaluation makes a new array
-            {
-                messages.Add(new BackupRunning { Status = sent = status });
-            }
-
-            return messages.DefaultIfEmpty(new BackupRunning());
-        }
-    }
-
-    /// <summary>Sends messages to the backup, if it is reachable.</summary>
-    private async Task TryTellAsync(
-        Func<FramedConnection, IEnumerable<BackupMessage>> messages, TimeSpan within, CancellationToken cancellation)
-    {
-        using CancellationTokenSource timeout = new(within, options.Time);
-        using CancellationTokenSource limit =
-            CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
-        try
-        {
-            FramedConnection connection = await ConnectAsync(limit.Token).ConfigureAwait(false);
-            foreach (BackupMessage message in messages(connection))
-            {
-                connection.Send(message);
-            }
-
-            connection.Flush();
-        }
-        catch (Exception e) when (e is IOException or CcrRefusedException
-            || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
-        {
-            // It is not there: the next checkpoint says so.
-        }
-    }
-
     /// <summary>The backup's machine may be lost, and the kernel would take minutes to say so.</summary>
     internal void Disconnect() => Open?.Close("The backup was abandoned.");
 
@@ -227,6 +150,11 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
     {
         BackupMessage? message = BackupMessage.Decode(frame, out BerStatus status);
+        if (message is BackupRunning { Checkpoint: { } newest })
+        {
+            Confirm(connection, newest);
+        }
+
         if (message is BackupRunning { Status: { } findings })
         {
             Partner.Take(connection, findings.Span); // this is not progress of a checkpoint
@@ -329,6 +257,10 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
         if (options.Settings.Part is { } part)
         {
             connection.Send<BackupMessage>(new BackupAbout(part));
+        }
+        else if (Query is { Checkpoint: not null } query)
+        {
+            connection.Send<BackupMessage>(query); // before anything that may be cut off
         }
 
         lock (_lock)

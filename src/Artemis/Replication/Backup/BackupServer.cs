@@ -60,6 +60,9 @@ public sealed class BackupServer : IAsyncDisposable
 
     internal PrimaryMonitor Monitor => _handler.Monitor;
 
+    /// <inheritdoc cref="BackupLag.Loss"/>
+    internal string? Loss => _failover.Loss;
+
     /// <summary>Whether a fence command takes the place of a witness.</summary>
     internal bool HasFence { get; set; }
 
@@ -172,6 +175,9 @@ public sealed class BackupServer : IAsyncDisposable
             [
                 .. _dispatcher.Problems(), .. ofPairing.OfType<StatusProblem>(),
                 .. _options.Folder.HasEnded ? [StatusProblem.EarlierRun] : Array.Empty<StatusProblem>(),
+                .. BackupLag.Loss(_options.Folder, Store) is { } loss
+                    ? [new(StatusProblem.Behind, loss)]
+                    : Array.Empty<StatusProblem>(),
                 .. isCurrent ? Array.Empty<StatusProblem>() : [NotChecked],
             ],
             Notes = isAutomatic ? [] : ["Failover is manual: it needs --take-over, and a witness or a fence."],

@@ -8,6 +8,12 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
 {
     private readonly WitnessClient _witness = new(options);
 
+    /// <summary>Why only an operator may resume the program here, or null.</summary>
+    internal string? Loss => BackupLag.Loss(options.Folder, store) is { } loss
+        ? $"{loss} Bring the primary back. To accept the loss instead, stop this command, and run 'ccrctl artemis "
+            + $"restart {options.Folder.InShell}'."
+        : null;
+
     /// <summary>
     /// Before a node keeps the backup of a group that has run on it: checkpoints that the other node has left behind
     /// are removed, since those that come have the same numbers.
@@ -100,6 +106,11 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
         if (winner is null && !isLost())
         {
             return $"{pairing.Partner} is responding again.";
+        }
+
+        if (winner is null && Loss is { } loss)
+        {
+            return loss;
         }
 
         try

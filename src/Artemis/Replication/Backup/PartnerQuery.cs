@@ -45,7 +45,7 @@ internal static class PartnerQuery
             {
                 Place place = await FindAsync(options, limit.Token).ConfigureAwait(false);
                 return place.Kind != BackupServer.Kind
-                    || !(await AskAsync(options, place, limit.Token).ConfigureAwait(false))
+                    || !StatusOf(await AskAsync(options, place, limit.Token).ConfigureAwait(false))
                         .Has(StatusProblem.NoCheckpoint);
             }
             catch (Exception e) when (e is IOException or CcrRefusedException or OperationCanceledException)
@@ -63,10 +63,38 @@ internal static class PartnerQuery
         }
     }
 
+    /// <summary>The backup's newest checkpoint. Null if it does not respond in time, or is of release 0.3.0.</summary>
+    internal static async Task<long?> NewestAsync(
+        CheckpointServerOptions options, TimeSpan timeout, CancellationToken cancellation)
+    {
+        using Deadline late = new(timeout, options.Time, cancellation);
+        while (!late.Token.IsCancellationRequested)
+        {
+            try
+            {
+                Place place = await FindAsync(options, late.Token).ConfigureAwait(false);
+                return place.Kind != BackupServer.Kind
+                    ? null
+                    : (await AskAsync(options, place, late.Token).ConfigureAwait(false)).Checkpoint;
+            }
+            catch (Exception e) when (e is IOException or CcrRefusedException or OperationCanceledException)
+            {
+                await Task.Delay(PollInterval, options.Time, cancellation).ConfigureAwait(false);
+            }
+        }
+
+        return null;
+    }
+
     private static Task<Place> FindAsync(CheckpointServerOptions options, CancellationToken cancellation) =>
         ServerAddress.FindAsync(options.LocationSocket!, options.BackupName!, cancellation);
 
-    private static async Task<GroupStatus> AskAsync(
+    private static GroupStatus StatusOf(BackupRunning response) =>
+        GroupStatus.Parse(response.Status.GetValueOrDefault().Span) ?? throw NoStatus();
+
+    private static IOException NoStatus() => new("It has not sent its status.");
+
+    private static async Task<BackupRunning> AskAsync(
         CheckpointServerOptions options, Place place, CancellationToken cancellation)
     {
         Response response = new();
@@ -76,20 +104,17 @@ internal static class PartnerQuery
         {
             connection.Send<BackupMessage>(new BackupRunning { Status = ReadOnlyMemory<byte>.Empty });
             connection.Flush();
-            return await response.Status.Task.WaitAsync(cancellation).ConfigureAwait(false)
-                ?? throw new IOException("It has not sent its status.");
+            return await response.Status.Task.WaitAsync(cancellation).ConfigureAwait(false) ?? throw NoStatus();
         }
     }
 
     private sealed class Response : IFrameSink
     {
-        internal TaskCompletionSource<GroupStatus?> Status { get; } =
+        internal TaskCompletionSource<BackupRunning?> Status { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame) => Status.TrySetResult(
-            BackupMessage.Decode(frame, out _) is BackupRunning { Status: { } bytes }
-                ? GroupStatus.Parse(bytes.Span)
-                : null);
+        public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame) =>
+            Status.TrySetResult(BackupMessage.Decode(frame, out _) as BackupRunning);
 
         public void OnClosed(FramedConnection connection, string reason) => Status.TrySetResult(null);
     }

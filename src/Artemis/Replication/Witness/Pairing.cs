@@ -71,7 +71,7 @@ internal sealed record Pairing(UInt128 Id, PairingRole Role, string Partner, str
                 $"'{folder.PairingFile}' is damaged. If the program runs nowhere else, restart it with --alone.");
     }
 
-    internal static void Forget(GroupFolder folder) => File.Delete(folder.PairingFile);
+    internal static void Forget(GroupFolder folder) => DurableFile.Delete(folder.PairingFile);
 
     /// <summary>Durably.</summary>
     internal Pairing Write(GroupFolder folder)

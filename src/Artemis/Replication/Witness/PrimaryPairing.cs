@@ -12,7 +12,9 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
     : IAsyncDisposable
 {
     private const int RoundsAheadMax = 5;
+    private const int ProbesPerTransaction = 4; // a probe has four flushes, and a transaction 13
     private static readonly TimeSpan QuickEnough = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan SlowDisk = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan LastPause = TimeSpan.FromMinutes(1);
 
@@ -23,6 +25,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
     private volatile Term _term = new(Pairing.Read(options.Folder));
     private volatile bool _isToPair;
     private volatile bool _hasCommitted; // in this pairing
+    private volatile bool _hasCommittedSinceTrouble;
     private volatile string _why = "";
     private volatile WitnessAnswer? _movingTo; // of a reinstalled witness, until the backup has agreed to it
 
@@ -31,6 +34,11 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
         _term is { Pairing: { Role: not PairingRole.Alone } pairing } term
             ? (ToMessage(pairing), term.Over.Token)
             : null;
+
+    internal required PrimaryDisk Disk { get; init; }
+
+    /// <summary>How long the backup may delay a checkpoint.</summary>
+    internal required TimeSpan AloneAfter { get; init; }
 
     /// <summary>Null before the first start.</summary>
     internal Pairing? Current => _term.Pairing;
@@ -89,6 +97,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
     internal void Committed()
     {
         _hasCommitted |= Now is not null;
+        _hasCommittedSinceTrouble = true;
         if (_movingTo is { } witness)
         {
             Bind(witness.Register);
@@ -147,9 +156,10 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
     /// <summary>Until it is cancelled, or the other node has won.</summary>
     /// <param name="sender">Leads to the backup.</param>
     /// <param name="wanted">Set when a checkpoint is to be taken.</param>
+    /// <param name="lost">Told that node, before anything is written to this node's disk.</param>
     /// <param name="cancellation">Ends it.</param>
-    /// <returns>That node.</returns>
-    internal async Task<string> RunAsync(BackupSender sender, AsyncSignal wanted, CancellationToken cancellation)
+    internal async Task RunAsync(
+        BackupSender sender, AsyncSignal wanted, Action<string> lost, CancellationToken cancellation)
     {
         Backoff backoff = new(FirstPause, LastPause, options.Time);
         _ = backoff.Next(); // the shortest delay is only for a pairing that has committed something
@@ -158,9 +168,14 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
             if (_term is { Pairing: { Role: PairingRole.Primary } pairing } term)
             {
                 string winner = await EndOfAsync(pairing, cancellation).ConfigureAwait(false);
+                if (winner == pairing.Partner)
+                {
+                    lost(winner);
+                }
+
                 if (End(pairing, winner) == PairingRole.Outdated)
                 {
-                    return winner;
+                    return;
                 }
 
                 options.Events.ContinuingAlone(_why);
@@ -224,6 +239,18 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
         while (true)
         {
             await _trouble.Signaled.WaitAsync(cancellation).ConfigureAwait(false);
+            _hasCommittedSinceTrouble = false;
+            if (await AwaitOwnDiskAsync(pairing, cancellation).ConfigureAwait(false) is { } other)
+            {
+                return other;
+            }
+
+            if (_hasCommittedSinceTrouble)
+            {
+                _trouble.Reset();
+                continue;
+            }
+
             if (parts is null || await parts.AreWellAsync(cancellation).ConfigureAwait(false))
             {
                 return await _witness.ClaimAsync(() => Current!, options.Events.WaitingForWitness, cancellation)
@@ -241,6 +268,49 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
 
             _trouble.Reset(); // if it was the backup's too, it comes again
         }
+    }
+
+    /// <summary>
+    /// A claim would end the backup's right to take over, so this node must be able to commit alone. If its own disk
+    /// was slow, the backup gets its full time again. Returns the winner, if there is one meanwhile.
+    /// </summary>
+    private async Task<string?> AwaitOwnDiskAsync(Pairing pairing, CancellationToken cancellation)
+    {
+        long? worksSince = null;
+        for (bool hasFailed = false; !_hasCommittedSinceTrouble;)
+        {
+            long began = options.Time.GetTimestamp();
+            Task<string?> probe = Disk.ProbeAsync();
+            await Task.WhenAny(probe, Task.Delay(SlowDisk, options.Time, cancellation)).ConfigureAwait(false);
+            hasFailed |= probe is not { IsCompletedSuccessfully: true, Result: null };
+            if (!hasFailed)
+            {
+                break;
+            }
+
+            TimeSpan took;
+            do
+            {
+                took = options.Time.GetElapsedTime(began);
+                if (await WinnerOfAsync(pairing, cancellation).ConfigureAwait(false) is { } winner)
+                {
+                    return winner;
+                }
+
+                await Task.Delay(SlowDisk, options.Time, cancellation).ConfigureAwait(false);
+            }
+            while (!probe.IsCompleted);
+
+            bool works = await probe.ConfigureAwait(false) is null;
+            worksSince = works ? worksSince ?? options.Time.GetTimestamp() : null;
+            if (worksSince is { } since
+                && options.Time.GetElapsedTime(since) >= AloneAfter + (took * ProbesPerTransaction))
+            {
+                break;
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Null if no node has won, or the witness is unreachable.</summary>

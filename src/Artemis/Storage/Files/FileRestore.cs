@@ -14,8 +14,10 @@ internal static class FileRestore
     /// <param name="segments">Where the blocks are.</param>
     /// <param name="folder">For files that have no name any more.</param>
     /// <param name="writtenNs">When the captures of the head were written last, in their order.</param>
+    /// <param name="needsFlush">True for a path that later checkpoints may lack, once the program closes it.</param>
     internal static Dictionary<int, string> All(
-        CheckpointImage image, SegmentStore segments, string folder, IReadOnlyList<long>? writtenNs = null)
+        CheckpointImage image, SegmentStore segments, string folder, IReadOnlyList<long>? writtenNs = null,
+        Func<string, bool>? needsFlush = null)
     {
         Dictionary<int, string> paths = [];
         foreach (FileImage file in image.Files.Values.Where(file => file.IsOrdinary))
@@ -29,6 +31,13 @@ internal static class FileRestore
             }
 
             One(file, segments, path, version.Capture > 0 ? writtenNs?[version.Capture - 1] : null);
+            if (version is { Capture: > 0, Flags: var flags } && !flags.HasFlag(CaptureFlags.Unlinked)
+                && needsFlush?.Invoke(path) == true)
+            {
+                using SafeFileHandle restored = Libc.OpenWithoutLock(path, Libc.OpenReadOnly, 0);
+                Disk.Force(restored, path);
+            }
+
             if (version.Capture > 0)
             {
                 paths[version.Capture] = path;

@@ -47,7 +47,7 @@ internal sealed class OutsideList
         return reader is null ? null : Read(reader);
     }
 
-    /// <summary>Null if there is none. The file is not flushed, so a power failure may leave it empty.</summary>
+    /// <summary>Null if there is none. Release 0.3.0 did not flush the file, so it may be empty.</summary>
     internal static OutsideList? Of(GroupFolder folder)
     {
         byte[] bytes = File.Exists(folder.OutsideFile) ? File.ReadAllBytes(folder.OutsideFile) : [];
@@ -55,11 +55,7 @@ internal sealed class OutsideList
         return bytes is [not 0, ..] ? Read(reader) : null;
     }
 
-    internal void Save(GroupFolder folder)
-    {
-        File.WriteAllBytes(folder.OutsideFile + ".fresh", ToBytes());
-        File.Move(folder.OutsideFile + ".fresh", folder.OutsideFile, overwrite: true);
-    }
+    internal void Save(GroupFolder folder) => DurableFile.Replace(folder.OutsideFile, ToBytes());
 
     /// <summary>Adds the paths that the undo records after a time name. Returns the time of the last one.</summary>
     internal long AddChanges(GroupFolder folder, UncoveredPaths uncovered, long sinceNs)

@@ -60,8 +60,8 @@ internal sealed class UndoLog(string folder)
     /// </summary>
     internal void LeaveBehind(long number, long last, long atNs)
     {
-        Directory.CreateDirectory(folder);
-        File.WriteAllText(Path.Combine(folder, $"{LeftFile}-{number}-{last}-{atNs}"), "");
+        DurableFile.CreateDirectory(folder);
+        DurableFile.Replace(Path.Combine(folder, $"{LeftFile}-{number}-{last}-{atNs}"), []);
     }
 
     /// <summary>
@@ -80,6 +80,11 @@ internal sealed class UndoLog(string folder)
         {
             File.SetLastWriteTimeUtc(Path.Combine(folder, LostFile), DateTime.UnixEpoch.AddTicks(atNs / 100));
         }
+
+        if (Directory.Exists(folder))
+        {
+            Folder.Force(folder); // a record that came back would be applied to a later state
+        }
     }
 
     /// <summary>Forgets what no checkpoint needs that is still there.</summary>
@@ -88,6 +93,11 @@ internal sealed class UndoLog(string folder)
     internal void ForgetUntil(long atNs, long number)
     {
         Remove(time => time <= atNs);
+        foreach (string copy in Entries().Where(IsUnusedCopy).ToArray())
+        {
+            File.Delete(copy);
+        }
+
         foreach ((string path, _, long last, _) in LeftBehind().Where(left => left.Last < number))
         {
             File.Delete(path);
@@ -129,6 +139,7 @@ internal sealed class UndoLog(string folder)
         if (Directory.Exists(folder))
         {
             Directory.Delete(folder, recursive: true);
+            Folder.Force(Path.GetDirectoryName(folder)!);
         }
     }
 
@@ -147,6 +158,10 @@ internal sealed class UndoLog(string folder)
         }
     }
 
+    /// <summary>The name by which the jacket finds the last copy of a large file (before/copies.c).</summary>
+    private static bool IsUnusedCopy(string path) =>
+        Path.GetFileName(path).StartsWith("copy-", StringComparison.Ordinal) && FileState.Under(path)?.Links == 1;
+
     private static bool IsKept(string path) => path.EndsWith(UndoRecord.KeptEnding, StringComparison.Ordinal);
 
     /// <summary>Null: it is neither a note nor something kept.</summary>
@@ -159,7 +174,7 @@ internal sealed class UndoLog(string folder)
     private IEnumerable<(string Path, long Number, long Last, long AtNs)> LeftBehind() =>
         from path in Entries()
         let words = Path.GetFileName(path).Split('-')
-        where words.Length == 4 && words[0] == LeftFile
+        where words.Length == 4 && words[0] == LeftFile && !Path.HasExtension(path)
         select (path, Number(words[1]), Number(words[2]), Number(words[3]));
 
     private static long Number(string message) => long.Parse(message, CultureInfo.InvariantCulture);

@@ -18,6 +18,13 @@ public sealed partial class GroupFolder
 
     internal string PairingFile => In("pairing");
 
+    /// <summary>On a backup: a checkpoint that the primary had released, and that was missing here. Or 0.</summary>
+    internal long MissedCheckpoint
+    {
+        get => ValueFile.ReadNumber(In("missed"));
+        set => ValueFile.Write(In("missed"), value == 0 ? null : $"{value}");
+    }
+
     /// <summary>The program has ended by itself, and answers have left that no checkpoint covers.</summary>
     internal bool HasEnded => File.Exists(In("ended"));
 
@@ -29,7 +36,7 @@ public sealed partial class GroupFolder
     {
         using (Claim())
         {
-            File.Delete(PairingFile);
+            DurableFile.Delete(PairingFile);
         }
     }
 
@@ -41,7 +48,7 @@ public sealed partial class GroupFolder
         }
         else
         {
-            File.Delete(In("ended"));
+            DurableFile.Delete(In("ended"));
         }
     }
 

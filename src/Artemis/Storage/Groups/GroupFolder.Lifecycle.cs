@@ -18,7 +18,7 @@ internal enum ProgramEnd
 /// <content>The files behind 'status', 'stop' and 'up'.</content>
 public sealed partial class GroupFolder
 {
-    /// <summary>After so many crashes in a row, 'up' no longer resumes a program.</summary>
+    /// <summary>After so many crashes in a row, 'up' exits, and each further 'up' tries only once.</summary>
     internal const int CrashesMax = 6;
 
     internal string StatusFile => In("status.json");
@@ -29,17 +29,7 @@ public sealed partial class GroupFolder
     internal ProgramEnd? LastEnd
     {
         get => Enum.TryParse(ValueFile.Read(In("last-end")), out ProgramEnd end) ? end : null;
-        set
-        {
-            if (value is null)
-            {
-                File.Delete(In("last-end"));
-            }
-            else
-            {
-                ValueFile.Write(In("last-end"), $"{value}");
-            }
-        }
+        set => ValueFile.Write(In("last-end"), value?.ToString());
     }
 
     /// <summary>The crashes in a row that led to the last checkpoint. A newer checkpoint makes it 0.</summary>
@@ -48,23 +38,15 @@ public sealed partial class GroupFolder
         get => ValueFile.Read(In("crashes"))?.Split(':') is [var text, var number]
             && number == $"{ReadState().LastNumber}"
             && int.TryParse(text, CultureInfo.InvariantCulture, out int count) ? count : 0;
-        set
-        {
-            if (value == 0)
-            {
-                File.Delete(In("crashes"));
-            }
-            else
-            {
-                ValueFile.Write(In("crashes"), $"{value}:{ReadState().LastNumber}");
-            }
-        }
+        set => ValueFile.Write(In("crashes"), value == 0 ? null : $"{value}:{ReadState().LastNumber}");
     }
+
+    internal DateTimeOffset LastCrashAt => File.GetLastWriteTimeUtc(In("crashes"));
 
     /// <summary>The highest segment number that earlier runs may have used. The backup may still have it.</summary>
     internal long LastEarlierSegment
     {
-        get => long.TryParse(ValueFile.Read(In("last-segment")), CultureInfo.InvariantCulture, out long id) ? id : 0;
+        get => ValueFile.ReadNumber(In("last-segment"));
         set => ValueFile.Write(In("last-segment"), $"{value}");
     }
 
@@ -82,9 +64,5 @@ public sealed partial class GroupFolder
     }
 
     /// <summary>Durably discards all checkpoints, including those in doubt.</summary>
-    internal void RemoveJournal()
-    {
-        File.Delete(In("journal"));
-        Folder.Force(Root);
-    }
+    internal void RemoveJournal() => DurableFile.Delete(In("journal"));
 }

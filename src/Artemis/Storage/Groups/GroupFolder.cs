@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
-using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Artemis;
 
@@ -200,16 +199,7 @@ public sealed partial class GroupFolder
     /// <exception cref="IOException">Another process serves it.</exception>
     internal IDisposable Claim()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(Root);
-        }
-        else
-        {
-            Directory.CreateDirectory(
-                Root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        }
-
+        DurableFile.CreateDirectory(Root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         FileStream claim;
         try
         {
@@ -234,12 +224,8 @@ public sealed partial class GroupFolder
             ? number
             : 0;
 
-    /// <summary>In place, and always as long: a new file for each checkpoint would cost a write to the disk.</summary>
-    internal void NoteAlone(long number)
-    {
-        using SafeFileHandle file = File.OpenHandle(In("alone"), FileMode.OpenOrCreate, FileAccess.Write);
-        RandomAccess.Write(file, Encoding.ASCII.GetBytes(number.ToString("D19", CultureInfo.InvariantCulture)), 0);
-    }
+    internal void NoteAlone(long number) => DurableFile.Overwrite(
+        In("alone"), Encoding.ASCII.GetBytes(number.ToString("D19", CultureInfo.InvariantCulture)));
 
     internal void NoteMember(int pid) => WriteProcess(MemberFile, pid);
 

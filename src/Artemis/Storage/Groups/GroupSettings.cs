@@ -173,14 +173,12 @@ public sealed record GroupSettings
         {
             File.Delete(marker);
         }
-        else
+        else if (!File.Exists(marker))
         {
-            File.WriteAllBytes(marker, []);
+            DurableFile.Replace(marker, []);
         }
 
-        string path = Path.Combine(folder, FileName);
-        File.WriteAllText(path + ".fresh", Text() + "\n");
-        File.Move(path + ".fresh", path, overwrite: true);
+        DurableFile.Replace(Path.Combine(folder, FileName), System.Text.Encoding.UTF8.GetBytes(Text() + "\n"));
     }
 
     private string Text() => JsonSerializer.Serialize(this, GroupSettingsJson.Default.GroupSettings);

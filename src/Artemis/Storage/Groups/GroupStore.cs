@@ -113,6 +113,21 @@ internal sealed partial class GroupStore : IDisposable
     {
         try
         {
+            StoredCheckpoint stored = WriteOrCompact(checkpoint);
+            HasNoRoom = false;
+            return stored;
+        }
+        catch (IOException e) when (StoreFullException.Means(e))
+        {
+            HasNoRoom = e is not StoreFullException || Settings.SpaceLimitOctets == 0;
+            throw;
+        }
+    }
+
+    private StoredCheckpoint WriteOrCompact(CapturedCheckpoint checkpoint)
+    {
+        try
+        {
             return Write(checkpoint);
         }
         catch (IOException e) when (StoreFullException.Means(e) && Settings.Keep > 1)
@@ -148,6 +163,9 @@ internal sealed partial class GroupStore : IDisposable
     /// <summary>True if the disk has no room for another checkpoint.</summary>
     internal bool IsDiskFull =>
         Segments.Folder.Free <= JacketProtocol.PageBytes + (Settings.SpaceLimitOctets == 0 ? ReservedBytes : 0);
+
+    /// <summary>True if the last checkpoint did not fit on the disk. A limit of the group does not count.</summary>
+    internal bool HasNoRoom { get; private set; }
 
     /// <summary>True when compaction is worth its while.</summary>
     internal bool IsCompactionDue => FoldTarget(always: false) is not null;

@@ -13,14 +13,7 @@ internal sealed class DiskDirectory : IStoreDirectory
     internal DiskDirectory(string path)
     {
         Path = System.IO.Path.GetFullPath(path);
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(Path);
-        }
-        else
-        {
-            Directory.CreateDirectory(Path, Private | UnixFileMode.UserExecute);
-        }
+        DurableFile.CreateDirectory(Path, Private | UnixFileMode.UserExecute);
     }
 
     public string Path { get; }

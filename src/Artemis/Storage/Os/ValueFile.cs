@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Ccr.Artemis;
@@ -21,6 +22,20 @@ internal static class ValueFile
         }
     }
 
-    internal static void Write(string path, string value) =>
-        DurableFile.Replace(path, Encoding.ASCII.GetBytes($"v1 {value}\n"));
+    /// <summary>0 if the file does not exist.</summary>
+    internal static long ReadNumber(string path) =>
+        long.TryParse(Read(path), CultureInfo.InvariantCulture, out long number) ? number : 0;
+
+    /// <summary>Null deletes the file.</summary>
+    internal static void Write(string path, string? value)
+    {
+        if (value is null)
+        {
+            DurableFile.Delete(path);
+        }
+        else
+        {
+            DurableFile.Replace(path, Encoding.ASCII.GetBytes($"v1 {value}\n"));
+        }
+    }
 }

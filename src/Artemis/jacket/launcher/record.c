@@ -7,6 +7,8 @@
 #define _GNU_SOURCE
 #include "join.h"
 
+#include <fcntl.h>
+#include <libgen.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -95,6 +97,10 @@ void write_record(const char *path, const struct launch *launch)
     int failed = ferror(file) || fflush(file) || fsync(fileno(file));
     if (fclose(file) || failed || rename(draft, path))
         fail(EXIT_RECORD, "the launch record %s cannot be written: %s.", path, strerror(errno));
+    int directory = open(dirname(draft), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0 || (fsync(directory) && errno != EINVAL))
+        fail(EXIT_RECORD, "the launch record %s cannot be flushed: %s.", path, strerror(errno));
+    close(directory);
     free(draft);
 }
 

@@ -178,6 +178,9 @@ public sealed record BackupRunning() : BackupMessage
     /// <summary>The sender's findings about the group, in JSON. Empty: it only asks for the backup's.</summary>
     public ReadOnlyMemory<byte>? Status { get; init; }
 
+    /// <summary>From the primary, the last checkpoint that it has released. From the backup, its newest one.</summary>
+    public long? Checkpoint { get; init; }
+
     private protected override int Alternative => 5;
 
     private protected override void WriteFields(BerWriter writer)
@@ -187,12 +190,18 @@ public sealed record BackupRunning() : BackupMessage
         {
             writer.WriteOctets(C1, status.Span);
         }
+
+        if (Checkpoint is { } checkpoint)
+        {
+            writer.WriteInteger(C2, checkpoint);
+        }
     }
 
     internal static BackupRunning Read(ref BerReader reader) => new()
     {
         Callers = reader.NextIs(C0) ? BackupCallers.Read(ref reader, C0) : null,
         Status = reader.NextIs(C1) ? reader.ReadMemory(C1) : default(ReadOnlyMemory<byte>?),
+        Checkpoint = reader.NextIs(C2) ? reader.ReadNatural(C2) : null,
     };
 }
 

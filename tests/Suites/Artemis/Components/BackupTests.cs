@@ -28,6 +28,28 @@ public sealed class BackupTests
             bench.Backup.Store.Segments.All.Select(file => file.ToName()));
     }
 
+    [Fact]
+    [Trait("Category", "Integration")]
+    public async Task A_backup_from_a_snapshot_is_behind_until_the_next_checkpoint()
+    {
+        await using BackupBench bench = await BackupBench.StartAsync();
+        using FakeJacket jacket = await bench.ProgramAsync();
+        string journal = Path.Combine(bench.Kept.Root, "journal");
+        Assert.True((await bench.TakeAsync(jacket)).IsCommitted);
+        byte[] snapshot = await File.ReadAllBytesAsync(journal);
+        Assert.True((await bench.TakeAsync(jacket)).IsCommitted);
+        await bench.StopBackupAsync();
+        await File.WriteAllBytesAsync(journal, snapshot);
+
+        await bench.StartBackupAsync();
+
+        await Until.TrueAsync(
+            () => GroupStatus.Read(bench.Folder, DateTimeOffset.UtcNow).Has(StatusProblem.Behind), "it is reported");
+        Assert.Matches("only checkpoint 1, .* released checkpoint 2.* lose", bench.Backup.Loss);
+        Assert.True((await bench.TakeAsync(jacket)).IsCommitted);
+        Assert.Null(bench.Backup.Loss);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -55,6 +55,63 @@ public sealed class ServiceEndTests : IAsyncLifetime
         Assert.Equal(ProgramEnd.Exited, Group.Group.LastEnd);
     }
 
+    /// <summary>SIGTERM would kill the worker before it has saved.</summary>
+    [Theory]
+    [InlineData("exec /usr/bin/python3 supervisor.py")]
+    [InlineData("/usr/bin/python3 supervisor.py; true")]
+    [InlineData("trap 'exit 0' TERM; /usr/bin/python3 supervisor.py; true")]
+    public async Task Terminate_lets_a_supervisor_stop_its_worker(string script)
+    {
+        Group.Work.Write("supervisor.py", """
+            import os, signal, time
+            def save(*_): time.sleep(0.3); open("saved", "w").close(); os._exit(0)
+            signal.signal(signal.SIGUSR1, save)
+            if worker := os.fork():
+                signal.signal(signal.SIGTERM, lambda *_: os.kill(worker, signal.SIGUSR1))
+                print("listens", flush=True); os.wait(); os._exit(0)
+            while True: signal.pause()
+            """);
+        await UpAsync(script);
+
+        Assert.Equal(0, await Group.CcrctlAsync("stop", "p", "--terminate"));
+
+        Assert.True(File.Exists(Path.Combine(Group.Work.Folder, "saved")), Group.Said);
+    }
+
+    [Fact]
+    public async Task A_later_up_resumes_the_program_once_the_cause_of_its_crashes_has_passed()
+    {
+        const string Script = "exec /usr/bin/python3 server.py";
+        await UpAsync(Script);
+        Assert.Equal("doomed", await Group.AskAsync("doomed"));
+        Group.Work.Write("trouble", "");
+        Assert.Equal(134, await Group.Serving.WaitAsync(Doored.Patience));
+        File.Delete(Path.Combine(Group.Work.Folder, "trouble"));
+        int before = Count("resumed from");
+
+        Up(Script);
+
+        await Group.UntilAsync(() => Count("resumed from") > before, "it is resumed");
+        Assert.Equal("doomed b", await Group.AskAsync("b"));
+    }
+
+    /// <summary>Events that the program never reads keep all checkpoints from being taken.</summary>
+    [Fact]
+    public async Task A_client_is_reset_if_checkpoints_keep_being_rejected()
+    {
+        Group.Work.Write("server.py", """
+            import ctypes; libc = ctypes.CDLL(None)
+            libc.inotify_add_watch(libc.inotify_init(), b".", 256); open("unread", "w").close()
+
+            """ + Server);
+        await UpAsync("exec /usr/bin/python3 server.py");
+
+        await using Stream client = await Group.CallAsync("a");
+
+        await Assert.ThrowsAsync<IOException>(() => client.ReadAsync(new byte[9]).AsTask().WaitAsync(Doored.Patience));
+        await Group.UntilAsync(() => Count("are reset, because checkpoints have failed") == 1, "it is logged");
+    }
+
     /// <summary>The child would outlive the crash, and keep the group from ending.</summary>
     [Fact]
     public async Task A_named_exit_code_is_a_crash_and_a_request_that_repeats_it_is_dropped()

@@ -1,3 +1,4 @@
+using Ccr.Artemis.Processes.Support;
 using Ccr.Demo;
 
 namespace Ccr.Artemis.Groups.Doors;
@@ -15,19 +16,28 @@ internal sealed class Shopping : IDisposable
 
     internal Customers Customers { get; private set; } = null!;
 
+    /// <summary>The disk of the machine that was named at the start.</summary>
+    internal DiskImage? Disk { get; private init; }
+
     /// <summary>Waits until it answers, and its backup could take over.</summary>
     /// <param name="probeSeconds">For customers who find out by themselves that a machine was started anew.</param>
     /// <param name="hasPart">Its orders are kept on another node.</param>
     /// <param name="isSix">Its customers call an IPv6 address.</param>
     /// <param name="prepare">Runs before the nodes start.</param>
+    /// <param name="image">A machine that gets a real file system of this kind.</param>
+    /// <param name="aloneAfter">Replaces the primary's --alone-after.</param>
     internal static async Task<Shopping> OpenAsync(
-        int probeSeconds = 0, bool hasPart = false, bool isSix = false, Func<Cluster, Task>? prepare = null)
+        int probeSeconds = 0, bool hasPart = false, bool isSix = false, Func<Cluster, Task>? prepare = null,
+        (string Machine, string Kind)? image = null, string? aloneAfter = null)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-w");
         NamedFiles.SetRights(folder.FullName, 0x1ED);
-        Shopping shopping = new(folder, await Cluster.MakeAsync(folder.FullName, TimeSpan.FromSeconds(2), hasPart));
+        DiskImage? disk = image is var (machine, kind) ? new(kind, Path.Combine(folder.FullName, machine)) : null;
+        Shopping shopping =
+            new(folder, await Cluster.MakeAsync(folder.FullName, TimeSpan.FromSeconds(2), hasPart)) { Disk = disk };
         try
         {
+            shopping.Cluster.AloneAfter = aloneAfter;
             await (prepare?.Invoke(shopping.Cluster) ?? Task.CompletedTask);
             await (isSix ? UseSixAsync(shopping.Cluster) : Task.CompletedTask);
             await (hasPart
@@ -63,6 +73,7 @@ internal sealed class Shopping : IDisposable
     public void Dispose()
     {
         Customers?.Dispose();
+        Disk?.Dispose(); // first, because a frozen one would keep its processes alive
         Cluster.Dispose();
         _folder.Delete(recursive: true);
     }

@@ -44,6 +44,22 @@ public sealed class SwitchoverTests
         }
     }
 
+    [Fact]
+    public async Task A_cache_that_is_too_large_to_be_replicated_only_causes_a_warning()
+    {
+        using Processes.Support.Work work = new();
+        NamedFiles.SetRights(work.Folder, 0x1ED);
+        using Cluster cluster = await Cluster.MakeAsync(work.Folder, TimeSpan.FromSeconds(10));
+        await cluster.StartAsync("--every", "200ms", "--", "sh", "-c", "truncate -s 300M cache; exec sleep 600");
+        WorldMachine tokyo = cluster.Primary;
+        await cluster.UntilAsync(
+            () => tokyo.Problems().SequenceEqual([StatusProblem.UncoveredFiles]), "the cache is the only problem");
+
+        Assert.True(await tokyo.ArtemisAsync("switchover") == 0, cluster.Said);
+
+        Assert.Matches("Files may have stayed on this node.*cache", tokyo.Said);
+    }
+
     private static async Task SwitchOverAsync(Cluster cluster, Task<int> running)
     {
         Assert.True(await cluster.Primary.ArtemisAsync("status", "--wait", "90s") == 0, cluster.Said);

@@ -4,9 +4,11 @@
  *
  *   Primary   takes, sends and flushes checkpoints, releases responses, gives up waiting, continues alone, restarts
  *   Backup    agrees, flushes and acknowledges, takes over. It may be of release 53056bd, which ignores the commit log
- *   Fate      breaks the connection, cuts the power of one node or of all, and changes the backup's release
+ *   Fate      breaks the connection, cuts the power of one node or of all, and changes the backup's release. It
+ *             also stops the primary's disk, for a while or for good, and puts the backup's disk back to a snapshot
  *
  * A transaction is one step for each node here, because ccr.pml has its details. The witness's register is durable.
+ * A backup from a snapshot is assumed to reach the primary once before it claims. Nothing else shows its loss.
  * mutant(n) is a seeded mistake, of release-mutants.txt.
  */
 #define CHECKPOINTS 5
@@ -17,7 +19,7 @@ mtype = { Nobody, ThePrimary, TheBackup, Idle, Direct, Transaction };
 /* The newest durable checkpoint of each node, and what an old release would find on the backup. */
 byte primaryNumber, primaryContent, backupNumber, backupContent, journalContent;
 byte reserved;
-bool backupAgreed, isBackupOld;
+bool backupAgreed, isBackupOld, isBehind;
 mtype winner = Nobody;
 
 /* Lost with the power. */
@@ -29,7 +31,7 @@ bool isPrimaryUp = true, isAlone, isAgreed, isFlushed, isAcknowledged, isReceivi
 byte sentNumber, sentContent, acknowledged;
 
 byte released, taken, faults, seeded;
-bool hasTakenOver;
+bool hasTakenOver, isDiskDown, isFromSnapshot;
 
 #define mutant(n) (seeded == n)
 #define BROKEN(what) c_code { printf("BROKEN %s\n", what); }; assert(false)
@@ -64,7 +66,7 @@ proctype Primary() {
 end:
   do
   :: d_step { /* a transaction journals its number first */
-       isPrimaryUp && phase == Idle && taken < CHECKPOINTS ->
+       isPrimaryUp && phase == Idle && taken < CHECKPOINTS && !isDiskDown ->
        Take(Transaction); isAgreed = false; reserved = (reserved < number -> number : reserved)
      }
   :: d_step {
@@ -76,7 +78,10 @@ end:
        :: else
        fi
      }
-  :: d_step { phase != Idle && !isFlushed -> isFlushed = true; primaryNumber = number; primaryContent = program }
+  :: d_step {
+       phase != Idle && !isFlushed && !isDiskDown -> isFlushed = true; primaryNumber = number; primaryContent = program
+     }
+  :: d_step { phase != Idle && isDiskDown && mutant(13) -> isFlushed = true }
   :: d_step {
        phase == Direct && acknowledged != 0 -> isAcknowledged = acknowledged == number || mutant(11); acknowledged = 0
      }
@@ -86,11 +91,11 @@ end:
      }
   :: d_step { phase != Idle && faults < FAULTS -> faults++; phase = Idle; isAgreed = false } /* a timeout */
   :: d_step {
-       isPrimaryUp && !isAlone && (winner != TheBackup || mutant(8)) ->
+       isPrimaryUp && !isAlone && !isDiskDown && (winner != TheBackup || mutant(8)) ->
        winner = (mutant(8) -> winner : ThePrimary); isAlone = true
      }
   :: d_step { /* it may not have reached the witness, so the backup may have won */
-       !isPrimaryUp ->
+       !isPrimaryUp && !isDiskDown ->
        isPrimaryUp = true; program = primaryContent; Resume(program);
        number = (reserved > primaryNumber -> reserved : primaryNumber)
      }
@@ -108,7 +113,7 @@ end:
        :: else
        fi;
        backupNumber = number; backupContent = program; journalContent = program; isAcknowledged = true;
-       backupAgreed = !isBackupOld && !mutant(6); isAgreed = !isBackupOld
+       isBehind = false; isFromSnapshot = false; backupAgreed = !isBackupOld && !mutant(6); isAgreed = !isBackupOld
      }
   :: d_step {
        isReceiving && sentNumber != 0 && receivedNumber == 0 ->
@@ -124,7 +129,12 @@ end:
        fi;
        receivedNumber = 0; receivedContent = 0
      }
-  :: d_step { winner == Nobody -> winner = TheBackup } /* it still acknowledges for a while */
+  :: d_step { /* a new connection names the last released checkpoint */
+       isFromSnapshot && isPrimaryUp -> isFromSnapshot = false; isBehind = released != 0 && !mutant(14)
+     }
+  :: d_step { /* a primary that gives way only falls silent. The backup still acknowledges for a while */
+       winner == Nobody && !isFromSnapshot && !isBehind -> winner = TheBackup
+     }
   :: d_step {
        winner == TheBackup && !hasTakenOver ->
        hasTakenOver = true; isReceiving = mutant(9); resumed = RESUMABLE; Resume(resumed)
@@ -141,6 +151,13 @@ end:
   :: d_step { faults < FAULTS -> faults++; sentNumber = 0; sentContent = 0; Disconnect() }
   :: d_step { faults < FAULTS -> faults++; PrimaryOff() }
   :: d_step { faults < FAULTS -> faults++; BackupOff() }
+  :: d_step { faults < FAULTS && !isDiskDown -> faults++; isDiskDown = true } /* dead, full or hanging */
+  :: d_step { isDiskDown -> isDiskDown = false }
+  :: d_step { /* a reboot takes longer than a response that was acknowledged needs to leave */
+       faults < FAULTS && winner == Nobody && !(phase != Idle && isAcknowledged) ->
+       faults++; BackupOff(); backupNumber = 0; backupContent = 0; journalContent = 0; backupAgreed = false;
+       isFromSnapshot = true; isBehind = false
+     }
   :: d_step { faults < FAULTS -> faults++; PrimaryOff(); BackupOff() }
   :: d_step { /* an orderly stop, or recovery, empties the log and withdraws the agreement */
        faults < FAULTS && !isBackupOld ->
