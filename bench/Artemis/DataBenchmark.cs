@@ -52,16 +52,16 @@ internal sealed class DataBenchmark : IBenchmark
 
         async Task CompareAsync(
             PairedFigure figure, string[] command, string[] baseline, string? programs,
-            Func<Cluster, Task<double>> measure)
+            Func<Cluster, CancellationToken, Task<double>> measure)
         {
             report.Progress($"{Name}: {string.Join(' ', command.Select(Path.GetFileName))}");
             Cluster[] both = await Task.WhenAll(StartAsync(command, null), StartAsync(baseline, programs));
             using Cluster first = both[0], second = both[1];
-            await measure(first); // to warm up
-            await measure(second);
+            await measure(first, cancellation); // to warm up
+            await measure(second, cancellation);
             for (int pair = 0; pair < Pairs; pair++)
             {
-                await figure.AddAsync(() => measure(first), () => measure(second));
+                await figure.AddAsync(() => measure(first, cancellation), () => measure(second, cancellation));
             }
         }
 
@@ -83,20 +83,20 @@ internal sealed class DataBenchmark : IBenchmark
                 ? cluster
                 : throw new InvalidOperationException($"The service is not protected. {cluster.Said}");
         }
+    }
 
-        async Task<double> MedianUsAsync(Cluster cluster) =>
-            (await DoorBenchmark.CallAsync(cluster, 1, TurnSeconds, cancellation)).MedianUs;
+    private static async Task<double> MedianUsAsync(Cluster cluster, CancellationToken cancellation) =>
+        (await DoorBenchmark.CallAsync(cluster, 1, TurnSeconds, cancellation)).MedianUs;
 
-        async Task<double> WritesAsync(Cluster cluster)
-        {
-            using Process clients = JacketedProgram.Plain(
-            [
-                .. cluster.World.Entry, "redis-benchmark", "-h", cluster.Address, "-p", $"{Cluster.Port}", "-c", "50",
-                "-t", "set", "-d", "256", "-n", $"{RedisRequests}", "--csv",
-            ]);
-            string row = (await clients.StandardOutput.ReadToEndAsync(cancellation)).Trim().Split('\n')[^1];
-            return double.Parse(row.Split(',')[1].Trim('"'), CultureInfo.InvariantCulture);
-        }
+    private static async Task<double> WritesAsync(Cluster cluster, CancellationToken cancellation)
+    {
+        using Process clients = JacketedProgram.Plain(
+        [
+            .. cluster.World.Entry, "redis-benchmark", "-h", cluster.Address, "-p", $"{Cluster.Port}", "-c", "50",
+            "-t", "set", "-d", "256", "-n", $"{RedisRequests}", "--csv",
+        ]);
+        string row = (await clients.StandardOutput.ReadToEndAsync(cancellation)).Trim().Split('\n')[^1];
+        return double.Parse(row.Split(',')[1].Trim('"'), CultureInfo.InvariantCulture);
     }
 
     /// <summary>The SDK's empty web template, with one more endpoint. Returns its assembly.</summary>

@@ -70,6 +70,12 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             {
                 return ExitCodes.Done;
             }
+            catch (Exception failed) when (DiskFailure.Means(failed))
+            {
+                throw new CommandFailedException(
+                    ExitCodes.Refused,
+                    $"{failed.Message.TrimEnd('.')}. Repair the disk or free some space, and run 'up' again.", failed);
+            }
             catch (Exception failed) when (failed is InvalidDataException or CcrManagerLostException
                 or CcrRefusedException)
             {

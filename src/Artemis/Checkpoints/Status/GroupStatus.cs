@@ -62,7 +62,7 @@ internal sealed record GroupStatus(
         + "this node tries once more. A backup may have taken it over. "
         + "To start it from the beginning, with its files but without its memory, repeat 'artemis up' with --anew. "
         + $"Or run 'ccrctl artemis reset {folder.InShell}', and start the service again. "
-        + "If you have removed the cause, add --resume to that command, which keeps the memory.";
+        + "If you have removed the cause, 'up' alone resumes it with its memory.";
 
     /// <summary>Null if the bytes are damaged, or of an unknown version.</summary>
     internal static GroupStatus? Parse(ReadOnlySpan<byte> bytes)

@@ -124,7 +124,8 @@ internal sealed partial class StatusPublisher(CheckpointServerOptions options, s
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _written = []; // the file goes stale, which readers report as not protected
+            _written = [];
+            _ = Libc.unlink(path); // or else it goes stale. Readers report both as not protected
         }
     }
 }

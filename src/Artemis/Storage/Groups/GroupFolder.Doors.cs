@@ -61,7 +61,7 @@ public sealed partial class GroupFolder
         {
             claim = new FileStream(In("door.lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
         }
-        catch (IOException e) when (e is not DirectoryNotFoundException)
+        catch (IOException e) when (e is not DirectoryNotFoundException && !DiskFailure.Means(e))
         {
             throw new IOException($"The doors of '{Name}' are already served by process {Door}.", e);
         }

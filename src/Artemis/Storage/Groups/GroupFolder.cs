@@ -205,7 +205,7 @@ public sealed partial class GroupFolder
         {
             claim = new FileStream(In("lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
         }
-        catch (IOException e) when (e is not DirectoryNotFoundException)
+        catch (IOException e) when (e is not DirectoryNotFoundException && !DiskFailure.Means(e))
         {
             string who = Server is { } pid ? $"process {pid}" : "another process";
             throw new IOException(

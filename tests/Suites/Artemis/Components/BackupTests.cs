@@ -30,6 +30,20 @@ public sealed class BackupTests
 
     [Fact]
     [Trait("Category", "Integration")]
+    public async Task A_status_that_cannot_be_replaced_is_removed()
+    {
+        await using BackupBench bench = await BackupBench.StartAsync();
+        await Until.TrueAsync(() => File.Exists(bench.Folder.StatusFile), "there is a status");
+        Directory.CreateDirectory(bench.Folder.StatusFile + ".fresh");
+
+        using FakeJacket jacket = await bench.ProgramAsync();
+
+        await Until.TrueAsync(() => !File.Exists(bench.Folder.StatusFile), "it is removed");
+        Assert.False(GroupStatus.Read(bench.Folder, DateTimeOffset.UtcNow).IsProtected);
+    }
+
+    [Fact]
+    [Trait("Category", "Integration")]
     public async Task A_backup_from_a_snapshot_is_behind_until_the_next_checkpoint()
     {
         await using BackupBench bench = await BackupBench.StartAsync();

@@ -28,6 +28,20 @@ public sealed class DiskFaultTests
         void Freeze() => shop.Disk!.Freeze(true);
     }
 
+    [Fact]
+    public async Task Up_names_a_dead_disk()
+    {
+        await using Doored group = new();
+        using DiskImage disk = new("ext4", Path.Combine(group.Work.Folder, "groups"));
+        string[] up = ["up", "--group", "p", "--", "true"];
+        Assert.Equal(0, await group.CcrctlAsync(up));
+        disk.Break();
+
+        Assert.Equal(1, await group.CcrctlAsync(up));
+
+        Assert.Matches("Input/output error.*Repair the disk", group.Said);
+    }
+
     /// <summary>Without a door each checkpoint is a transaction, which waits for this node's flushes too.</summary>
     [Fact]
     public async Task A_primary_does_not_blame_its_own_delay_on_the_backup()
