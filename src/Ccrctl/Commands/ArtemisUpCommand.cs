@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Ccr.Artemis;
 using Ccr.Client;
+using Ccr.Protocol;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -74,7 +75,8 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             {
                 throw new CommandFailedException(
                     ExitCodes.Refused,
-                    $"{failed.Message.TrimEnd('.')}. Repair the disk or free some space, and run 'up' again.", failed);
+                    $"{Printable.Clause(failed.Message)}. Repair the disk or free some space, and run 'up' again.",
+                    failed);
             }
             catch (Exception failed) when (failed is InvalidDataException or CcrManagerLostException
                 or CcrRefusedException)
