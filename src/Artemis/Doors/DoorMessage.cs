@@ -35,9 +35,6 @@ internal enum DoorMessageKind
     /// <summary>The backup is about to take the address: stop announcing it.</summary>
     Switchover,
 
-    /// <summary>No checkpoint can be taken: reset the clients whose responses are held.</summary>
-    Abort,
-
     /// <summary>It has ended by itself: everything leaves, and the door ends.</summary>
     End,
 
@@ -60,6 +57,9 @@ internal enum DoorMessageKind
 
     /// <summary>A line for the group's log.</summary>
     Say,
+
+    /// <summary>No checkpoint can be taken: reset the clients whose responses are held.</summary>
+    Abort,
 }
 
 /// <summary>One packet on door.sock: the name of its kind, a space, and a text.</summary>
