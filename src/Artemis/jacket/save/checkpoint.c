@@ -15,6 +15,7 @@
 #include "conversation.h"
 #include "descriptors.h"
 #include "file_marks.h"
+#include "interruption.h"
 #include "keep.h"
 #include "mapped.h"
 #include "maps.h"
@@ -227,4 +228,5 @@ void jacket_handler(int signal, siginfo_t *info, void *context)
     do
         enter((uint64_t)registers[REG_RIP]);
     while (held_waits());
+    interruption_pass_on(context);
 }

@@ -78,6 +78,34 @@ public sealed class ServiceEndTests : IAsyncLifetime
         Assert.True(File.Exists(Path.Combine(Group.Work.Folder, "saved")), Group.Said);
     }
 
+    /// <summary>Python runs a handler only when the call in which it waits has returned.</summary>
+    [Fact]
+    public async Task A_signal_during_a_checkpoint_interrupts_a_wait()
+    {
+        Group.Work.Write("waits.py", """
+            import os, signal
+            signal.signal(signal.SIGUSR1, lambda *_: print("handled", flush=True))
+            makes_the_pause_longer = os.urandom(32 << 20)
+            print("listens", flush=True); os.read(os.pipe()[0], 1)
+            """);
+        Group.Run("--", "/usr/bin/python3", "waits.py");
+        await Group.UntilAsync(() => Count("listens") > 0, "the program waits");
+        int pid = Group.Group.First!.Value;
+
+        for (bool isSent = false; !isSent;)
+        {
+            Task<int> checkpoint = Task.Run(() => Group.CcrctlAsync("checkpoint", "p"));
+            while (!isSent && !checkpoint.IsCompleted)
+            {
+                isSent = ProcessStatus.OfLiving(pid)!.Blocks(Signals.User1) && Signals.Send(pid, Signals.User1) == 0;
+            }
+
+            Assert.True(await checkpoint == 0, Group.Said);
+        }
+
+        await Group.UntilAsync(() => Count("handled") == 1, "the handler has run");
+    }
+
     [Fact]
     public async Task A_later_up_resumes_the_program_once_the_cause_of_its_crashes_has_passed()
     {
