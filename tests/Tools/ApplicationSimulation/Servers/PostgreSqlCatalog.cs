@@ -6,18 +6,15 @@ namespace Ccr.ApplicationSimulation.Servers;
 /// <summary>PostgreSQL's views, functions and default settings, for a superuser.</summary>
 internal static class PostgreSqlCatalog
 {
-    private const long DatabaseId = 16_000, SchemaId = 16_001, PublicId = 2_200;
-
-    /// <summary>There is one role, and every session counts as active.</summary>
-    private const string WatchedSessions = "SELECT application_name, 'ccr', true, '', true FROM pg_stat_activity";
+    private const long DatabaseId = 16_000, SchemaId = 16_001, PublicId = 2_200, RoleId = 10;
 
     private static readonly string ServerState = new PostgreSqlStore().ServerState;
 
     /// <summary>The views of lock waits are denied, so only a timeout ends a deadlock between servers.</summary>
     public static string Simplify(string sql) =>
         sql.Contains("pg_blocking_pids", StringComparison.Ordinal) ? "SELECT denied()"
-        : sql.Contains("pg_catalog.pg_user u", StringComparison.Ordinal) ? WatchedSessions
         : sql.Replace(ServerState, "server_state()", StringComparison.Ordinal)
+            .Replace("',' ORDER BY pid", "','", StringComparison.Ordinal)
             .Replace("USING (pid)", "", StringComparison.Ordinal);
 
     public static string Setting(Server server, string name) => name switch
@@ -51,7 +48,7 @@ internal static class PostgreSqlCatalog
             one => new object?[] { one.Name, one.Id, "ccr", server.Database, one.PreparedAt })),
         "pg_stat_activity" => Relation.Of(
             "pid datid datname application_name backend_start xact_start state state_change query wait_event "
-            + "backend_xmin",
+            + "backend_xmin usesysid backend_type",
             server.Sessions.Select(Activity)),
         "pg_settings" => Relation.Of("name setting", [["data_directory", "/data"]]),
         "pg_publication" or "pg_depend" or "pg_locks" or "pg_replication_slots" or "pg_stat_replication" =>
@@ -83,7 +80,10 @@ internal static class PostgreSqlCatalog
             "to_regnamespace" => HasSchema(server) ? SchemaId : null,
             "has_schema_privilege" or "has_table_privilege" or "has_database_privilege" => a[0] is null ? null : true,
             "pg_is_in_recovery" or "has_function_privilege" => false,
-            "pg_current_snapshot" or "pg_current_wal_insert_lsn" or "pg_current_wal_lsn" or "obj_description" => null,
+            "pg_current_snapshot" => EndedTransactions(server),
+            "pg_stat_get_db_sessions" => server.SessionsOpened,
+            "pg_stat_clear_snapshot" or "pg_current_wal_insert_lsn" or "pg_current_wal_lsn" or "obj_description" =>
+                null,
             "age" or "pg_advisory_xact_lock_shared" => 0L,
             "server_state" => $"{server.Started.Ticks}/{Values.Text(server.HasStandby)}/f/"
                 + Values.Text(server.HasStandby),
@@ -104,8 +104,13 @@ internal static class PostgreSqlCatalog
         one.Id, DatabaseId, one.Server.Database, one.Application, one.Connected,
         one.HasTransaction || one.Running is not null ? one.LastUsed : null,
         one.Running is not null ? "active" : one.HasTransaction ? "idle in transaction" : "idle",
-        one.LastUsed, "", one.WaitsForStandby ? "SyncRep" : null, null,
+        one.LastUsed, "", one.WaitsForStandby ? "SyncRep" : null, null, RoleId, "client backend",
     ];
+
+    /// <summary>Like the text of a snapshot, it changes whenever a transaction ends that has an ID.</summary>
+    private static long EndedTransactions(Server server) => server.Storage.NextId - server.Storage.Prepared
+        .Concat(server.Sessions.Where(one => one.HasTransaction).Select(one => one.Transaction))
+        .Select(one => one.Id).Where(id => id > 0).Distinct().Count();
 
     private static bool Terminate(Session? session)
     {

@@ -27,6 +27,8 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
 
     public List<Session> Sessions { get; } = [];
 
+    public long SessionsOpened => _lastSession;
+
     /// <summary>MariaDB's count of each kind of XA statement.</summary>
     public Dictionary<string, long> XaCounts { get; } = new() { ["prepare"] = 0, ["commit"] = 0 };
 

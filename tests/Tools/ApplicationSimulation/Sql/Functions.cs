@@ -13,6 +13,7 @@ internal static class Functions
         ["max"] = all => all.Max(),
         ["min"] = all => all.Min(),
         ["sum"] = all => all.Count == 0 ? null : all.Sum(Number),
+        ["string_agg"] = all => all.Count == 0 ? null : string.Join(',', all.Select(Text)),
         ["bool_and"] = all => all.Count == 0 ? null : all.TrueForAll(IsTrue),
     };
 
