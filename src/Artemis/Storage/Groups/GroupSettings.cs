@@ -23,7 +23,10 @@ public sealed record GroupSettings
     /// <summary>The interval between periodic checkpoints. 0 means that they are taken only on request.</summary>
     public int EveryMs { get; init; }
 
-    /// <summary>The oldest kept checkpoint is compacted when it builds on this many segments.</summary>
+    /// <summary>
+    /// The oldest kept checkpoint is compacted when it builds on this many segments. A large program that changes
+    /// little waits for up to eight times as many.
+    /// </summary>
     public int ChainMax { get; init; } = 16;
 
     /// <summary>The data directory of the node whose manager to use, or null for a private manager.</summary>

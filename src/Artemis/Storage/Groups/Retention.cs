@@ -6,6 +6,14 @@ namespace Ccr.Artemis;
 internal static class Retention
 {
     /// <summary>
+    /// A base lists every page, so it costs as much as the program is large. A large base therefore waits until the
+    /// segments after it are so many times its tables, or until the chain is so many times its usual length.
+    /// </summary>
+    private const int Amortization = 8;
+
+    private const long LargeTablesBytes = 1 << 20;
+
+    /// <summary>
     /// The last committed ones (those of the program's present first), what is in doubt, and the one that was taken
     /// last, for the next builds on it.
     /// </summary>
@@ -76,20 +84,22 @@ internal static class Retention
 
         try
         {
-            int between = 0;
-            foreach (long number in segments.ChainOf(kept.Max()).Select(file => file.Footer.Number))
+            IReadOnlyList<SegmentFile> chain = segments.ChainOf(kept.Max());
+            long between = 0, bytes = 0, tables = chain[0].Footer.MetadataLength;
+            foreach (SegmentFile file in chain)
             {
-                if (!kept.Contains(number))
+                if (!kept.Contains(file.Footer.Number))
                 {
                     between++;
+                    bytes += file == chain[0] ? 0 : file.Length;
                 }
-                else if (between >= (always ? 1 : settings.ChainMax))
+                else if (always ? between > 0 : IsWorthABase(between, bytes, tables, settings.ChainMax))
                 {
-                    return number;
+                    return file.Footer.Number;
                 }
                 else
                 {
-                    between = 0;
+                    (between, bytes) = (0, 0);
                 }
             }
 
@@ -100,6 +110,10 @@ internal static class Retention
             return null;
         }
     }
+
+    /// <summary>Whether so many segments, with so many bytes, should become a base with tables of that size.</summary>
+    internal static bool IsWorthABase(long count, long bytes, long tables, long chainMax) => count >= chainMax
+        && (tables < LargeTablesBytes || bytes >= Amortization * tables || count >= Amortization * chainMax);
 
     /// <summary>What some checkpoints need.</summary>
     internal sealed record Needs(HashSet<long> Numbers, HashSet<long> Ids);

@@ -2,6 +2,7 @@
 #ifndef CCR_JACKET_SOCKET_NOTES_H
 #define CCR_JACKET_SOCKET_NOTES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define ALIASES_MOST 16384
@@ -23,6 +24,12 @@ struct socket_alias {
 
 void socket_note(int64_t fd, uint32_t notes);
 uint32_t socket_notes_of(uint64_t inode);
+
+/* True if the option changes how a connection to a door behaves. That connection never leaves the machine. */
+bool option_acts_at_door(int level, int name);
+void socket_option_was_set(int level, int name);
+/* True if this process has set an option that has no effect there. It may still read that option back. */
+bool has_set_inert_option(void);
 
 void socket_alias_add(int64_t fd, const struct socket_alias *alias);
 /* NULL if the socket has none. */

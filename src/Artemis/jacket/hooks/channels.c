@@ -47,6 +47,7 @@ void note_socket_option(int descriptor, int level, int name, const void *value, 
     if (jacket_is_on() && value && octets && *(const char *)value)
         note_bind_option(descriptor, level, name);
     note_membership(level, name);
+    socket_option_was_set(level, name);
 }
 
 HOOK int setsockopt(int descriptor, int level, int name, const void *value, socklen_t octets)

@@ -8,13 +8,17 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include "arena.h"
 #include "descriptors.h"
+#include "endpoints.h"
 #include "plan.h"
+#include "socket_notes.h"
 #include "syscalls.h"
 #include "text.h"
 
 #define SEND_BUFFER_SET 1u
 #define RECEIVE_BUFFER_SET 2u
+#define NOT_READ 0x80000001u /* a restart leaves the option at its default */
 
 /* Numbers that headers at hand may not have: of asm-generic/socket.h, linux/in.h, linux/in6.h and linux/tcp.h. */
 enum {
@@ -91,9 +95,16 @@ void socket_options_save(struct descriptor *descriptor)
 {
     int64_t fd = descriptor->fd;
     struct socket_options *options = &descriptor->options;
-    for (int i = 0; i < OPTIONS; i++)
-        if (concerns(&table_of_options[i], descriptor))
-            get(fd, table_of_options[i].level, table_of_options[i].name, &options->numbers[i], sizeof(uint32_t));
+    /* With many clients at a door, reading every option of each connection would be half of the pause. */
+    bool skips_inert = descriptor->type == DESCRIPTOR_CONNECTION && descriptor->peer == PEER_DOOR &&
+                       !ARENA->in_group && !has_set_inert_option();
+    for (int i = 0; i < OPTIONS; i++) {
+        const struct option *option = &table_of_options[i];
+        if (skips_inert && !option_acts_at_door(option->level, option->name))
+            options->numbers[i] = NOT_READ;
+        else if (concerns(option, descriptor))
+            get(fd, option->level, option->name, &options->numbers[i], sizeof(uint32_t));
+    }
     get(fd, SOL_SOCKET, SO_LINGER, options->linger, sizeof options->linger);
     get(fd, SOL_SOCKET, SO_RCVTIMEO, options->receive_limit, sizeof options->receive_limit);
     get(fd, SOL_SOCKET, SO_SNDTIMEO, options->send_limit, sizeof options->send_limit);
@@ -111,7 +122,7 @@ static void give_plain(int64_t fd, const struct descriptor *descriptor, int i)
 {
     const struct option *option = &table_of_options[i];
     uint32_t now = 0, wanted = descriptor->options.numbers[i];
-    if (!concerns(option, descriptor))
+    if (wanted == NOT_READ || !concerns(option, descriptor))
         return;
     get(fd, option->level, option->name, &now, sizeof now);
     if (now != wanted)

@@ -35,6 +35,12 @@ class Handler(socketserver.StreamRequestHandler):
             total += throw
             self.wfile.write(f"{throw} {total}\n".encode())
 
+    def option(self, level: str, name: str, value: str) -> None:
+        """Sets a socket option, and reads it back for each line."""
+        self.request.setsockopt(int(level), int(name), int(value))
+        for _ in self.rfile:
+            self.wfile.write(f"{self.request.getsockopt(int(level), int(name))}\n".encode())
+
     def relay(self) -> None:
         with socket.create_connection(("127.0.0.1", OUTWARD_PORT)) as outward, outward.makefile("rb") as answers:
             for line in self.rfile:

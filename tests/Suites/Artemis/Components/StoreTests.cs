@@ -197,6 +197,17 @@ public sealed class StoreTests
         bench.Holds(committed);
     }
 
+    [Theory]
+    [InlineData(15, 100, 0, false)]
+    [InlineData(16, 1, 0, true)]
+    [InlineData(16, 5, 10, false)]
+    [InlineData(16, 80, 10, true)]
+    [InlineData(128, 5, 10, true)]
+    public void A_large_base_waits_until_the_chain_has_paid_for_it(int count, long chainMiB, long tablesMiB, bool due)
+    {
+        Assert.Equal(due, Retention.IsWorthABase(count, chainMiB << 20, tablesMiB << 20, chainMax: 16));
+    }
+
     [Fact]
     public void A_damaged_segment_is_named_and_nothing_is_thrown_away()
     {

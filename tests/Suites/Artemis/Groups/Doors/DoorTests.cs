@@ -86,6 +86,29 @@ public sealed class DoorTests
         }
     }
 
+    /// <summary>TCP_KEEPIDLE is always saved. IP_TTL has no effect at a door, and is saved once it was set.</summary>
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(6, 4)]
+    [InlineData(0, 2)]
+    public async Task A_connection_keeps_its_socket_options_after_a_restart(int level, int name)
+    {
+        await using Doored doored = new();
+        await doored.StartAsync();
+        await using NetworkStream stream = await doored.CallAsync($"option {level} {name} 17");
+        using StreamReader answers = new(stream);
+        for (int line = 0; line < 30; line++)
+        {
+            await stream.WriteAsync("\n"u8.ToArray());
+            Assert.Equal("17", await answers.ReadLineAsync().WaitAsync(Doored.Patience));
+            if (line == 20)
+            {
+                await doored.KillAsync();
+                await doored.RestartAsync();
+            }
+        }
+    }
+
     [Fact]
     public async Task A_door_tells_who_calls_lets_nothing_past_is_replaced_and_lets_the_last_answer_go()
     {
