@@ -12,7 +12,7 @@ namespace Ccr.Bench.Artemis;
 internal sealed class DataBenchmark : IBenchmark
 {
     private const string Release = "84610335", Python = "/usr/bin/python3";
-    private const int Pairs = 3, TurnSeconds = 2, RedisRequests = 20_000;
+    private const int WarmTurns = 3, Pairs = 7, TurnSeconds = 1, RedisRequests = 3_000;
 
     private const string Endpoint =
         """app.MapPost("/orders/one", () => Results.Text("ok\n")); app.Run("http://127.0.0.1:8080");""";
@@ -57,8 +57,12 @@ internal sealed class DataBenchmark : IBenchmark
             report.Progress($"{Name}: {string.Join(' ', command.Select(Path.GetFileName))}");
             Cluster[] both = await Task.WhenAll(StartAsync(command, null), StartAsync(baseline, programs));
             using Cluster first = both[0], second = both[1];
-            await measure(first, cancellation); // to warm up
-            await measure(second, cancellation);
+            for (int turn = 0; turn < WarmTurns; turn++) // the first client also causes a trial restore
+            {
+                await measure(first, cancellation);
+                await measure(second, cancellation);
+            }
+
             for (int pair = 0; pair < Pairs; pair++)
             {
                 await figure.AddAsync(() => measure(first, cancellation), () => measure(second, cancellation));
