@@ -69,6 +69,12 @@ public static class CommandLine
             terminal.Error.WriteLine($"ccrctl: {refused.Message}");
             return ExitCodes.Refused;
         }
+        catch (OutOfMemoryException) when (words is ["encode" or "decode", ..])
+        {
+            string input = parse.GetValue<FileInfo?>("--file") is { } file ? $"'{file}'" : "The standard input";
+            terminal.Error.WriteLine($"ccrctl: {input} is too large for the available memory. Split it into parts.");
+            return ExitCodes.Usage;
+        }
         catch (OperationCanceledException)
         {
             terminal.Error.WriteLine("ccrctl: interrupted; the command may have been executed.");
@@ -80,7 +86,9 @@ public static class CommandLine
     {
         CommandContext context = new(terminal);
         Artemis.Witnesses.OfCluster = ClusterWitness.Open;
-        RootCommand root = new("Inspects and administers a Ccr node, and runs transactions from the shell.")
+        RootCommand root = new(
+            "Inspects and administers Ccr. For an application, give the command --store with the connection string of "
+            + "the database that has its log, or set CCR_STORE. For a standalone node, give it --data.")
         {
             context.Data,
             context.Json,
@@ -92,6 +100,7 @@ public static class CommandLine
             LocateCommand.Create(context),
             LogCommand.Create(context),
             DatabaseCommands.Databases(context),
+            SqlCommand.Create(context),
             DatabaseCommands.Orphans(context),
             RecoverCommand.Create(context),
             HeuristicCommands.Resolve(context),

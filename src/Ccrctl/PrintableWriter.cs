@@ -12,6 +12,9 @@ internal sealed class PrintableWriter(TextWriter terminal) : TextWriter(terminal
     /// <summary>True lets line breaks pass in WriteLine, too.</summary>
     public bool KeepsLineBreaks { get; set; }
 
+    /// <summary>The width at which WriteLine breaks a sentence, or 0.</summary>
+    public Func<int> Columns { get; set; } = static () => 0;
+
     /// <summary>The writer behind this one, for bytes that must arrive as they are.</summary>
     public TextWriter Raw => terminal;
 
@@ -33,7 +36,7 @@ internal sealed class PrintableWriter(TextWriter terminal) : TextWriter(terminal
     /// <inheritdoc/>
     public override void WriteLine(string? value) => terminal.WriteLine(KeepsLineBreaks
         ? Printable.Lines(value ?? "")
-        : string.Join('\t', (value ?? "").Split('\t').Select(Printable.Of)));
+        : WordWrap.Of(string.Join('\t', (value ?? "").Split('\t').Select(Printable.Of)), Columns()));
 
     /// <inheritdoc/>
     public override void Flush() => terminal.Flush();

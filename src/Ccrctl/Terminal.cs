@@ -52,6 +52,7 @@ public sealed class Terminal
         !System.Console.IsOutputRedirected)
     {
         IsOfProcess = true,
+        Wraps = (!System.Console.IsOutputRedirected, !System.Console.IsErrorRedirected),
     };
 
     /// <summary>For data.</summary>
@@ -79,6 +80,16 @@ public sealed class Terminal
 
     /// <summary>False inside another program. Commands then never search for the user's applications.</summary>
     internal bool IsOfProcess { get; private init; }
+
+    /// <summary>Which streams break long sentences between words.</summary>
+    internal (bool Output, bool Error) Wraps
+    {
+        init
+        {
+            PrintableOutput.Columns = () => value.Output ? Console.Profile.Width : 0;
+            PrintableError.Columns = () => value is (true, true) ? Console.Profile.Width : 0;
+        }
+    }
 
     /// <summary>The error stream for what controls the terminal on purpose: a progress bar.</summary>
     internal TextWriter RawError => PrintableError.Raw;
@@ -110,7 +121,11 @@ public sealed class Terminal
     public void Remark(string text) => (DrawsTables ? Output : Error).WriteLine(Printable.Of(text));
 
     /// <summary>Prints a table; says <paramref name="whenEmpty"/> instead of an empty one.</summary>
-    public void Table(string[] columns, IEnumerable<string[]> rows, string whenEmpty)
+    public void Table(string[] columns, IEnumerable<string[]> rows, string whenEmpty) =>
+        Table(columns, rows, whenEmpty, details: []);
+
+    /// <summary>The same. A terminal that is too narrow leaves out the columns that are details.</summary>
+    internal void Table(string[] columns, IEnumerable<string[]> rows, string whenEmpty, string[] details)
     {
         using IEnumerator<string[]> row = rows.GetEnumerator();
         if (!row.MoveNext())
@@ -119,7 +134,13 @@ public sealed class Terminal
         }
         else if (DrawsTables)
         {
-            Draw(columns, row);
+            List<string[]> all = [];
+            do
+            {
+                all.Add(Array.ConvertAll(row.Current, Printable.Of));
+            }
+            while (row.MoveNext());
+            Console.Write(FittedTable.Of(columns, all, details, Console.Profile.Width));
         }
         else
         {
@@ -135,20 +156,4 @@ public sealed class Terminal
     /// <summary>The fields of one entry, parted by tabs, which no field has.</summary>
     private static void Line(string[] fields, TextWriter output) =>
         output.WriteLine(string.Join('\t', fields.Select(field => field.Length == 0 ? Empty : Printable.Of(field))));
-
-    private void Draw(string[] columns, IEnumerator<string[]> row)
-    {
-        Table table = new Table().Border(TableBorder.Rounded);
-        foreach (string column in columns)
-        {
-            table.AddColumn(new TableColumn(new Text(column, new Style(decoration: Decoration.Bold))));
-        }
-
-        do
-        {
-            table.AddRow(row.Current.Select(cell => new Text(Printable.Of(cell))));
-        }
-        while (row.MoveNext());
-        Console.Write(table);
-    }
 }

@@ -42,7 +42,7 @@ internal static class Banner
     }
 
     /// <summary>In a checkout ./ccr has dotnet run the programs; installed ones have their own names.</summary>
-    private static (string Ctl, string Up) Commands() =>
+    internal static (string Ctl, string Up) Commands() =>
         Environment.GetEnvironmentVariable("CCR_INVOKED_AS") is { Length: > 0 } ccr ? ($"{ccr} ctl", $"{ccr} up")
         : Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet" ? ("./ccr ctl", "./ccr up")
         : ("ccrctl", "ccr-node");

@@ -62,7 +62,7 @@ internal static class NodeRun
         }
     }
 
-    private static void Warn(string warning) => Console.Error.WriteLine($"ccr up: {Printable.Of(warning)}");
+    private static void Warn(string warning) => Console.Error.WriteLine($"{UpCommand.Name}: {Printable.Of(warning)}");
 
     /// <summary>
     /// The manager starts last and so stops first: it lets the actions under way end while its Servers still answer.

@@ -17,7 +17,7 @@ RootCommand root = new("A node of Ccr: CCR Manager, Location Server and file Ser
 ParseResult parsed = root.Parse(words);
 if (parsed.Errors.Count > 0)
 {
-    Console.Error.WriteLine($"ccr up: {Printable.Of(parsed.Errors[0].Message)} See ccr up --help.");
+    Console.Error.WriteLine($"{UpCommand.Name}: {Printable.Of(parsed.Errors[0].Message)} See {UpCommand.Name} --help.");
     return ServiceProgram.ExitMisconfigured;
 }
 

@@ -10,6 +10,9 @@ internal static class UpCommand
     /// <summary>With this option the node takes the settings and arguments of the three services.</summary>
     public const string Config = "--config";
 
+    /// <summary>What its messages begin with.</summary>
+    public static string Name => Banner.Commands().Up is "ccr-node" and var own ? own : "ccr up";
+
     public static Command Create()
     {
         Option<string> node = new("--node")
@@ -27,9 +30,9 @@ internal static class UpCommand
         Option<string[]> listen = new("--listen")
         {
             Description = "the address on which the manager listens for peers; default: the previous port, or a "
-                + "loopback port from 7400 to 7499. Other interfaces need certificates (ctl node init); the Location "
-                + "Server and the file Server then use the next two ports. osi:ADDRESS:PORT listens for the OSI "
-                + "stack; repeat the option for both kinds",
+                + "loopback port from 7400 to 7499. Other interfaces need certificates "
+                + $"({Banner.Commands().Ctl} node init); the Location Server and the file Server then use the next two "
+                + "ports. osi:ADDRESS:PORT listens for the OSI stack; repeat the option for both kinds",
             HelpName = "ADDRESS:PORT",
         };
         Option<string?> host = new("--host")
@@ -66,7 +69,7 @@ internal static class UpCommand
         {
             node, data, listen, host, peers, access, cluster, http, check, config,
         };
-        up.SetAction((parsed, _) => ServiceProgram.ReportAsync("ccr up", () => NodeRun.RunAsync(new NodeOptions(
+        up.SetAction((parsed, _) => ServiceProgram.ReportAsync(Name, () => NodeRun.RunAsync(new NodeOptions(
             parsed.GetRequiredValue(node),
             parsed.GetRequiredValue(data),
             parsed.GetValue(listen) is [_, ..] addresses ? string.Join(',', addresses) : null,

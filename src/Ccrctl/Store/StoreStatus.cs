@@ -63,7 +63,8 @@ internal static class StoreStatus
                 Text(Count(one.Slot)), Text(Count(one.Slot, Outcome.InDoubt)),
                 string.Join(", ", one.Slot.Row.Resources.Keys), one.Slot.Note ?? "",
             }),
-            "The store has no slots.");
+            "The store has no slots.",
+            details: ["owner", "epoch"]);
     }
 
     private static JsonObject JsonOf(StoredSlot slot, string liveness) => new()

@@ -150,11 +150,9 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
     public async Task The_table_and_the_rights_of_the_manual_are_enough_in_MariaDB()
     {
         Db orders = await DatabaseAsync("orders", true), stock = await DatabaseAsync("stock", true);
-        using StreamReader manual = new(GetType().Assembly.GetManifestResourceStream("DBA.md")!);
-        await orders.AskAsync((await manual.ReadToEndAsync()).Split("```mysql")[1].Split("```")[0].Trim());
         string user = orders.Own;
-        await orders.AskAsync($"CREATE USER {user}; GRANT {MariaDb.RequiredPrivileges} ON *.* TO {user}; "
-            + $"GRANT INSERT ON t TO {user}; GRANT SELECT, INSERT, UPDATE, DELETE ON ccr_decisions TO {user}");
+        await orders.AskAsync($"CREATE USER {user}; GRANT INSERT ON t TO {user}");
+        await SetupScript.RunAsync(orders, user);
         await using CcrRuntime ccr = await StartAsync([orders with { User = user }, stock]);
 
         await WarmUpAsync(ccr, orders, stock);

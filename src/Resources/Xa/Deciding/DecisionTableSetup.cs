@@ -11,6 +11,12 @@ internal static class DecisionTableSetup
     /// <summary>The comment on a table that no program asked for. Managers read it: it never changes.</summary>
     public const string Unasked = "Commit decisions of Ccr, made by default. Do not change rows by hand.";
 
+    public const string Table = """
+        CREATE TABLE IF NOT EXISTS ccr.decisions (
+            action uuid PRIMARY KEY, committed boolean NOT NULL,
+            at timestamptz NOT NULL DEFAULT clock_timestamp(), forced text)
+        """;
+
     private const string Look = """
         SELECT current_user::text, n.oid IS NOT NULL, c.oid IS NOT NULL,
             coalesce(has_schema_privilege(n.oid, 'CREATE') AND has_schema_privilege(n.oid, 'USAGE'),
@@ -27,9 +33,7 @@ internal static class DecisionTableSetup
     public static string Create(bool withSchema) => $"""
         SELECT pg_advisory_xact_lock(1128486449);
         {(withSchema ? "CREATE SCHEMA IF NOT EXISTS ccr;" : "")}
-        CREATE TABLE IF NOT EXISTS ccr.decisions (
-            action uuid PRIMARY KEY, committed boolean NOT NULL,
-            at timestamptz NOT NULL DEFAULT clock_timestamp(), forced text)
+        {Table}
         """;
 
     /// <summary>Null when the table is there now, and the role may use it; else why not, and what to do.</summary>

@@ -14,6 +14,11 @@ namespace Ccr.Resources.Xa;
 /// <param name="database">That of the connection string: a program may have said USE since.</param>
 internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : IDecisionStore
 {
+    public const string Columns = """
+            action char(36) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY, committed boolean NOT NULL,
+            at datetime(6) NOT NULL, asked bigint NOT NULL DEFAULT 0
+        """;
+
     private const int KeyIsTaken = 1062, NoRight = 1142, NoTable = 1146, NoSavepoint = 1305, WrongState = 1399;
     private const int ReadOnly = 1792;
     private const int SweptAtOnce = 5_000;
@@ -55,8 +60,7 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
             {
                 await TableCreation.RunAsync(() => Sql.ExecuteAsync(connection, $"""
                     CREATE TABLE IF NOT EXISTS {_table} (
-                        action char(36) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY, committed boolean NOT NULL,
-                        at datetime(6) NOT NULL, asked bigint NOT NULL DEFAULT 0)
+                    {Columns})
                     ENGINE = InnoDB COMMENT 'Commit decisions of Ccr, {Guid.NewGuid()}'
                     """, default)).ConfigureAwait(false);
             }

@@ -33,18 +33,11 @@ public abstract partial class MessageContract
             Exception denied = await Assert.ThrowsAsync<InvalidOperationException>(() => CommitAsync(ccr, "denied"));
             Assert.Contains("A DBA can create them", denied.Message, StringComparison.Ordinal);
 
-            using StreamReader manual = new(GetType().Assembly.GetManifestResourceStream("DBA.md")!);
-            string script = (await manual.ReadToEndAsync()).Split("## The message tables")[1]
-                .Split(orders.IsMariaDb ? "```mysql" : "```sql")[1].Split("```")[0].Trim();
-            await orders.AskAsync(script.Replace("program", user, StringComparison.Ordinal));
+            await SetupScript.RunAsync(orders, user, "--messages");
             await CommitAsync(ccr, "granted", "k");
             Assert.True(await ccr.RunAsync(async cancel => await ccr.Inbox.TryAddAsync("a", "b", cancel)));
             await HasRowsAsync(orders, "outbox", 0);
             Assert.Equal(["granted"], Broker.Bodies);
-            MessageSql sql = ccr.Parts.Messages!.Outbox!.Table.Statements;
-            Assert.All(
-                $"{sql.OutboxTables.Definitions};{sql.InboxTables.Definitions}".Split(';'),
-                one => Assert.Contains(one.Trim(), script, StringComparison.Ordinal));
         }
 
         await orders.AskAsync($"UPDATE {Table(orders, "message_tables")} SET version = 2");

@@ -1,0 +1,60 @@
+using Spectre.Console;
+using Spectre.Console.Rendering;
+
+namespace Ccr.Ccrctl;
+
+/// <summary>
+/// Fits a table into a terminal without breaking a word. It first leaves out empty columns and details, and wraps the
+/// widest column. If that is not enough, each row becomes a block of names and values.
+/// </summary>
+internal static class FittedTable
+{
+    /// <summary>A column has a border and two spaces, and the table one more border.</summary>
+    private const int Frame = 3;
+
+    private const int WrappedMin = 16;
+
+    public static IRenderable Of(string[] columns, List<string[]> rows, string[] details, int width)
+    {
+        int[] all = [.. Enumerable.Range(0, columns.Length)];
+        string[][] cells = Array.ConvertAll(all, i => rows.Select(row => row[i]).Append(columns[i]).ToArray());
+        int[] widths = Array.ConvertAll(cells, column => column.Max(cell => cell.GetCellWidth()));
+        int[] filled = Array.FindAll(all, i => rows.Exists(row => row[i].Length > 0));
+        int[] shown = Excess(all) <= 0 ? all
+            : Excess(filled) <= 0 ? filled
+            : Array.FindAll(filled, i => !details.Contains(columns[i]));
+        if (Excess(shown) is > 0 and var excess)
+        {
+            int widest = shown.MaxBy(i => widths[i] - LongestWord(cells[i]));
+            widths[widest] -= excess;
+            if (widths[widest] < Math.Max(WrappedMin, LongestWord(cells[widest])))
+            {
+                return new Rows(rows.Select(row => Block(columns, row)));
+            }
+        }
+
+        Table table = new Table().Border(TableBorder.Rounded);
+        Array.ForEach(shown, i => table.AddColumn(new TableColumn(Bold(columns[i])).Width(widths[i])));
+        rows.ForEach(row => table.AddRow(shown.Select(i => new Text(row[i]))));
+        return table;
+
+        int Excess(int[] some) => some.Sum(i => widths[i] + Frame) + 1 - width;
+    }
+
+    private static int LongestWord(string[] cells) =>
+        cells.SelectMany(cell => cell.Split(' ')).Max(word => word.GetCellWidth());
+
+    private static Text Bold(string text) => new(text, new Style(decoration: Decoration.Bold));
+
+    private static Table Block(string[] columns, string[] row)
+    {
+        Table block = new Table().Border(TableBorder.Rounded).HideHeaders().Expand()
+            .AddColumn(new TableColumn("").Width(columns.Max(name => name.Length)).NoWrap()).AddColumn("");
+        foreach ((string name, string value) in columns.Zip(row).Where(field => field.Second.Length > 0))
+        {
+            block.AddRow(Bold(name), new Text(value));
+        }
+
+        return block;
+    }
+}

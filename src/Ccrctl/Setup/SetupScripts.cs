@@ -1,0 +1,106 @@
+using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Ccrctl.Setup;
+
+/// <summary>The SQL that prepares a database for an application whose user may not create tables.</summary>
+internal static class SetupScripts
+{
+    private const string Rights = "SELECT, INSERT, UPDATE, DELETE";
+
+    /// <summary>Only the DBA knows the right values, so the settings are comments.</summary>
+    private const string PostgreSqlSettings = """
+        -- The server needs one prepared transaction for each connection of Ccr.
+        -- Raise the setting on the standbys first. It needs a restart.
+        --   ALTER SYSTEM SET max_prepared_transactions = 200;
+        -- With a standby, commits must also wait for it:
+        --   ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)';
+        DO $$ BEGIN
+            IF current_setting('max_prepared_transactions') = '0' THEN
+                RAISE WARNING 'Ccr needs max_prepared_transactions above 0.' USING
+                HINT = 'ALTER SYSTEM SET max_prepared_transactions = 200; then restart.';
+            END IF;
+        END $$;
+        """;
+
+    private const string MySqlSettings = """
+        -- The server's option file needs these settings, or their defaults:
+        --   innodb_flush_log_at_trx_commit = 1
+        --   sync_binlog = 1, if it has a binary log
+        -- Grant CONNECTION ADMIN (MySQL: CONNECTION_ADMIN) only if Ccr also has to
+        -- end the connections of other users. Without it, Ccr warns at its start.
+        -- With a replica, use semi-synchronous replication with a long timeout.
+        """;
+
+    public static Dictionary<string, Func<string, bool, string>> ByEngine { get; } = new()
+    {
+        ["postgresql"] = PostgreSql,
+        ["mariadb"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS"),
+        ["mysql"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS, XA_RECOVER_ADMIN")
+            + $"\nGRANT SELECT ON performance_schema.data_lock_waits TO {AccountOf(user)};",
+        ["sqlite"] = (_, _) => OnePhase(UsualDriver.Sqlite),
+        ["sqlserver"] = (user, _) => OnePhase(UsualDriver.SqlClient) + SqlServerGrants(user),
+    };
+
+    private static string PostgreSql(string user, bool messages)
+    {
+        string role = SqlText.Name(user);
+        string[] tables = ["decisions", "slots", "log", .. MessageTables(messages, "outbox_servers")];
+        string grants = string.Concat(tables.Select(table => $"GRANT {Rights} ON ccr.{table} TO {role};\n"));
+        return $"""
+            -- Run this in each database of the application, as a superuser.
+            CREATE SCHEMA IF NOT EXISTS ccr;
+            {DecisionTableSetup.Table};
+            {PostgreSqlStore.Tables};
+            {(messages ? DefinitionsOf(new PostgreSqlMessages()) : "")}
+            GRANT USAGE ON SCHEMA ccr TO {role};
+            {grants}GRANT pg_read_all_stats TO {role};
+
+            {PostgreSqlSettings}
+            """;
+    }
+
+    /// <summary>The server draws the comment, so that one script can serve several databases.</summary>
+    private static string MySql(string account, bool messages, string privileges)
+    {
+        string[] tables = ["decisions", "slots", "log", .. MessageTables(messages, "outbox_keys", "outbox_servers")];
+        string grants = string.Concat(tables.Select(table => $"GRANT {Rights} ON ccr_{table} TO {account};\n"));
+        return $"""
+            -- Run this in each database of the application, as an administrator.
+            {MySqlSettings}
+
+            -- The comment of this table identifies the database. Never change it.
+            SET @ccr_table = CONCAT('CREATE TABLE IF NOT EXISTS ccr_decisions (
+            {MySqlDecisions.Columns})
+                ENGINE = InnoDB COMMENT ''Commit decisions of Ccr, ', UUID(), '''');
+            PREPARE ccr_table FROM @ccr_table;
+            EXECUTE ccr_table;
+            {MySqlStore.Tables};
+            {(messages ? DefinitionsOf(new MySqlMessages()) : "")}
+            {grants}GRANT {privileges} ON *.* TO {account};
+            """;
+    }
+
+    private static string OnePhase(UsualDriver driver) =>
+        string.Join('\n', new OnePhaseSql(driver.Local!).Tables.Select(table => $"{table.Create};"));
+
+    private static string SqlServerGrants(string user)
+    {
+        string name = $"[{user.Replace("]", "]]", StringComparison.Ordinal)}]";
+        return $"\nGRANT SELECT, INSERT ON ccr_deciders TO {name};"
+            + $"\nGRANT SELECT, INSERT, DELETE ON ccr_outcomes TO {name};";
+    }
+
+    private static string[] MessageTables(bool messages, params string[] ofEngine) =>
+        messages ? ["message_tables", "outbox", .. ofEngine, "inbox"] : [];
+
+    private static string DefinitionsOf(MessageSql sql) => string.Concat(
+        $"{sql.OutboxTables.Definitions};{sql.InboxTables.Definitions}".Split(';', StringSplitOptions.TrimEntries)
+            .Distinct().Select(statement => $"{statement};\n"));
+
+    /// <summary>NAME or NAME@HOST, with or without quotes.</summary>
+    private static string AccountOf(string user) => string.Join(
+        '@',
+        (user.LastIndexOf('@') is > 0 and var at ? [user[..at], user[(at + 1)..]] : new[] { user })
+            .Select(part => $"`{part.Trim('\'', '`').Replace("`", "``", StringComparison.Ordinal)}`"));
+}

@@ -1,0 +1,56 @@
+using System.Text.RegularExpressions;
+
+namespace Ccr.Ccrctl.Tests;
+
+/// <summary>A terminal of 80 columns gets whole words.</summary>
+public sealed partial class NarrowTerminalTests
+{
+    private static readonly string[] Columns =
+        ["slot", "status", "owner", "liveness", "epoch", "unfinished", "in doubt", "databases", "note"];
+
+    private readonly StringWriter _screen = new();
+
+    [Theory]
+    [InlineData("web-r1", "orders, stock", "")]
+    [InlineData("web-r1", "orders, stock, billing, shipping, returns, audit", "")]
+    [InlineData("contoso-order-a1b2c3-r12", "orders, stock", "Its log was written by a newer release of Ccr.")]
+    public void A_wide_table_keeps_every_word_whole(string slot, string databases, string note)
+    {
+        string[] row = [slot, "taken", "0123456789abcdef", "stopped", "3", "0", "0", databases, note];
+
+        Screen().Table(Columns, [row], "", details: ["owner", "epoch"]);
+
+        string shown = Escape().Replace(_screen.ToString(), "");
+        Assert.All(shown.Split('\n'), line => Assert.InRange(line.Length, 0, 80));
+        Assert.All(
+            $"{slot} liveness unfinished stopped {databases} {note}".Split(' '), word => Assert.Contains(word, shown));
+    }
+
+    [Fact]
+    public void A_sentence_is_broken_between_words_and_a_command_is_not()
+    {
+        const string Command = "ccrctl resolve-orphan --database orders --name ccr1/web-r1/1.42 --rollback";
+
+        Screen().Line($"The database orders has a prepared branch that no log knows, and that holds locks: {Command}");
+
+        Assert.Equal(
+            ["The database orders has a prepared branch that no log knows, and that holds", "locks:", Command, ""],
+            _screen.ToString().Split(Environment.NewLine));
+    }
+
+    [Theory]
+    [InlineData("{\"a\": \"b c\"}")]
+    [InlineData("  ROLLBACK PREPARED 'a b';")]
+    [InlineData("0.1   | a b |")]
+    public void Data_is_never_broken(string line) => Assert.Equal(line, WordWrap.Of(line, columns: 5));
+
+    [GeneratedRegex(@"\e\[[0-9;]*m")]
+    private static partial Regex Escape();
+
+    private Terminal Screen()
+    {
+        Terminal terminal = new(_screen, _screen, TextReader.Null, interactive: true) { Wraps = (true, true) };
+        terminal.Console.Profile.Width = 80;
+        return terminal;
+    }
+}
