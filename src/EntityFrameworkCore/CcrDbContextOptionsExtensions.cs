@@ -1,7 +1,9 @@
+using System.Runtime.CompilerServices;
 using Ccr.EntityFrameworkCore;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr;
 
@@ -44,6 +46,29 @@ public static class CcrDbContextOptionsExtensions
     /// <inheritdoc cref="UseCcr(DbContextOptionsBuilder, XaDatabase)"/>
     public static DbContextOptionsBuilder<TContext> UseCcr<TContext>(
         this DbContextOptionsBuilder<TContext> options, XaDatabase database)
+        where TContext : DbContext =>
+        (DbContextOptionsBuilder<TContext>)UseCcr((DbContextOptionsBuilder)options, database);
+
+    /// <inheritdoc cref="UseCcr(DbContextOptionsBuilder, XaDatabase)"/>
+    /// <param name="options">Those of a context in the container, after UseNpgsql() or UseMySql(version).</param>
+    /// <param name="database">The name under which AddCcr has the database.</param>
+    [OverloadResolutionPriority(-1)]
+    public static DbContextOptionsBuilder UseCcr(this DbContextOptionsBuilder options, string database)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentException.ThrowIfNullOrWhiteSpace(database);
+        IServiceProvider services = options.Options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider
+            ?? throw new InvalidOperationException(
+                $"UseCcr(\"{database}\") needs a context from AddDbContext, a pool or a factory. Without a container, "
+                + $"write UseCcr(ccr.Database(\"{database}\")).");
+        return options.UseCcr(services.GetKeyedService<XaDatabase>(database) ?? throw new InvalidOperationException(
+            $"UseCcr(\"{database}\") finds no Ccr in the container: call AddCcr, and add the database there."));
+    }
+
+    /// <inheritdoc cref="UseCcr(DbContextOptionsBuilder, string)"/>
+    [OverloadResolutionPriority(-1)]
+    public static DbContextOptionsBuilder<TContext> UseCcr<TContext>(
+        this DbContextOptionsBuilder<TContext> options, string database)
         where TContext : DbContext =>
         (DbContextOptionsBuilder<TContext>)UseCcr((DbContextOptionsBuilder)options, database);
 }

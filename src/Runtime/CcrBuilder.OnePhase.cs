@@ -36,7 +36,7 @@ public sealed partial class CcrBuilder
     /// </summary>
     /// <param name="name">Its name in your code. Keep it: recovery finds the database by it.</param>
     /// <param name="connectionString">Null: the one of this name in the configuration's ConnectionStrings.</param>
-    /// <param name="configure">Sets up the data source, as for <see cref="AddPostgreSql"/>.</param>
+    /// <param name="configure">Sets up the data source, as for AddPostgreSql.</param>
     /// <param name="readOnly">True if transactions only read it. It can then take part in any transaction.</param>
     public CcrBuilder AddOnePhasePostgreSql(
         string name, string? connectionString = null, Action<NpgsqlDataSourceBuilder>? configure = null,

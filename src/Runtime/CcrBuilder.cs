@@ -29,6 +29,8 @@ public sealed partial class CcrBuilder
 
     internal List<NamedDatabase> Databases { get; } = [];
 
+    internal LateSetup Late { get; } = new();
+
     internal IConfiguration? Configuration { get; private set; }
 
     internal ILoggerFactory? LoggerFactory { get; private set; }
@@ -63,21 +65,21 @@ public sealed partial class CcrBuilder
         Add(PostgreSqlDatabase(name, connectionString, configure));
 
     /// <summary>Adds a MariaDB database.</summary>
-    /// <inheritdoc cref="AddPostgreSql"/>
+    /// <inheritdoc cref="AddPostgreSql(string, string?, Action{NpgsqlDataSourceBuilder}?)"/>
     public CcrBuilder AddMariaDb(string name, string? connectionString = null) =>
         Add(MySqlDatabase(name, connectionString, configure: null));
 
     /// <summary>Adds a MariaDB database, with a password provider or other settings of its data source.</summary>
-    /// <inheritdoc cref="AddPostgreSql"/>
+    /// <inheritdoc cref="AddPostgreSql(string, string?, Action{NpgsqlDataSourceBuilder}?)"/>
     public CcrBuilder AddMariaDb(string name, string? connectionString, Action<MySqlDataSourceBuilder>? configure) =>
         Add(MySqlDatabase(name, connectionString, configure));
 
     /// <summary>Adds a MySQL database.</summary>
-    /// <inheritdoc cref="AddPostgreSql"/>
+    /// <inheritdoc cref="AddPostgreSql(string, string?, Action{NpgsqlDataSourceBuilder}?)"/>
     public CcrBuilder AddMySql(string name, string? connectionString = null) => AddMariaDb(name, connectionString);
 
     /// <summary>Adds a MySQL database, with a password provider or other settings of its data source.</summary>
-    /// <inheritdoc cref="AddPostgreSql"/>
+    /// <inheritdoc cref="AddPostgreSql(string, string?, Action{NpgsqlDataSourceBuilder}?)"/>
     public CcrBuilder AddMySql(string name, string? connectionString, Action<MySqlDataSourceBuilder>? configure) =>
         AddMariaDb(name, connectionString, configure);
 

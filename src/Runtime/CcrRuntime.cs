@@ -14,7 +14,7 @@ namespace Ccr;
 /// Ccr in a program: its manager, its databases, and transactions over them. A process has one, for all its threads.
 /// Get it from the container after AddCcr, or from <see cref="StartAsync"/> without a host.
 /// </summary>
-public sealed partial class CcrRuntime : IAsyncDisposable, IDisposable
+public sealed partial class CcrRuntime : ICcrRunner, IAsyncDisposable, IDisposable
 {
     private static readonly XaOpenOptions ReadOnly = new() { Mode = BranchMode.ReadOnly };
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ccr;
 using Ccr.Client.Settings;
 using Microsoft.Extensions.Configuration;
@@ -13,9 +14,9 @@ public static class CcrServiceCollectionExtensions
 {
     /// <summary>
     /// Adds a <see cref="CcrRuntime"/>, which starts before the host's other services and stops after them, and the
-    /// health check "ccr". The container also gives CcrClient, CcrTransactions, and each XaDatabase with its name as
-    /// the key. Settings come from the section "Ccr" and from <paramref name="configure"/>; a second call adds to the
-    /// first.
+    /// health check "ccr". The container also gives ICcrRunner, ICcrOutbox, ICcrInbox, CcrClient, CcrTransactions, and
+    /// each XaDatabase with its name as the key. Settings come from the section "Ccr" and from
+    /// <paramref name="configure"/>; a second call adds to the first.
     /// </summary>
     public static IServiceCollection AddCcr(this IServiceCollection services, Action<CcrBuilder>? configure = null)
     {
@@ -32,9 +33,20 @@ public static class CcrServiceCollectionExtensions
         return services;
     }
 
+    /// <summary>The same with the container, for a registered data source, a credential or options.</summary>
+    /// <param name="services">The host's services.</param>
+    /// <param name="configure">Runs once, when Ccr is first needed. It cannot resolve anything that needs Ccr.</param>
+    [OverloadResolutionPriority(-1)] // null still means the other one
+    public static IServiceCollection AddCcr(
+        this IServiceCollection services, Action<IServiceProvider, CcrBuilder> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        return services.AddCcr(builder => builder.Late.Add(provider => configure(provider, builder)));
+    }
+
     /// <summary>
     /// Adds the health check "ccr-ready", for a readiness probe. It fails only for what is wrong with this replica
-    /// alone, and asks no database. It needs <see cref="AddCcr"/>.
+    /// alone, and asks no database. It needs AddCcr.
     /// </summary>
     public static IHealthChecksBuilder AddCcrReadiness(this IHealthChecksBuilder checks) =>
         checks.AddCheck<CcrReadinessCheck>("ccr-ready");
@@ -53,6 +65,7 @@ public static class CcrServiceCollectionExtensions
         services.AddSingleton(provider =>
         {
             CcrBuilder code = provider.GetRequiredService<CcrBuilder>();
+            code.Late.Run(provider);
             code.WhyDirectory = provider.GetService<NodeDirectoryRequirement>()?.Reason;
             return new CcrRuntime(
                 new CcrSetup(
@@ -62,6 +75,9 @@ public static class CcrServiceCollectionExtensions
                 provider.GetService<IHostApplicationLifetime>());
         });
         services.AddHostedService<CcrLifetime>();
+        services.TryAddSingleton<ICcrRunner>(RuntimeOf);
+        services.TryAddSingleton<ICcrOutbox>(provider => RuntimeOf(provider).Outbox);
+        services.TryAddSingleton<ICcrInbox>(provider => RuntimeOf(provider).Inbox);
         services.TryAddSingleton(provider => RuntimeOf(provider).Client);
         services.TryAddSingleton(provider => RuntimeOf(provider).Transactions);
         services.AddSingleton(provider => RuntimeOf(provider).Host);
@@ -76,9 +92,14 @@ public static class CcrServiceCollectionExtensions
     private static Func<Uri?, string?>? CalledServices(IServiceProvider provider)
     {
         CcrBuilder code = provider.GetRequiredService<CcrBuilder>();
-        ServiceAddresses called =
-            new(CcrSettings.Of(code, CcrSettings.Read(code, provider.GetService<IConfiguration>(), null)).Services);
-        return called.IsEmpty ? null : called.Find;
+        Lazy<ServiceAddresses> called = new(() =>
+            new(CcrSettings.Of(code, CcrSettings.Read(code, provider.GetService<IConfiguration>(), null)).Services));
+        if (code.Late.IsPending)
+        {
+            return address => code.Late.IsPending ? null : called.Value.Find(address); // no transaction is that early
+        }
+
+        return called.Value.IsEmpty ? null : called.Value.Find;
     }
 
     private static CcrRuntime RuntimeOf(IServiceProvider provider) => provider.GetRequiredService<CcrRuntime>();

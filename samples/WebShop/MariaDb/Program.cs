@@ -9,10 +9,8 @@ MariaDbServerVersion version = new("10.5.0");
 builder.Services.AddCcr(ccr => ccr.AddPostgreSql("orders").AddMariaDb("stock"));
 
 // These contexts join the current TransactionScope. Outside a scope they work as usual.
-builder.Services.AddDbContextPool<OrdersContext>((services, options) =>
-    options.UseNpgsql().UseCcr(services.GetRequiredService<CcrRuntime>().Database("orders")));
-builder.Services.AddDbContextPool<StockContext>((services, options) =>
-    options.UseMySql(version).UseCcr(services.GetRequiredService<CcrRuntime>().Database("stock")));
+builder.Services.AddDbContextPool<OrdersContext>(options => options.UseNpgsql().UseCcr("orders"));
+builder.Services.AddDbContextPool<StockContext>(options => options.UseMySql(version).UseCcr("stock"));
 
 WebApplication app = builder.Build();
 await using (AsyncServiceScope setup = app.Services.CreateAsyncScope())

@@ -8,10 +8,8 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Services.AddCcr(ccr => ccr.AddPostgreSql("orders").AddPostgreSql("stock"));
 
 // These contexts join the current TransactionScope. Outside a scope they work as usual.
-builder.Services.AddDbContextPool<OrdersContext>((services, options) =>
-    options.UseNpgsql().UseCcr(services.GetRequiredService<CcrRuntime>().Database("orders")));
-builder.Services.AddDbContextPool<StockContext>((services, options) =>
-    options.UseNpgsql().UseCcr(services.GetRequiredService<CcrRuntime>().Database("stock")));
+builder.Services.AddDbContextPool<OrdersContext>(options => options.UseNpgsql().UseCcr("orders"));
+builder.Services.AddDbContextPool<StockContext>(options => options.UseNpgsql().UseCcr("stock"));
 
 WebApplication app = builder.Build();
 await using (AsyncServiceScope setup = app.Services.CreateAsyncScope())

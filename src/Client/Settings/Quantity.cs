@@ -28,7 +28,7 @@ internal sealed partial class Quantity
     public string Form { get; }
 
     /// <summary>The value in <see cref="Unit"/>, rounded, and never to 0; null if the text has another form.</summary>
-    /// <param name="text">"5s", "1.5 GiB", "0,5s", "60,000ms".</param>
+    /// <param name="text">"5s", "1.5 GiB", "0,5s", "60,000ms", or a TimeSpan: "00:00:15".</param>
     /// <param name="ambiguity">
     /// For "1,500s", whose comma may be a decimal one: says how to write either. The result takes it for a thousands
     /// separator.
@@ -36,6 +36,12 @@ internal sealed partial class Quantity
     public double? Read(string text, out string? ambiguity)
     {
         ambiguity = null;
+        if (this == Duration && text.AsSpan().Count(':') == 2 // "1:30" could be minutes or hours
+            && TimeSpan.TryParseExact(text.Trim(), "c", CultureInfo.InvariantCulture, out TimeSpan time))
+        {
+            return time < TimeSpan.Zero ? null : Rounded(time.TotalMilliseconds);
+        }
+
         Match match = NumberAndUnit().Match(text);
         string number = match.Groups[1].Value, unit = match.Groups[2].Value;
         long factor = Array.Find(_units, one => one.Unit.Equals(unit, StringComparison.OrdinalIgnoreCase)).Factor;
@@ -51,8 +57,10 @@ internal sealed partial class Quantity
             ambiguity = $"its comma is ambiguous: write {plain}{unit} or {number.Replace(',', '.')}{unit}";
         }
 
-        return value > 0 ? Math.Max(1, Math.Round(value * factor)) : 0;
+        return Rounded(value * factor);
     }
+
+    private static double Rounded(double value) => value > 0 ? Math.Max(1, Math.Round(value)) : 0;
 
     [GeneratedRegex(@"^\s*\+?([0-9.,]+(?:[eE][+-]?[0-9]+)?)\s*([A-Za-z]+)\s*$")]
     private static partial Regex NumberAndUnit();

@@ -4,7 +4,7 @@ using Ccr.Resources.Databases;
 namespace Ccr.Messaging;
 
 /// <summary>Remembers the IDs of handled messages in the transaction, so that each takes effect once.</summary>
-public sealed class Inbox
+public sealed class Inbox : ICcrInbox
 {
     private readonly CcrRuntime _runtime;
 

@@ -11,7 +11,7 @@ namespace Ccr.Messaging;
 /// Sends messages if, and only if, their transaction commits. They are rows of that transaction, and are delivered at
 /// least once, after it has committed in all databases.
 /// </summary>
-public sealed class Outbox
+public sealed class Outbox : ICcrOutbox
 {
     private const string KeyAdvice =
         "The outbox's SendAsync timed out. It waits for each open or prepared transaction that has sent a message with "
@@ -114,7 +114,7 @@ public sealed class Outbox
             : [];
 
     /// <summary>Returns the headers as they are stored.</summary>
-    private static string Check(OutboxMessage message)
+    internal static string Check(OutboxMessage message)
     {
         ArgumentNullException.ThrowIfNull(message);
         ArgumentNullException.ThrowIfNull(message.Headers);

@@ -13,10 +13,13 @@ internal sealed class CcrSetup
 {
     private const string Section = CcrManagerOptions.Section;
 
+    private readonly bool _readsConfiguration;
+
     /// <exception cref="OptionsValidationException">Something is wrong; the message says what to do.</exception>
     public CcrSetup(CcrBuilder code, IConfiguration? configuration, ILoggerFactory? loggers, string? program)
     {
         (Code, Recovery.Time) = (code, code.Time);
+        _readsConfiguration = (code.Configuration ?? configuration) is not null;
         Loggers = code.LoggerFactory ?? loggers ?? new StandardErrorLog();
         Logger = Loggers.CreateLogger("Ccr");
         Configuration = CcrSettings.Read(code, configuration, Logger);
@@ -100,8 +103,10 @@ internal sealed class CcrSetup
     public static OptionsValidationException Wrong(params IEnumerable<string> complaints) =>
         new(Section, typeof(CcrBuilder), complaints);
 
-    public static string NoConnectionString(string name) =>
-        $"The database '{name}' has no connection string: pass one, or set ConnectionStrings:{name}.";
+    public string NoConnectionString(string name) => $"The database '{name}' has no connection string: " + (
+        _readsConfiguration
+            ? $"pass one, or set ConnectionStrings:{name}."
+            : "the one that the program passes is null or empty.");
 
     private void MergeDatabases()
     {
@@ -170,6 +175,7 @@ internal sealed class CcrSetup
         DatabasesOptionsValidator validator = new(Configuration)
         {
             Others = [.. typeof(CcrSettings).GetProperties().Select(setting => setting.Name), nameof(Cluster)],
+            IsOfApplication = true,
         };
         foreach (string complaint in validator.Validate(null, Recovery).Failures ?? [])
         {

@@ -49,7 +49,7 @@ internal sealed partial class OnePhaseSetup
         {
             if (one.Source is null && string.IsNullOrWhiteSpace(one.Connection))
             {
-                yield return CcrSetup.NoConnectionString(one.Name);
+                yield return _setup.NoConnectionString(one.Name);
             }
 
             foreach ((string use, _) in tables.Where(
@@ -92,11 +92,18 @@ internal sealed partial class OnePhaseSetup
     /// <summary>True for a data source that the application has passed, and disposes of.</summary>
     public bool IsBorrowed(XaDatabase database) => _local.Exists(one => one.Source == database.Source);
 
+    /// <summary>A SQL Server database has a replica, or the login may not check for one.</summary>
+    /// <remarks>
+    /// Make sure that only synchronous replicas take over. Do not force a failover without comparing the databases
+    /// afterwards.
+    /// </remarks>
     [LoggerMessage(1750, LogLevel.Warning,
         "The database {Name} {Finding}. A failover to an asynchronous replica can lose a commit that other databases "
         + "have kept.")]
     private static partial void OnePhaseReplicated(ILogger logger, string name, string finding);
 
+    /// <summary>A one-phase database lacks its tables, or may lose commits.</summary>
+    /// <remarks>Correct what the reason names. Do not drop its tables while branches are prepared.</remarks>
     [LoggerMessage(1700, LogLevel.Warning,
         "The one-phase database {Name} cannot store decisions, so no transaction may write to it and to another "
         + "database. {Reason}")]

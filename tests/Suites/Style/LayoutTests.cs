@@ -9,7 +9,7 @@ public sealed partial class LayoutTests
     /// <summary>The layers of src; a project references only layers above its own in this list.</summary>
     private static readonly string[][] Layers =
     [
-        ["src/Protocol", "src/Asn1", "src/OperatingSystem"],
+        ["src/Protocol", "src/Asn1", "src/OperatingSystem", "src/Analyzers", "src/Usings"],
         ["src/AtomicActions", "src/Osi", "src/Transport"],
         ["src/AtomicActionLog", "src/Client"],
         ["src/CcrManager", "src/LocationServer", "src/Resources/Files", "src/Resources/Xa", "src/Http"],
@@ -18,7 +18,7 @@ public sealed partial class LayoutTests
         ["src/Cluster"],
         ["src/Ccrctl", "src/Services/Manager", "src/Services/Location", "src/Services/Files", "src/Services/"],
         ["src/Runtime"],
-        ["src/Hosting", "src/Node", "src/Etcd", "src/Wolverine", "src/Cap", "src/RabbitMq"],
+        ["src/Hosting", "src/Node", "src/Etcd", "src/Wolverine", "src/Cap", "src/RabbitMq", "src/Testing"],
     ];
 
     /// <summary>A module imports only from those before it.</summary>

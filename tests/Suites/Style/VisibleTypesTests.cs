@@ -16,7 +16,10 @@ public sealed partial class VisibleTypesTests
         // Applications
         "CcrRuntime", "CcrBuilder", "CcrServiceCollectionExtensions", "CcrDbContextOptionsExtensions", "XaDatabase",
         "XaConnection", "XaActions", "XaOpenOptions", "BranchMode", "CcrTransactions", "CcrTransactionsOptions",
-        "CcrTelemetry", "CcrConsoleExtensions", "CcrRunOptions", "DecisionDialect",
+        "CcrTelemetry", "CcrConsoleExtensions", "CcrRunOptions", "DecisionDialect", "CcrRunnerExtensions",
+
+        // Unit tests
+        "ICcrRunner", "ICcrOutbox", "ICcrInbox", "FakeCcr", "FakeCcrOutcome",
 
         // Transactions without a TransactionScope
         "CcrClient", "CcrClientOptions", "AtomicAction", "AtomicActionId", "CcrAmbient", "CcrOutcome", "Outcome",

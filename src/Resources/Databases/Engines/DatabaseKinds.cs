@@ -70,12 +70,12 @@ internal sealed class DatabaseKinds
     /// <summary>The driver of any built-in kind, or null.</summary>
     public UsualDriver? DriverOf(string text) => EntryOf(text)?.Driver;
 
-    public string NoSuchKind(string text) => DriverOf(text) is { } known
+    public string NoSuchKind(string text, bool isOfApplication = false) => DriverOf(text) is { } known
         ? $"'{text}' {WirePhrases.UnknownKind} that nodes and ccrctl support. {known.Product} takes part as a "
             + "one-phase database: add it in the application's call of AddCcr, with an embedded manager."
         : NearestWord.Sentence(
             $"'{text}' {WirePhrases.UnknownKind}", text.Trim(), [.. _all.SelectMany(one => one.Names.Take(2))],
-            $"write {Choices()}.");
+            $"write {Choices()}{(isOfApplication ? $" or {UsualDriver.Sqlite.Kind}" : "")}.");
 
     /// <summary>The served kinds, for messages and help.</summary>
     public string Choices() => string.Join(" or ", _all.Select(one => one.Served).OfType<DatabaseKind>()

@@ -22,8 +22,17 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
         .. typeof(CcrManagerOptions).GetProperties().Select(property => property.Name),
     ];
 
+    private static readonly string[] OnlyOfNodes =
+    [
+        nameof(CcrManagerOptions.Node), nameof(CcrManagerOptions.Data), nameof(DatabaseOptions.Driver),
+        nameof(DatabaseOptions.Path),
+    ];
+
     /// <summary>Settings of the same section that somebody else reads.</summary>
     public IReadOnlyList<string> Others { get; init; } = [];
+
+    /// <summary>AddCcr rejects a node's settings and a missing connection string with its own advice.</summary>
+    public bool IsOfApplication { get; init; }
 
     public ValidateOptionsResult Validate(string? name, DatabasesOptions options)
     {
@@ -38,7 +47,7 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
         string[] known = [.. Others, .. OfAll];
         foreach (IConfigurationSection setting in all.GetChildren().Where(one => !IsOf(known, one.Key)))
         {
-            yield return SettingShape.NoSetting(setting.Path, known);
+            yield return SettingShape.NoSetting(setting.Path, Offered(known));
         }
 
         foreach (IConfigurationSection one in databases.GetChildren())
@@ -57,12 +66,14 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
 
             foreach (IConfigurationSection setting in one.GetChildren().Where(s => !IsOf(OfOne, s.Key)))
             {
-                yield return SettingShape.NoSetting(setting.Path, OfOne);
+                yield return SettingShape.NoSetting(setting.Path, Offered(OfOne));
             }
         }
     }
 
-    private static IEnumerable<string> Wrong(DatabasesOptions options)
+    private string[] Offered(string[] names) => IsOfApplication ? [.. names.Except(OnlyOfNodes)] : names;
+
+    private IEnumerable<string> Wrong(DatabasesOptions options)
     {
         foreach ((string name, DatabaseOptions one) in options.Databases)
         {
@@ -74,10 +85,10 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
 
             if (options.Kinds.Find(one.Kind) is null)
             {
-                yield return $"{place}: {options.Kinds.NoSuchKind(one.Kind)}";
+                yield return $"{place}: {options.Kinds.NoSuchKind(one.Kind, IsOfApplication)}";
             }
 
-            if (string.IsNullOrWhiteSpace(one.Connection))
+            if (string.IsNullOrWhiteSpace(one.Connection) && !IsOfApplication)
             {
                 yield return $"{place} has no {nameof(one.Connection)}: write the driver's connection string there.";
             }

@@ -71,8 +71,8 @@ public sealed partial class XaBranch
             }
 
             throw new InvalidOperationException(
-                $"The branch {Branch} at {Database} is prepared or finished: begin a new transaction for further work. "
-                + EndedBecause);
+                $"The transaction of this connection to {Database} has ended, or its commit has begun. Open a "
+                + $"connection in each transaction, and do not keep it. {EndedBecause}");
         }
     }
 

@@ -34,7 +34,7 @@ public sealed class ContentTests
                 Assert.StartsWith($"# {id}\n\n{description}\n", readme, StringComparison.Ordinal);
             }
 
-            if (!Former.Contains(id) && id != "Ccr") // Ccr has only dependencies
+            if (!Former.Contains(id) && id is not ("Ccr" or "Ccr.Analyzers")) // these have no library
             {
                 using ZipArchive symbols = ZipFile.OpenRead(Path.ChangeExtension(file, "snupkg"));
                 string[] own = [.. symbols.Entries.Select(e => e.FullName).Where(n => Path.GetExtension(n) == ".pdb")];

@@ -5,16 +5,16 @@ public sealed class CSharpTests
 {
     [Fact]
     [Trait("Category", "Integration")]
-    public void Every_piece_compiles()
+    public async Task Every_piece_compiles_without_a_warning_of_the_analyzers()
     {
         Piece[] pieces = [.. ManualPage.All.SelectMany(ManualPage.PiecesOf)];
         Assert.Contains(pieces, p => p.Page == "README.md" && p.Language == "csharp");
-        string[] findings = [.. pieces.GroupBy(p => p.Page).SelectMany(CSharpPieces.Check)];
-        Assert.True(findings.Length == 0, string.Join('\n', findings));
+        List<string>[] findings = await Task.WhenAll(pieces.GroupBy(p => p.Page).Select(CSharpPieces.CheckAsync));
+        Assert.True(findings.All(some => some.Count == 0), string.Join('\n', findings.SelectMany(some => some)));
     }
 
     [Fact]
-    public void A_mistake_is_found_with_page_and_line()
+    public async Task A_mistake_is_found_with_page_and_line()
     {
         const string Page = """
             # Page
@@ -26,7 +26,7 @@ public sealed class CSharpTests
             action.Finish();
             ```
             """;
-        string finding = Assert.Single(CSharpPieces.Check(ManualPage.PiecesOf("docs/page.md", Page)));
+        string finding = Assert.Single(await CSharpPieces.CheckAsync(ManualPage.PiecesOf("docs/page.md", Page)));
         Assert.StartsWith("docs/page.md:7: CS1061 ", finding, StringComparison.Ordinal);
     }
 }

@@ -1,0 +1,27 @@
+using Microsoft.CodeAnalysis;
+
+namespace Ccr.Analyzers;
+
+/// <summary>The warnings. Each has a page in docs/analyzers.</summary>
+internal static class Rules
+{
+    public static DiagnosticDescriptor OutsideConnection { get; } = Warning(
+        "CCR101", "A connection from outside is used in the work",
+        "'{0}' comes from outside the work, so its writes can commit on their own. Get the connection from OpenAsync");
+
+    public static DiagnosticDescriptor NoAsyncFlow { get; } = Warning(
+        "CCR102", "A scope with await has no async flow",
+        "The code after an await leaves this scope. Pass TransactionScopeAsyncFlowOption.Enabled, or use RunAsync");
+
+    public static DiagnosticDescriptor NotAwaited { get; } = Warning(
+        "CCR103", "A task in the work is not awaited",
+        "This task can still run after the transaction has ended. Await it");
+
+    public static DiagnosticDescriptor NotAmbient { get; } = Warning(
+        "CCR104", "A context writes after BeginAsync",
+        "{0} commits on its own, because the transaction of BeginAsync is not ambient. Use RunAsync");
+
+    private static DiagnosticDescriptor Warning(string id, string title, string message) => new(
+        id, title, message, "Reliability", DiagnosticSeverity.Warning, isEnabledByDefault: true,
+        $"The page {id}.md has the fix. It is in the package Ccr.Analyzers, and in docs/analyzers of the manual.");
+}

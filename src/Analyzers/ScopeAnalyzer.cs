@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Diagnostics;
+using Microsoft.CodeAnalysis.Operations;
+
+namespace Ccr.Analyzers;
+
+/// <summary>CCR102: a TransactionScope that is bound to its thread, around an await.</summary>
+[DiagnosticAnalyzer(LanguageNames.CSharp)]
+internal sealed class ScopeAnalyzer : DiagnosticAnalyzer
+{
+    public override ImmutableArray<DiagnosticDescriptor> SupportedDiagnostics =>
+        ImmutableArray.Create(Rules.NoAsyncFlow);
+
+    public override void Initialize(AnalysisContext context)
+    {
+        context.ConfigureGeneratedCodeAnalysis(GeneratedCodeAnalysisFlags.None);
+        context.EnableConcurrentExecution();
+        context.RegisterOperationAction(Analyze, OperationKind.ObjectCreation);
+    }
+
+    private static void Analyze(OperationAnalysisContext context)
+    {
+        IObjectCreationOperation scope = (IObjectCreationOperation)context.Operation;
+        if (scope.Type is { Name: "TransactionScope" } type && type.IsIn("System.Transactions")
+            && !scope.Arguments.Any(MayFlow) && StatementsIn(scope).Any(Awaits))
+        {
+            context.ReportDiagnostic(Diagnostic.Create(Rules.NoAsyncFlow, scope.Syntax.GetLocation()));
+        }
+    }
+
+    private static bool MayFlow(IArgumentOperation argument) =>
+        argument.Parameter?.Type.Name == "TransactionScopeAsyncFlowOption"
+        && argument.Value is not IFieldReferenceOperation { Field.Name: "Suppress" };
+
+    /// <summary>The body of its using statement, or what follows its declaration until it is disposed of.</summary>
+    private static IEnumerable<IOperation> StatementsIn(IOperation scope)
+    {
+        ISymbol? variable = null;
+        for (IOperation at = scope; at.Parent is { } parent; at = parent)
+        {
+            variable ??= (at as IVariableDeclaratorOperation)?.Symbol;
+            if (parent is IUsingOperation statement && statement.Resources == at)
+            {
+                return [statement.Body];
+            }
+
+            if (parent is IBlockOperation block)
+            {
+                return variable is null ? [] : block.Operations.SkipWhile(one => one != at).Skip(1)
+                    .TakeWhile(one => !Disposes(one, variable));
+            }
+        }
+
+        return [];
+    }
+
+    private static bool Disposes(IOperation statement, ISymbol scope) =>
+        statement is IExpressionStatementOperation { Operation: IInvocationOperation call }
+        && call.TargetMethod.Name == "Dispose"
+        && SymbolEqualityComparer.Default.Equals(call.Instance.Variable(), scope);
+
+    private static bool Awaits(IOperation statement) =>
+        !Symbols.IsFunction(statement) && statement.Below(Symbols.IsFunction).Append(statement).Any(
+            one => one is IAwaitOperation or IForEachLoopOperation { IsAsynchronous: true }
+                or IUsingOperation { IsAsynchronous: true } or IUsingDeclarationOperation { IsAsynchronous: true });
+}

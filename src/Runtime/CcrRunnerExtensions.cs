@@ -1,0 +1,50 @@
+namespace Ccr;
+
+/// <summary>Transactions whose result says whether they commit.</summary>
+public static class CcrRunnerExtensions
+{
+    /// <summary>
+    /// Runs the work in a transaction, and returns its result. The transaction commits only if
+    /// <paramref name="commitIf"/> accepts that result. Otherwise it is rolled back, and nothing is thrown.
+    /// </summary>
+    /// <remarks>Inside another transaction, a result that is not accepted makes that one fail at its commit.</remarks>
+    /// <example><c>await ccr.RunAsync(SellAsync, commitIf: sold => sold)</c></example>
+    public static async Task<T> RunAsync<T>(
+        this ICcrRunner ccr, Func<CancellationToken, Task<T>> work, Func<T, bool> commitIf,
+        CcrRunOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(ccr);
+        ArgumentNullException.ThrowIfNull(work);
+        ArgumentNullException.ThrowIfNull(commitIf);
+        if (options is { ShouldRetry: { } ask })
+        {
+            options = options with
+            {
+                ShouldRetry = (error, transient) => error is DeclinedException ? transient : ask(error, transient),
+            };
+        }
+
+        T result = default!;
+        try
+        {
+            await ccr.RunAsync(AttemptAsync, options, cancellationToken).ConfigureAwait(false);
+        }
+        catch (DeclinedException)
+        {
+            // It was rolled back as after any other exception.
+        }
+
+        return result;
+
+        async Task AttemptAsync(CancellationToken cancel)
+        {
+            result = await work(cancel).ConfigureAwait(false);
+            if (!commitIf(result))
+            {
+                throw new DeclinedException();
+            }
+        }
+    }
+
+    private sealed class DeclinedException() : Exception("Its commitIf has not accepted the result.");
+}

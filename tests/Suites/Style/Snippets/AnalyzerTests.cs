@@ -1,0 +1,77 @@
+using Ccr.Style.Tests;
+using Microsoft.CodeAnalysis;
+
+namespace Ccr.Snippets;
+
+/// <summary>Each rule finds its mistake, and is silent on the right code next to it.</summary>
+[Trait("Category", "Integration")]
+public sealed class AnalyzerTests
+{
+    private const string Insert = """.ExecuteAsync("INSERT")""", Begin = "await using var a = await ccr.BeginAsync();";
+    private const string Flow = "TransactionScopeAsyncFlowOption", Save = "await db.SaveChangesAsync();";
+
+    [Theory]
+    [InlineData("CCR101", $"await ccr.RunAsync(async _ => await injected{Insert});")]
+    [InlineData("CCR101", $"await runner.RunAsync(_ => own{Insert}, commitIf: rows => rows > 0);")]
+    [InlineData("CCR101", $"DbConnection c = await source.OpenConnectionAsync(); await ccr.RunAsync(_ => c{Insert});")]
+    [InlineData("CCR101", $"await ccr.RunAsync(Work); Task Work(CancellationToken _) => own{Insert};")]
+    [InlineData("", $"await ccr.RunAsync(async c => await (await ccr.OpenAsync(\"a\", c)){Insert});")]
+    [InlineData("", $"var c = ccr.CreateConnection(\"a\"); await ccr.RunAsync(_ => c{Insert});")]
+    [InlineData("", $"var c = ccr.OpenNpgsql(\"a\"); await ccr.RunAsync(_ => c{Insert});")]
+    [InlineData("", $"await ccr.RunAsync(async _ => {{ await own.OpenAsync(); await own{Insert}; }});")]
+    [InlineData("", $"await ccr.RunAsync(async _ => ccr.AfterCommit(() => own{Insert}));")]
+    [InlineData("CCR102", $"using var s = new TransactionScope(); {Save}")]
+    [InlineData("CCR102", $"using (new TransactionScope({Flow}.Suppress)) {{ {Save} }}")]
+    [InlineData("CCR102", "using TransactionScope s = new(); await using var c = ccr.CreateConnection(\"a\");")]
+    [InlineData("", $"using var s = new TransactionScope({Flow}.Enabled); {Save}")]
+    [InlineData("", $"using (new TransactionScope()) {{ db.SaveChanges(); }} {Save}")]
+    [InlineData("", $"var s = new TransactionScope(); s.Dispose(); {Save}")]
+    [InlineData("", $"using var s = new TransactionScope(); Func<Task> later = async () => {{ {Save} }};")]
+    [InlineData("CCR103", "await ccr.RunAsync(async _ => { db.SaveChangesAsync(); });")]
+    [InlineData("CCR103", "await ccr.RunAsync(async c => { _ = Task.Run(() => db.SaveChanges()); });")]
+    [InlineData("CCR103", "await ccr.RunAsync(async _ => { var saving = db.SaveChangesAsync(); });")]
+    [InlineData("CCR103", $"await ccr.RunAsync(async _ => new List<int>().ForEach(async i => {{ {Save} }}));")]
+    [InlineData("", "await ccr.RunAsync(async _ => { var t = db.SaveChangesAsync(); await Task.WhenAll(t); });")]
+    [InlineData("", "await ccr.RunAsync(_ => db.SaveChangesAsync()); _ = db.SaveChangesAsync();")]
+    [InlineData("CCR104", $"{Begin} {Save} await a.CommitAsync();")]
+    [InlineData("CCR104", $"{Begin} await db.Database.ExecuteSqlRawAsync(\"DELETE\");")]
+    [InlineData("", $"{Save} {Begin} await a.CommitAsync(); {Save}")]
+    [InlineData("", $"{Begin} using (CcrAmbient.Enter(a)) {{ {Save} }} await a.CommitAsync();")]
+    [InlineData("", $"await using (var a = await ccr.BeginAsync()) {{ }} {Save}")]
+    public async Task A_statement_gets_its_warning(string rule, string statements)
+    {
+        Compilation code = UserCode.Compile($$"""
+            using System.Data.Common; using System.Transactions; using Ccr; using Dapper;
+            using Microsoft.EntityFrameworkCore; using Npgsql;
+            class Shop(NpgsqlConnection injected, CcrRuntime ccr, ICcrRunner runner, NpgsqlDataSource source)
+            {
+                async Task SellAsync(NpgsqlConnection own, DbContext db) { {{statements}} }
+            }
+            """);
+        Assert.Empty(UserCode.ErrorsOf(code));
+        Assert.Equal(rule, string.Join(' ', (await UserCode.WarningsOfAsync(code)).Select(found => found.Id)));
+    }
+
+    [Fact]
+    public async Task The_samples_get_no_warning()
+    {
+        foreach (IGrouping<string?, SourceFile> sample in Repository.CSharp.Where(file => file.IsIn("samples"))
+            .GroupBy(file => Path.GetDirectoryName(file.Path)))
+        {
+            Finding.None((await UserCode.WarningsOfAsync(UserCode.Compile([.. sample.Select(file => file.Text)])))
+                .Select(found => $"{sample.Key}: {found}"));
+        }
+    }
+
+    [Fact]
+    public async Task Each_rule_has_a_page_with_the_mistake_and_the_fix()
+    {
+        foreach (string rule in UserCode.Analyzers.SelectMany(one => one.SupportedDiagnostics).Select(one => one.Id))
+        {
+            Piece[] pieces = [.. ManualPage.PiecesOf($"docs/analyzers/{rule}.md")];
+            Assert.Equal(2, pieces.Length);
+            Assert.Contains($" {rule} ", Assert.Single(await CSharpPieces.CheckAsync(pieces)));
+            Assert.Single(await CSharpPieces.CheckAsync(pieces[..1]));
+        }
+    }
+}
