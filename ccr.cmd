@@ -1,5 +1,5 @@
 @echo off
-rem The one door to Ccr on Windows; the commands are those of ./ccr.
+rem Runs Ccr on Windows. The commands are those of ./ccr.
 setlocal
 set "ROOT=%~dp0"
 set "COMMAND=%~1"

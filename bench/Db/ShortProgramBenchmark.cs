@@ -25,7 +25,7 @@ internal sealed class ShortProgramBenchmark : IBenchmark
             <RestoreAdditionalProjectSources>feed</RestoreAdditionalProjectSources>
             <RestorePackagesPath>.packages</RestorePackagesPath>
           </PropertyGroup>
-          <ItemGroup><PackageReference Include="Ccr" Version="*-*" /></ItemGroup>
+          <ItemGroup><PackageReference Include="Ccr.Runtime" Version="*-*" /></ItemGroup>
         </Project>
         PROJECT
         dotnet build -c Release -o out --disable-build-servers

@@ -20,7 +20,7 @@ public sealed class ClusterOptions
     /// <summary>The client URLs of etcd's members.</summary>
     public IList<string> Etcd { get; set; } = [];
 
-    /// <summary>The cluster's name. All its keys begin with /ccr/NAME/.</summary>
+    /// <summary>The cluster's name. Its keys begin with <c>/ccr/NAME/</c>.</summary>
     public string Name { get; set; } = "default";
 
     /// <summary>A PEM file with the authorities of etcd's certificates. By default, those of the system.</summary>
@@ -32,16 +32,18 @@ public sealed class ClusterOptions
     /// <summary>A PEM file with the certificate's key. By default, the certificate's own file.</summary>
     public string? KeyFile { get; set; }
 
-    /// <summary>The etcd user.</summary>
+    /// <summary>An etcd user with <c>readwrite</c> on the keys of the cluster.</summary>
     public string? User { get; set; }
 
     /// <summary>The password of that user.</summary>
     public string? Password { get; set; }
 
-    /// <summary>How long a node may be silent before another one takes it over. It is rounded up to seconds.</summary>
+    /// <summary>How long a node may be silent before a takeover, from 2 s to 10 min.</summary>
     public int LeaseMs { get; set; } = 5_000;
 
-    /// <summary>The ports for the managers of lost nodes, such as "7410-7419". By default, any free port.</summary>
+    /// <summary>
+    /// The ports for nodes that are taken over, one each, such as <c>7410-7419</c>. By default, any free port.
+    /// </summary>
     public string? TakeoverPorts { get; set; }
 
     /// <summary>Null when the section is absent or empty. <see cref="Check"/> has to follow.</summary>

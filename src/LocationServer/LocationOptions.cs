@@ -12,42 +12,31 @@ public sealed class LocationOptions
     /// <summary>The node's name.</summary>
     public string Node { get; set; } = "";
 
-    /// <summary>The node's folder, laid out as <see cref="Ccr.Client.NodeLayout"/> says.</summary>
+    /// <summary>The node's data directory.</summary>
     public string Data { get; set; } = "";
 
     /// <summary>Who else may use the Location Server's socket, and for what (SEM-23).</summary>
     public AccessOptions Access { get; set; } = new();
 
-    /// <summary>
-    /// Where to listen for other Location Servers, "ADDRESS:PORT", port 0: any free one; beyond the loopback only with
-    /// certificates (SEM-23).
-    /// </summary>
+    /// <summary>The address and port for other nodes. Only loopback works without certificates.</summary>
     public string Listen { get; set; } = "127.0.0.1:0";
 
-    /// <summary>
-    /// The name or address under which other nodes reach this machine; null: the address that is listened on.
-    /// </summary>
+    /// <summary>The host name or address that other nodes connect to. The default is the listening address.</summary>
     public string? Host { get; set; }
 
-    /// <summary>
-    /// Location Servers that are known from the start, node name to HOST:PORT. The node's CCR Manager announces others,
-    /// and newer addresses of these (SEM-7).
-    /// </summary>
+    /// <summary>The initial addresses of other nodes' Location Servers.</summary>
     public Dictionary<string, string> Peers { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>How long a peer's answer is believed.</summary>
+    /// <summary>How long another node's answer is cached.</summary>
     public int CacheMs { get; set; } = 5_000;
 
-    /// <summary>How long "nobody has it" is believed.</summary>
+    /// <summary>How long "not found" is cached.</summary>
     public int RefusalCacheMs { get; set; } = 500;
 
-    /// <summary>
-    /// So long after its start nobody is told that there is no such Server: registrations live in memory alone, and
-    /// the node's Servers are coming back with them.
-    /// </summary>
+    /// <summary>For this time after a start, no Server is reported as nonexistent.</summary>
     public int SettleMs { get; set; } = 3_000;
 
-    /// <summary>How long one look-up waits for the slowest peer.</summary>
+    /// <summary>How long a lookup waits for the slowest node.</summary>
     public int LookUpMs { get; set; } = 1_000;
 
     /// <summary>For a node in a cluster. A field, because the binder takes a property for a setting.</summary>

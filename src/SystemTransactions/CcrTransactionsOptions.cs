@@ -13,21 +13,19 @@ public sealed record CcrTransactionsOptions
     public ILoggerFactory? LoggerFactory { get; init; }
 
     /// <summary>
-    /// Managed mode only. If true, a scope that commits with heuristic damage throws a TransactionInDoubtException that
-    /// contains a <see cref="CcrDamageException"/>. If false, the damage is only logged and raised as an event.
+    /// With managed connections, a commit with heuristic damage throws <c>TransactionInDoubtException</c>. Otherwise
+    /// the damage is logged and raises an event.
     /// </summary>
     public bool ThrowOnDamage { get; init; }
 
     /// <summary>
-    /// Managed mode only: when a scope over several databases returns. Decided saves the last round trip, but the next
-    /// statement may not see the changes yet.
+    /// With managed connections and <c>Decided</c>, a scope returns once the decision is durable. The next statement
+    /// may not see the changes yet.
     /// </summary>
     public CloseAnswer Answer { get; init; } = CloseAnswer.Done;
 
     /// <summary>
-    /// Assisted mode: the timeout of the first phase. Without it, a driver that throws instead of voting keeps its
-    /// locks until the scope times out. <see cref="TimeSpan.Zero"/> and <see cref="Timeout.InfiniteTimeSpan"/> disable
-    /// it.
+    /// In assisted mode, a prepare phase that takes longer is rolled back. Zero or an infinite time disables the limit.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">It is another negative value, or more than 24 days.</exception>
     public TimeSpan PrepareTimeout
@@ -46,8 +44,8 @@ public sealed record CcrTransactionsOptions
     } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Assisted mode. If true, the drivers of a scope prepare and commit in parallel, unless another participant has
-    /// enlisted. If false, they run in the order of enlistment, on the thread that ends the scope.
+    /// In assisted mode, the databases prepare and commit in parallel, unless another participant has enlisted. With
+    /// false, they go in the order in which they enlisted.
     /// </summary>
     public bool DriversSideBySide { get; init; } = true;
 

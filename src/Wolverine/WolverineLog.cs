@@ -5,12 +5,18 @@ namespace Ccr.Messaging;
 /// <summary>What the developer is told about Wolverine's features.</summary>
 internal static partial class WolverineLog
 {
+    /// <summary>A Wolverine handler or endpoint gets no Ccr transaction.</summary>
+    /// <remarks>Remove the named feature. Do not write a second database in it.</remarks>
     [LoggerMessage(1620, LogLevel.Warning, "The handler {Handler} gets no Ccr transaction, because of {Feature}.")]
     public static partial void HandlerHasOwnTransaction(ILogger logger, string handler, string feature);
 
+    /// <summary>A Wolverine handler uses a feature that Ccr's transaction does not cover.</summary>
+    /// <remarks>Read the message. Do not rely on that feature for atomicity.</remarks>
     [LoggerMessage(1621, LogLevel.Warning, "The handler {Handler} uses {Feature}. {Limit}")]
     public static partial void FeatureIsLimited(ILogger logger, string handler, string feature, string limit);
 
+    /// <summary>Wolverine lacks a private member that Ccr uses.</summary>
+    /// <remarks>Update Ccr. Do not use the named feature meanwhile.</remarks>
     [LoggerMessage(1622, LogLevel.Warning, "{Text}")]
     public static partial void WolverineHasChanged(ILogger logger, string text);
 }

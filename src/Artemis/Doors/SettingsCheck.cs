@@ -43,6 +43,8 @@ internal sealed partial class SettingsCheck(CheckpointServerOptions options, boo
         };
     }
 
+    /// <summary>A node cannot find an outbound door's host, or has other options than the program.</summary>
+    /// <remarks>Correct that node. Do not switch over to it first.</remarks>
     [LoggerMessage(1823, LogLevel.Warning, "{Reason}")]
     private static partial void SettingsWarning(ILogger logger, string reason);
 

@@ -86,15 +86,21 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
 
     internal void ReportLoss() => CrashLoopStartedAnew(logger, GroupFolder.CrashesMax);
 
+    /// <summary>A program keeps crashing, so its connections were reset.</summary>
+    /// <remarks>Look for a request that crashes it. Do not delete its checkpoints.</remarks>
     [LoggerMessage(
         1820, LogLevel.Error,
         Prefix + "The program crashed {Count} times in a row. Its connections are reset, so that no request is "
         + "replayed.")]
     private static partial void CrashInputDropped(ILogger logger, int count);
 
+    /// <summary><c>up</c> exits, because its program keeps crashing.</summary>
+    /// <remarks>Find the cause of the crashes. Do not start it anew if its memory has data that you need.</remarks>
     [LoggerMessage(1821, LogLevel.Error, Prefix + "{Reason}")]
     private static partial void CrashLoopStopped(ILogger logger, string reason);
 
+    /// <summary>After repeated crashes, a program started without its memory.</summary>
+    /// <remarks>Check its data. Do not assume that all acknowledged writes are there.</remarks>
     [LoggerMessage(
         1822, LogLevel.Error,
         Prefix + "The program crashed {Count} times in a row, and starts from the beginning. Its files are kept. "

@@ -15,29 +15,29 @@ public sealed class EmbeddedCcrManagerOptions
     public const string Section = "CcrEmbedded";
 
     /// <summary>
-    /// The directory that all processes of the application on this machine share; a slot is a directory in it. It has
-    /// to survive the processes: a volume, not a container's own layer.
+    /// The directory of the slots, which the application's processes on this machine share. It must outlive them.
     /// </summary>
     public string Root { get; set; } = "";
 
-    /// <summary>The application's name: slots, and so nodes, are called NAME-1, NAME-2 and so on.</summary>
+    /// <summary>The application's name. Its slots are <c>NAME-1</c>, <c>NAME-2</c> and so on.</summary>
     public string Application { get; set; } = "";
 
-    /// <summary>How many slots there may be: processes at a time, and dead ones that are not finished yet.</summary>
+    /// <summary>
+    /// The number of slots in a directory, for running processes and for dead ones that are not yet recovered. At most
+    /// 999.
+    /// </summary>
     public int SlotsMax { get; set; } = 64;
 
-    /// <summary>How often to check for slots of dead processes. Each interval has a jitter of up to 50 %.</summary>
+    /// <summary>How often a process checks for dead slots.</summary>
     public int LookIntervalMs { get; set; } = 2_000;
 
-    /// <summary>An adopted log is given up when nothing of it was live for so long.</summary>
+    /// <summary>How long a log that was taken over must be idle before it is released.</summary>
     public int QuietMs { get; set; } = 3_000;
 
-    /// <summary>
-    /// How long an adopted log is kept because a node that it knows was not reached: that node may be in doubt.
-    /// </summary>
+    /// <summary>How long a log that was taken over is kept for an unreachable node.</summary>
     public int PeersPatienceMs { get; set; } = 600_000;
 
-    /// <summary>The wait before a log that could not be adopted, or failed then, is tried again.</summary>
+    /// <summary>The delay before a failed takeover is retried.</summary>
     public int RetryMs { get; set; } = 30_000;
 
     /// <summary>

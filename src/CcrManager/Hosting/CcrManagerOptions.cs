@@ -11,50 +11,48 @@ public sealed class CcrManagerOptions
     /// <summary>The configuration section.</summary>
     public const string Section = "Ccr";
 
-    /// <summary>The node's name: 1 to 24 characters of a-z, 0-9 and '-'. It stays for the life of the log.</summary>
+    /// <summary>
+    /// The node's name: 1 to 24 characters of a-z, 0-9 and <c>-</c>. It is stored in the log, and cannot be changed.
+    /// </summary>
     public string Node { get; set; } = "";
 
-    /// <summary>The node's directory: sockets, log, peers, trace.</summary>
+    /// <summary>The node's data directory.</summary>
     public string Data { get; set; } = "";
 
     /// <summary>
-    /// Where to listen for peers: "ADDRESS:PORT", "osi:ADDRESS:PORT", or both with a comma between them. Other
-    /// interfaces than loopback need certificates.
+    /// The address and port for other nodes. Port 0 selects a free port. <c>osi:HOST:PORT</c> selects the OSI stack,
+    /// and a comma separates both. Only loopback works without certificates.
     /// </summary>
     public string Listen { get; set; } = "127.0.0.1:0";
 
-    /// <summary>
-    /// The name or address under which other nodes reach this machine; null: the address that is listened on.
-    /// </summary>
+    /// <summary>The host name or address that other nodes connect to. The default is the listening address.</summary>
     public string? Host { get; set; }
 
-    /// <summary>Who else may use the manager's socket, and for what.</summary>
+    /// <summary>The permissions of other users.</summary>
     public AccessOptions Access { get; set; } = new();
 
-    /// <summary>How many lanes; 0: one for each processor. At most 256.</summary>
+    /// <summary>The number of event loops. 0 means one for each CPU. At most 256.</summary>
     public int Lanes { get; set; }
 
-    /// <summary>The initial peers, from name to HOST:PORT. More are discovered through them.</summary>
+    /// <summary>The initial peers, from name to <c>HOST:PORT</c>. The node learns of others from them.</summary>
     public Dictionary<string, string> Peers { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The programs that speak only standard CCR, by name.</summary>
     public Dictionary<string, PartnerOptions> Partners { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The object identifier above Ccr's application context and abstract syntaxes.</summary>
+    /// <summary>The root of Ccr's OSI object identifiers. Both ends need the same.</summary>
     public string OsiArc { get; set; } = Osi.OsiIdentifiers.DefaultArc;
 
     /// <summary>An OSI association that was idle for this long is released.</summary>
     public int OsiIdleMs { get; set; } = 30_000;
 
-    /// <summary>The limit for OSI associations with one node or partner, in each direction.</summary>
+    /// <summary>The limit of OSI associations with one node or partner, in each direction. At most 8,000.</summary>
     public int OsiAssociationsMax { get; set; } = 2_000;
 
-    /// <summary>The maximum size of the log on disk, in bytes.</summary>
+    /// <summary>The size of a log in a directory. Near the limit, new transactions are rejected.</summary>
     public long LogLimitBytes { get; set; } = 256L << 20;
 
-    /// <summary>
-    /// Accept a data directory in memory, where nothing survives the machine: for tests and benchmarks.
-    /// </summary>
+    /// <summary>Accepts a data directory on tmpfs. For tests only.</summary>
     public bool AllowVolatileDirectory { get; set; }
 
     /// <summary>The default timeout of a transaction.</summary>
@@ -63,18 +61,16 @@ public sealed class CcrManagerOptions
     /// <summary>The timeout for beginning a branch at a Server or at another node.</summary>
     public int BeginTimeoutMs { get; set; } = 10_000;
 
-    /// <summary>Prepare that is not answered by then counts as no.</summary>
+    /// <summary>How long a Server or node may take to prepare a branch.</summary>
     public int VoteTimeoutMs { get; set; } = 30_000;
 
-    /// <summary>
-    /// An application branch that its owner has not ended so long after the decision is ended by its database's Server.
-    /// </summary>
+    /// <summary>How long an application may take to finish its database branches after the decision.</summary>
     public int OwnerTimeoutMs { get; set; } = 15_000;
 
-    /// <summary>First wait between two tries of recovery; it doubles.</summary>
+    /// <summary>The first delay between recovery attempts. It doubles each time.</summary>
     public int RecoverBackoffMsMin { get; set; } = 1_000;
 
-    /// <summary>Longest wait between two tries of recovery.</summary>
+    /// <summary>The longest delay between recovery attempts.</summary>
     public int RecoverBackoffMsMax { get; set; } = 60_000;
 
     /// <summary>How long an outcome is kept for a Client that has not acknowledged it.</summary>
@@ -83,53 +79,50 @@ public sealed class CcrManagerOptions
     /// <summary>Commits in one phase if a transaction has only one Server, on this node.</summary>
     public bool OnePhaseLocally { get; set; } = true;
 
-    /// <summary>Clients and Servers in the manager's own process reach it through memory, past the socket.</summary>
+    /// <summary>Clients and Servers in the manager's process connect through memory, not through the socket.</summary>
     public bool TakesOwnProcess { get; set; } = true;
 
-    /// <summary>A session or link that has not said hello by then is closed.</summary>
+    /// <summary>A new connection that sends nothing for this long is closed.</summary>
     public int HelloTimeoutMs { get; set; } = 5_000;
 
-    /// <summary>
-    /// The timeout after which a Client that has begun no transaction is disconnected. It may reconnect.
-    /// </summary>
+    /// <summary>A Client that begins no transaction for this long is disconnected.</summary>
     public int OpenTimeoutMs { get; set; } = 600_000;
 
-    /// <summary>How long a question where a Server is may wait for the Location Server.</summary>
+    /// <summary>How long to wait for the Location Server.</summary>
     public int LocateTimeoutMs { get; set; } = 3_000;
 
-    /// <summary>How long one attempt to open a link may take, the hellos included.</summary>
+    /// <summary>The timeout of one attempt to connect to a node.</summary>
     public int ConnectTimeoutMs { get; set; } = 3_000;
 
-    /// <summary>How often an attempt to open a link is repeated before it counts as failed.</summary>
+    /// <summary>How often an attempt to connect is repeated.</summary>
     public int ConnectRetries { get; set; } = 3;
 
-    /// <summary>First wait between two attempts to open a link; it doubles, with jitter.</summary>
+    /// <summary>The first delay between attempts to connect.</summary>
     public int ConnectRetryDelayMs { get; set; } = 50;
 
-    /// <summary>Longest wait between two attempts to find a known node again.</summary>
+    /// <summary>The longest delay before reconnecting to a lost node.</summary>
     public int ReconnectMsMax { get; set; } = 5_000;
 
-    /// <summary>A link that was silent for so long is pinged.</summary>
+    /// <summary>A connection that is silent for this long is pinged.</summary>
     public int PingIntervalMs { get; set; } = 5_000;
 
-    /// <summary>A link that was silent for so long is closed.</summary>
+    /// <summary>A connection that is silent for this long is closed.</summary>
     public int PingTimeoutMs { get; set; } = 15_000;
 
     /// <summary>How long a clean stop waits for transactions to end.</summary>
     public int StopTimeoutMs { get; set; } = 5_000;
 
-    /// <summary>How long a trace waits for other nodes.</summary>
+    /// <summary>How long <c>ccrctl trace</c> waits for other nodes.</summary>
     public int TraceTimeoutMs { get; set; } = 2_000;
 
-    /// <summary>Record events for sequence charts.</summary>
+    /// <summary>Records messages for <c>ccrctl trace</c>.</summary>
     public bool Trace { get; set; } = true;
 
-    /// <summary>Octets that recorded events may have on disk.</summary>
+    /// <summary>The disk space for recorded messages.</summary>
     public long TraceLimitBytes { get; set; } = 32L << 20;
 
     /// <summary>
-    /// What happens after a fatal error. If true, the process exits with a nonzero code. If false, the manager stops
-    /// responding, and asks the host to stop.
+    /// Ends the process after a fatal error, instead of asking the host to stop. The service turns it on.
     /// </summary>
     public bool ExitOnFailure { get; set; }
 

@@ -6,7 +6,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// The observable instruments (docs/MONITORING.md). They show the health report, and cost nothing between collections.
+/// The observable instruments (docs/METRICS.md). They show the health report, and cost nothing between collections.
 /// </summary>
 internal static class ManagerGauges
 {
@@ -78,7 +78,7 @@ internal static class ManagerGauges
     {
         const string Messages = "{message}";
         Gauge(ReadingNames.OutboxBacklog, "ccr.outbox.backlog", Messages, "Messages yet to be sent.", Database);
-        Gauge(ReadingNames.OutboxBacklogAgeMs, "ccr.outbox.backlog.age", "s", "Age of the oldest of them.", Database);
+        Gauge(ReadingNames.OutboxBacklogAgeMs, "ccr.outbox.backlog.age", "s", "Age of the oldest message.", Database);
         Gauge(ReadingNames.OutboxDeadLetters, "ccr.outbox.dead_letters", Messages, "Dead letters.", Database);
         Gauge(ReadingNames.OutboxHeld, "ccr.outbox.held", Messages, "Messages of another copy.", Database);
         Gauge(ReadingNames.OutboxBlocked, "ccr.outbox.blocked", Messages, "Behind a dead or held message.", Database);

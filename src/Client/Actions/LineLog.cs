@@ -56,12 +56,18 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
         }
     }
 
+    /// <summary>The library has lost its manager, left work to recovery, or has advice.</summary>
+    /// <remarks>Run <c>ccrctl check</c>. Do not repeat work whose outcome is unknown.</remarks>
     [LoggerMessage(EventId = 1010, Message = "{Line}")]
     private static partial void ClientNotice(ILogger logger, LogLevel level, string line);
 
+    /// <summary>A callback of <c>AfterCommit</c> has thrown.</summary>
+    /// <remarks>Read its exception. Do not repeat the transaction: it has committed.</remarks>
     [LoggerMessage(1630, LogLevel.Error, "{Action} has committed, but a callback of AfterCommit failed.")]
     private static partial void AfterCommitFailed(ILogger logger, Exception error, AtomicActionId action);
 
+    /// <summary>Callbacks of <c>AfterCommit</c> do not run, although the transaction may have committed.</summary>
+    /// <remarks>Make up for their effect if the data is there. Do not assume a rollback.</remarks>
     [LoggerMessage(1631, LogLevel.Warning, "The callbacks of AfterCommit in {Action} do not run. {Why}")]
     private static partial void AfterCommitSkipped(ILogger logger, AtomicActionId action, string why);
 }

@@ -115,12 +115,17 @@ internal sealed partial class DiskWatch : IDisposable
         }
     }
 
+    /// <summary>A disk is nearly full.</summary>
+    /// <remarks>Run <c>df -h</c>. Do not delete anything in <c>log</c> or <c>files-state</c>.</remarks>
     [LoggerMessage(1000, LogLevel.Warning, "The disk of {Directory} is nearly full: {Space} are free.")]
     private static partial void DiskSpaceLow(ILogger logger, string directory, string space);
 
+    /// <summary>A disk is full.</summary>
+    /// <remarks>Run <c>df -h</c>. Do not delete anything in <c>log</c> or <c>files-state</c>.</remarks>
     [LoggerMessage(1001, LogLevel.Error, "The disk of {Directory} is full, so writes will fail: {Space} are free.")]
     private static partial void DiskFull(ILogger logger, string directory, string space);
 
+    /// <summary>A disk has space again.</summary>
     [LoggerMessage(1002, LogLevel.Information, "The disk of {Directory} has space again: {Space} are free.")]
     private static partial void DiskHasSpace(ILogger logger, string directory, string space);
 

@@ -5,7 +5,7 @@ namespace Ccr.Client;
 
 /// <summary>
 /// One use of another library's private members. Each project has a table of them in its directory PrivateApi. The
-/// startup check reads those tables, and a test compares them with the table in docs/EMBEDDED.md.
+/// startup check reads those tables, and a test compares them with the table in src/Runtime/notes/hosting.md.
 /// </summary>
 /// <param name="Library">The name of the assembly.</param>
 /// <param name="Purpose">What Ccr does with the members.</param>

@@ -175,15 +175,22 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     IReadOnlyList<FoundBranch> IBranchResource.Found() => [];
 
     // A second file with log messages would make the build irreproducible.
+    /// <summary>Every signed-in user can read the console.</summary>
+    /// <remarks>Require a policy for operators. Do not ignore it if customers can sign in.</remarks>
     [LoggerMessage(
         1470, LogLevel.Warning,
         "The Ccr console at {Path} admits every signed-in user. Pass RequireAuthorization a policy that only "
         + "operators meet.")]
     internal static partial void ConsoleOpenToAllUsers(ILogger logger, string path);
 
+    /// <summary>A service reports on its session with the manager.</summary>
     [LoggerMessage(1020, LogLevel.Information, "{Line}")]
     private static partial void ServiceSession(ILogger logger, string line);
 
+    /// <summary>A service has rejected a request, or could not handle it.</summary>
+    /// <remarks>
+    /// Run <c>ccrctl check</c> at the caller and the service. Do not repeat the request outside its transaction.
+    /// </remarks>
     [LoggerMessage(1021, LogLevel.Warning, "{Line}")]
     private static partial void ServiceWarning(ILogger logger, string line);
 }

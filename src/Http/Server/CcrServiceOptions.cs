@@ -8,37 +8,32 @@ public sealed class CcrServiceOptions
     /// <summary>The configuration section.</summary>
     public const string Section = IHttpSupport.Section;
 
-    /// <summary>The service's name as a Server, unique over all nodes: "osaka.billing".</summary>
+    /// <summary>The service's name, unique over all nodes. <c>AddCcr</c> sets it.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>The directory of the node that it belongs to.</summary>
+    /// <summary>The data directory of the service's node. <c>AddCcr</c> sets it.</summary>
     public string NodeData { get; set; } = "";
 
-    /// <summary>Where Clients reach it, for people and tools: "tcp:HOST:PORT"; may be empty.</summary>
+    /// <summary>Where callers reach the service, as <c>tcp:HOST:PORT</c>. It only informs people and tools.</summary>
     public IList<string> Addresses { get; } = [];
 
-    /// <summary>
-    /// True: requests of one transaction work one after the other, because they share a connection to each database,
-    /// which takes one command at a time. False for a service whose requests call one another, or use connections with
-    /// care.
-    /// </summary>
+    /// <summary>Runs the requests of one transaction one after the other, because they share its connections.</summary>
     public bool OneRequestAtATime { get; set; } = true;
 
     /// <summary>
-    /// True: a request has to show that its sender was told of the branch by a manager. Callers of Ccr 0.1
-    /// cannot; while this is false they are let in, with a warning.
+    /// Rejects requests that do not prove their transaction, as those of Ccr 0.1. <c>ServeAs</c> turns it on.
     /// </summary>
     public bool ProvenRequestsOnly { get; set; }
 
     /// <summary>
-    /// True: callers take only a response with the header ccr-response for this service's own. False is for a gateway
-    /// that removes the header: callers then judge by the status, and take a gateway's own 200 or 404 for an answer.
+    /// Tells callers to require the header <c>ccr-response</c>. With false, they take a gateway's own response for the
+    /// service's.
     /// </summary>
     public bool RequireResponseHeader { get; set; } = true;
 
-    /// <summary>How long a request waits for another one of its transaction; -1: as long as it takes.</summary>
+    /// <summary>How long a request waits for another request of its transaction. -1 means no limit.</summary>
     public int RequestWaitMs { get; set; } = 30_000;
 
-    /// <summary>How long Prepare waits for a request whose answer was faster than its end; -1: no limit.</summary>
+    /// <summary>How long a commit waits for a running request. -1 means no limit.</summary>
     public int RequestPatienceMs { get; set; } = 5_000;
 }

@@ -44,6 +44,8 @@ internal sealed partial class ProbeWatch(HealthCheckService inner, IServiceProvi
         return inner.CheckHealthAsync(predicate, cancellationToken);
     }
 
+    /// <summary>A probe selects the check <c>ccr</c> by its tag <c>ready</c>.</summary>
+    /// <remarks>Call <c>AddCcrReadiness("ready")</c>. Do not wait for an outage of a database to show it.</remarks>
     [LoggerMessage(1216, LogLevel.Warning,
         "A probe selects the health check ccr by its tag 'ready'. That check fails on all replicas while a database is "
         + "down. Call AddHealthChecks().AddCcrReadiness(\"ready\"), which moves the tag to the check ccr-ready.")]

@@ -96,12 +96,17 @@ internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider
         }
     }
 
+    /// <summary>The HTTP port is open.</summary>
     [LoggerMessage(910, LogLevel.Information, "The console, the metrics and the probes are at {Url}")]
     private static partial void HttpListening(ILogger logger, string url);
 
+    /// <summary>A TLS handshake or an HTTP request failed.</summary>
+    /// <remarks>Run <c>curl -v</c> with the client's certificate. Do not restart the node.</remarks>
     [LoggerMessage(911, LogLevel.Warning, "A request at the HTTP port failed. {Reason}")]
     private static partial void HttpRequestFailed(ILogger logger, string reason);
 
+    /// <summary>Other machines get only the probes.</summary>
+    /// <remarks>Run <c>ccrctl node init</c>. Do not proxy the loopback port without authentication.</remarks>
     [LoggerMessage(912, LogLevel.Warning, "Other machines get only the probes at {Address}. The metrics and the "
         + "console need certificates: create them with 'ccrctl node init'.")]
     private static partial void HttpWithoutCertificates(ILogger logger, IPEndPoint address);

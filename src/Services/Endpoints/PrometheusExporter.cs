@@ -32,7 +32,7 @@ internal sealed class PrometheusExporter : IDisposable
 
     public static string NameOf(Instrument instrument) => instrument.Name.Replace('.', '_')
         + instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" }
-        + (instrument is ObservableCounter<double> ? "_total" : "");
+        + (instrument is ObservableCounter<double> or Counter<long> ? "_total" : "");
 
     public async Task<EndpointResponse> ScrapeAsync(CancellationToken cancellation)
     {

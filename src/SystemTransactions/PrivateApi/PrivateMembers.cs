@@ -11,7 +11,7 @@ internal static class PrivateMembers
 
     private static readonly PrivateUse Enlistments = new(
         PrivateUse.Transactions,
-        "Finds the enlisted drivers, and [calls them in parallel](adr/0015-drivers-side-by-side.md).",
+        "Finds the enlisted drivers, and [calls them in parallel](../../../docs/adr/0015-drivers-side-by-side.md).",
         "Ccr cannot see which drivers have enlisted by themselves, so assisted mode is stricter and slower.",
         $"{Namespace}.Transaction _internalTransaction",
         $"{Namespace}.InternalTransaction _phase0Volatiles _phase1Volatiles _innerException _asyncCommit");

@@ -4,7 +4,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Invariants;
 
 /// <summary>
-/// The invariants of atomic actions over any number of nodes, written once (docs/FAULT-MODEL.md). A harness tells it
+/// The invariants of atomic actions over any number of nodes, written once (tests/fault-model.md). A harness tells it
 /// what it sees, in order; it knows nothing of how the product is built. What must hold of time (V1) and of what
 /// stays (V2) is asked for by <see cref="Quiet"/>, when faults have stopped and everything has had its time.
 /// </summary>

@@ -17,7 +17,7 @@ public sealed class InvariantBrokenException : Exception
     {
     }
 
-    /// <param name="rule">"I1" to "I12", "V1", "V2" (docs/FAULT-MODEL.md).</param>
+    /// <param name="rule">"I1" to "I12", "V1", "V2" (tests/fault-model.md).</param>
     /// <param name="what">What was seen, in a sentence.</param>
     public InvariantBrokenException(string rule, string what)
         : this($"{rule}: {what}") => Rule = rule;

@@ -23,8 +23,9 @@ internal static class ManualPage
     /// <summary>All of them, from the repository's folder on.</summary>
     public static IEnumerable<string> All =>
     [
-        "README.md", "CONTRIBUTING.md", "deploy/README.md", "tests/README.md",
+        "README.md", "CONTRIBUTING.md", "deploy/README.md", "deploy/kubernetes/README.md", "tests/README.md",
         .. Files("docs", SearchOption.TopDirectoryOnly), .. Files("samples", SearchOption.AllDirectories),
+        .. Files("src", SearchOption.AllDirectories),
     ];
 
     /// <summary>The text of a page.</summary>

@@ -119,7 +119,7 @@ public sealed class WolverineFeatureTests(FeatureShop ccr, OwnTransactionShop ow
     [Fact]
     public void Wolverine_has_the_private_members_that_the_manual_names()
     {
-        string manual = File.ReadAllText(Path.Combine(ThisBuild.RepositoryRoot, "docs", "MESSAGE-LIBRARIES.md"));
+        string manual = File.ReadAllText(ThisBuild.RepositoryRoot + "src/Wolverine/notes/message-libraries.md");
 
         Assert.Empty(WolverinePrivateApi.Table.SelectMany(use => use.MissingIn(typeof(Envelope).Assembly)));
         Assert.All(

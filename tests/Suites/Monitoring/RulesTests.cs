@@ -27,9 +27,13 @@ public sealed class RulesTests
         Regex.Matches(Rules + Dashboard, @"(ccr_\w+?)(_count|_bucket)?[{\[]").Select(one => one.Groups[1].Value)
             .Except(Names()));
 
+    /// <summary>It leaves out the plural names, which are older copies.</summary>
     [Fact]
-    public void The_manual_lists_every_metric_of_the_manager() =>
-        Assert.All(Names(ManagerMeter.Meter), name => Assert.Contains($"`{name}`", Read("docs/MONITORING.md")));
+    public void The_manual_lists_every_metric() => GeneratedTable.Check(
+        "docs/METRICS.md", "metrics", ["Metric", "Meaning"],
+        Instruments().Where(one => !one.Name.StartsWith("ccr.transactions.", StringComparison.Ordinal))
+            .Select(one => new[] { $"`{PrometheusExporter.NameOf(one)}`", one.Description! })
+            .DistinctBy(row => row[0]).OrderBy(row => row[0], StringComparer.Ordinal));
 
     [Fact]
     [Trait("Category", "Long")]
@@ -42,21 +46,24 @@ public sealed class RulesTests
     }
 
     /// <summary>The Prometheus names of Ccr's instruments, or of those of one meter.</summary>
-    internal static List<string> Names(Meter? only = null)
+    internal static List<string> Names(Meter? only = null) =>
+        [.. Instruments().Where(one => one.Meter == (only ?? one.Meter)).Select(PrometheusExporter.NameOf)];
+
+    private static List<Instrument> Instruments()
     {
         ManagerGauges.Publish();
         _ = CcrTelemetry.HasListeners; // creates the client's instruments
-        List<string> names = [];
+        List<Instrument> found = [];
         using MeterListener listener = new();
         listener.InstrumentPublished = (instrument, _) =>
         {
-            if (instrument.Meter.Name == CcrTelemetry.Name && instrument.Meter == (only ?? instrument.Meter))
+            if (instrument.Meter.Name == CcrTelemetry.Name)
             {
-                names.Add(PrometheusExporter.NameOf(instrument));
+                found.Add(instrument);
             }
         };
         listener.Start();
-        return names;
+        return found;
     }
 
     private static string Read(string path) => File.ReadAllText(ThisBuild.RepositoryRoot + path);

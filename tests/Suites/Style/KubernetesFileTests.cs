@@ -5,7 +5,8 @@ public sealed class KubernetesFileTests
 {
     [Fact]
     public void The_YAML_in_the_manual_is_taken_from_the_manifests() => Assert.All(
-        ManualPage.PiecesOf("docs/KUBERNETES.md").Where(piece => piece.Language == "yaml"),
+        ManualPage.All.Where(page => page.Contains("kubernetes", StringComparison.OrdinalIgnoreCase))
+            .SelectMany(ManualPage.PiecesOf).Where(piece => piece.Language == "yaml"),
         piece =>
         {
             string file = ManualPage.Read(piece.SetUp["from ".Length..]).ReplaceLineEndings("\n");

@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 
 namespace Ccr.Style.Tests;
 
@@ -9,37 +11,36 @@ public sealed partial class LogEventTests
 
     private static IEnumerable<SourceFile> Product => Repository.CSharp.Where(file => file.IsIn("src"));
 
-    private static string[][] Rows =>
-        [.. Row().Matches(TextOf(Page)).Select(row => row.Value.Split('|', StringSplitOptions.TrimEntries)[1..^1])];
+    private static string[][] Events =>
+    [
+        .. Product.SelectMany(file => Event().Matches(file.Text).Select(found => RowOf(found, file)))
+            .OrderBy(row => int.Parse(row[0], CultureInfo.InvariantCulture)),
+    ];
 
     [Fact]
-    public void The_page_has_the_id_name_and_level_of_every_event()
+    public void The_page_has_every_event_and_loses_none()
     {
-        List<string> recorded = [.. Rows.Select(row => string.Join(" | ", row[..3]))];
-        string[] missing =
-        [
-            .. from file in Product
-               from found in Event().Matches(file.Text)
-               let row = RowOf(found, file)
-               where !recorded.Remove(row)
-               select $"{file.Path}: {Page} needs the row | {row} | meaning | first step | what not to do |",
-        ];
+        string[][] events = Events;
+        Finding.None(
+            from row in Row().Matches(TextOf(Page))
+            where !events.Any(one => $"| {string.Join(" | ", one[..3])} |" == row.Value)
+            select $"{Page}: the event {row.Value} was changed or removed");
 
-        Finding.None([.. missing, .. recorded.Select(row => $"{Page}: the event {row} was changed or removed")]);
+        GeneratedTable.Check(Page, "events", ["ID", "Name", "Level", "Meaning", "What to do"], events);
     }
 
     [Fact]
     public void Ids_and_names_are_unique()
     {
-        Assert.Distinct(Rows.Select(row => row[0]));
-        Assert.Distinct(Rows.Select(row => row[1]));
+        Assert.Distinct(Events.Select(row => row[0]));
+        Assert.Distinct(Events.Select(row => row[1]));
     }
 
     [Fact]
-    public void Every_warning_has_a_meaning_and_advice() => Finding.None(
-        from row in Rows
-        where row[2] is not ("Information" or "Debug") && (row.Length != 6 || row.Contains(""))
-        select $"{Page}: fill in all columns of event {row[0]}");
+    public void Every_event_has_a_meaning_and_every_warning_has_advice() => Finding.None(
+        from row in Events
+        where row[3] == "" || (row[2] is not ("Information" or "Debug") && row[4] == "")
+        select $"Event {row[0]}: give its meaning in <summary>, and advice for a warning in <remarks>");
 
     [Fact]
     public void Nothing_is_logged_without_an_event() => Finding.None(
@@ -59,23 +60,29 @@ public sealed partial class LogEventTests
 
     private static string TextOf(string path) => Repository.Files.Single(file => file.Path == path).Text;
 
-    private static string RowOf(Match found, SourceFile file)
+    private static string[] RowOf(Match found, SourceFile file)
     {
         string Part(string name, string otherwise) => found.Groups[name].Success ? found.Groups[name].Value : otherwise;
 
         string id = Part("id", "NO ID");
         Match constant = Regex.Match(file.Text, $@"\b{id} = (\d+)");
         id = constant.Success ? constant.Groups[1].Value : id;
-        return $"{id} | {Part("name", found.Groups["method"].Value)} | {Part("level", "Varies")}";
+        XElement comment = XElement.Parse($"<doc>{Part("doc", "").Replace("///", "", StringComparison.Ordinal)}</doc>");
+        return
+        [
+            id, Part("name", found.Groups["method"].Value), Part("level", "Varies"),
+            XmlComment.Markdown(comment.Element("summary")), XmlComment.Markdown(comment.Element("remarks")),
+        ];
     }
 
     [GeneratedRegex(
-        """\[LoggerMessage\(\s*((EventId = )?(?<id>\w+),\s*)?((Level = )?LogLevel\.(?<level>\w+))?"""
+        """(?<doc>(///[^\n]*\n *)*)"""
+        + """\[LoggerMessage\(\s*((EventId = )?(?<id>\w+),\s*)?((Level = )?LogLevel\.(?<level>\w+))?"""
         + """(EventName = "(?<name>\w+)"|.)*?partial void (?<method>\w+)""",
         RegexOptions.Singleline | RegexOptions.ExplicitCapture)]
     private static partial Regex Event();
 
-    [GeneratedRegex(@"^\| \d+ \|.*", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\| \d+ \| \w+ \| \w+ \|", RegexOptions.Multiline)]
     private static partial Regex Row();
 
     [GeneratedRegex(@"\.Log(Trace|Debug|Information|Warning|Error|Critical)\(|\.Log\(\s*LogLevel\.")]

@@ -73,9 +73,12 @@ internal sealed partial class StatusPublisher(CheckpointServerOptions options, s
         }
     }
 
+    /// <summary>A group that was protected no longer is.</summary>
+    /// <remarks>Run <c>ccrctl artemis status</c>. Do not shut the primary down.</remarks>
     [LoggerMessage(UnprotectedEvent, LogLevel.Warning, "The group is not protected: {Reason}")]
     private static partial void GroupUnprotected(ILogger logger, string reason);
 
+    /// <summary>The group is protected.</summary>
     [LoggerMessage(ProtectedEvent, LogLevel.Information, "The group is protected.")]
     private static partial void GroupProtected(ILogger logger);
 

@@ -1,4 +1,4 @@
-/* The sandbox of a trial restore: see docs/TRIAL-RESTORE.md. */
+/* The sandbox of a trial restore: see src/Artemis/notes/trial-restore.md. */
 #ifndef CCR_JACKET_SANDBOX_H
 #define CCR_JACKET_SANDBOX_H
 

@@ -13,15 +13,13 @@ public sealed class DatabasesOptions
     /// <summary>Creates the default options.</summary>
     public DatabasesOptions() => Catalog = new DatabaseCatalog(this);
 
-    /// <summary>The databases, by the name that Clients use; more are registered by Clients and operators.</summary>
+    /// <summary>The databases by name, each with its <c>Kind</c> and <c>Connection</c>.</summary>
     public Dictionary<string, DatabaseOptions> Databases { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>
-    /// Between two scans of a database with nothing to do; each is jittered by a fifth. -1: none without a reason.
-    /// </summary>
+    /// <summary>The time between scans of an idle database for prepared transactions. -1 turns them off.</summary>
     public int ScanIntervalMs { get; set; } = 30_000;
 
-    /// <summary>How many branches may be prepared at a time: settings that allow fewer are warned of.</summary>
+    /// <summary>The manager warns if a server allows fewer prepared transactions.</summary>
     public int BranchesExpected { get; set; } = DatabaseLimits.BranchesExpected;
 
     /// <summary>The manager's own drivers, by kind: "postgresql", "mysql".</summary>

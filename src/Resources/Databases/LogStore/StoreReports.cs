@@ -133,18 +133,25 @@ internal sealed partial class StoreReports(string database, string table, ILogge
         return now;
     }
 
+    /// <summary>The store is an old copy, or something in it cannot be recovered.</summary>
+    /// <remarks>Run <c>ccrctl check --store</c>. Do not delete its rows.</remarks>
     [LoggerMessage(50, LogLevel.Error, "{Text}")]
     private static partial void StoreProblem(ILogger logger, string text);
 
+    /// <summary>The store does not answer.</summary>
+    /// <remarks>Check its database. Do not switch to an empty store.</remarks>
     [LoggerMessage(51, LogLevel.Warning, "The log store in the database {Database} does not answer. {Why}")]
     private static partial void StoreUnreachable(ILogger logger, string database, string why);
 
+    /// <summary>The store answers again.</summary>
     [LoggerMessage(52, LogLevel.Information, "The log store in the database {Database} answers again.")]
     private static partial void StoreReachable(ILogger logger, string database);
 
+    /// <summary>A slot that could not be recovered had nothing unfinished, and is free.</summary>
     [LoggerMessage(1410, LogLevel.Information, "The slot {Node} has nothing unfinished, and is free again.")]
     private static partial void SlotRetired(ILogger logger, string node);
 
+    /// <summary>A free slot from another copy of the store, or with other databases, has a new log.</summary>
     [LoggerMessage(
         1411, LogLevel.Information, "The free slot {Node} starts a new log, as its store or its databases differ.")]
     private static partial void SlotRenewed(ILogger logger, string node);

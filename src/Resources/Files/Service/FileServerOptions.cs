@@ -14,39 +14,38 @@ public sealed class FileServerOptions
     /// <summary>The node's name.</summary>
     public string Node { get; set; } = "";
 
-    /// <summary>The node's folder, laid out as <see cref="NodeLayout"/> says.</summary>
+    /// <summary>The node's data directory.</summary>
     public string Data { get; set; } = "";
 
-    /// <summary>The Server's name; by default the node's, and ".files": "osaka.files".</summary>
+    /// <summary>The Server's name. The default is <c>NODE.files</c>.</summary>
     public string? Name { get; set; }
 
-    /// <summary>The folder whose files are served; by default "files" in the data directory.</summary>
+    /// <summary>The directory that is served. The default is <c>files</c> in the data directory.</summary>
     public string? Root { get; set; }
 
-    /// <summary>The Server's own folder, outside the root; by default "files-state" in the data directory.</summary>
+    /// <summary>
+    /// The state directory, outside <c>Root</c>. The default is <c>files-state</c> in the data directory.
+    /// </summary>
     public string? State { get; set; }
 
     /// <summary>Who else may use the Server's socket: those who may begin atomic actions (SEM-23).</summary>
     public AccessOptions Access { get; set; } = new();
 
     /// <summary>
-    /// Where to listen for Clients on other nodes, "ADDRESS:PORT", port 0: any free one; beyond the loopback only with
-    /// certificates (SEM-23).
+    /// The address and port for applications on other nodes. Only loopback works without certificates.
     /// </summary>
     public string Listen { get; set; } = "127.0.0.1:0";
 
-    /// <summary>
-    /// The name or address under which other nodes reach this machine; null: the address that is listened on.
-    /// </summary>
+    /// <summary>The host name or address that other nodes connect to. The default is the listening address.</summary>
     public string? Host { get; set; }
 
-    /// <summary>How long a request waits for a lock, before jitter (SEM-12).</summary>
+    /// <summary>How long a request waits for a lock.</summary>
     public int WaitLimitMs { get; set; } = 2_000;
 
-    /// <summary>How far the wait limit swings either way.</summary>
+    /// <summary>The random variation of the wait for a lock.</summary>
     public int WaitJitterPercent { get; set; } = 50;
 
-    /// <summary>Threads that do the disk work of commitment.</summary>
+    /// <summary>The number of threads for disk I/O.</summary>
     public int DiskThreads { get; set; } = 8;
 
     internal string ServerName => Name is { Length: > 0 } name ? name : Node + ".files";

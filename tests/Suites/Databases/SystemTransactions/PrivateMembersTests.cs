@@ -49,7 +49,7 @@ public sealed class PrivateMembersTests
     [Fact]
     public void The_manual_has_the_tables() => Assert.Equal(
         Uses.Select(use => $"| {use.Library} | {use.Purpose} | {use.Without} |"),
-        File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "docs", "EMBEDDED.md"))
+        File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "src/Runtime/notes/hosting.md"))
             .SkipWhile(line => line != "| Library | What Ccr does | Without the members |").Skip(2)
             .TakeWhile(line => line.Length > 0));
 

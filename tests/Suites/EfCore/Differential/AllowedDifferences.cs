@@ -41,7 +41,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("orders(sales=) other(sales=1) stock(sales=1)")]
-    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "INTEGRATION-TESTS.md",
+    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "TESTS.md",
         "both a replaced context and one of Ccr")]
     public static async Task RunAsync_with_a_replaced_context_and_one_of_Ccr(Shop shop)
     {
@@ -56,7 +56,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("Closed orders(sales=)")]
-    [Differs("InvalidCastException orders(sales=)", "CONNECTIONS.md", "Unable to cast object of type")]
+    [Differs("InvalidCastException orders(sales=)", "TRANSACTIONS.md", "Unable to cast object of type")]
     public static async Task A_cast_to_NpgsqlConnection(Shop shop)
     {
         await shop.BuildAsync();

@@ -64,6 +64,8 @@ internal sealed class ScenarioAttribute(string outcome) : Attribute
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class DiffersAttribute(string outcome, string page, string words) : Attribute
 {
+    public const string Tenants = "../src/Runtime/notes/tenants.md";
+
     public string Outcome => outcome;
 
     public string Page => page;

@@ -41,7 +41,7 @@ internal static class HiddenSettings
     }
 
     [Scenario(Apart)]
-    [Differs("InvalidOperationException orders(sales=)", "TENANTS.md", "cannot find the name")]
+    [Differs("InvalidOperationException orders(sales=)", DiffersAttribute.Tenants, "cannot find the name")]
     public static Task A_name_that_no_text_contains(Shop shop) =>
         EnterAsync(shop, "SELECT set_config(reverse('tnanet.ppa'), {0}, true)");
 
@@ -101,7 +101,8 @@ internal static class HiddenSettings
     }
 
     [Scenario("orders(north.sales= sales=1,2 south.sales=)")]
-    [Differs("DbUpdateException orders(north.sales= sales= south.sales=)", "TENANTS.md", "until you dispose of it")]
+    [Differs("DbUpdateException orders(north.sales= sales= south.sales=)", DiffersAttribute.Tenants,
+        "until you dispose of it")]
     public static async Task A_context_while_OpenNpgsql_has_its_own_schema(Shop shop)
     {
         await StartWithSchemasAsync(shop);
@@ -115,7 +116,8 @@ internal static class HiddenSettings
     }
 
     [Scenario("orders(north.sales=2,4 sales=1,3 south.sales=)")]
-    [Differs("orders(north.sales=2,3,4 sales=1 south.sales=)", "TENANTS.md", "the settings of the last statement")]
+    [Differs("orders(north.sales=2,3,4 sales=1 south.sales=)", DiffersAttribute.Tenants,
+        "the settings of the last statement")]
     public static async Task OpenNpgsql_that_sets_nothing_works_for_the_last_context(Shop shop)
     {
         await StartWithSchemasAsync(shop);
@@ -134,7 +136,8 @@ internal static class HiddenSettings
 
     [Scenario("orders(north.sales=1,3 sales= south.sales=2)")]
     [Differs(
-        "InvalidOperationException orders(north.sales= sales= south.sales=)", "TENANTS.md", "until you dispose of it")]
+        "InvalidOperationException orders(north.sales= sales= south.sales=)", DiffersAttribute.Tenants,
+        "until you dispose of it")]
     public static async Task Another_schema_while_OpenNpgsql_has_set_the_one_that_the_session_had(Shop shop)
     {
         await StartWithSchemasAsync(shop);

@@ -149,7 +149,7 @@ internal static class SessionChanges
     }
 
     [Scenario("north north north orders(sales=)")]
-    [Differs("north rejected north orders(sales=)", "TENANTS.md", "until you make the setting again")]
+    [Differs("north rejected north orders(sales=)", DiffersAttribute.Tenants, "until you make the setting again")]
     public static Task A_computed_name_after_its_scope(Shop shop) =>
         SetAgainAsync(shop, "SELECT set_config('app.' || 'tenant', 'north', false)");
 

@@ -21,7 +21,7 @@ public sealed class PeerTableTests
 
     /// <summary>
     /// A log that is restored from an earlier state starts with the epoch after that state's. It can be told from the
-    /// node's own next start only when a later epoch was seen: a limit of SEM-6 (docs/FAULT-MODEL.md).
+    /// node's own next start only when a later epoch was seen: a limit of SEM-6 (tests/fault-model.md).
     /// </summary>
     [Theory]
     [InlineData(0, false)]

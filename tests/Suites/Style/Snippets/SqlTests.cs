@@ -1,3 +1,4 @@
+using Ccr.Ccrctl;
 using Ccr.Databases.Testing;
 
 namespace Ccr.Snippets;
@@ -12,6 +13,10 @@ public sealed class SqlTests
         Assert.NotEmpty(pieces);
         await using PostgreSqlCluster cluster = await PostgreSqlCluster.StartNewAsync();
         await cluster.ExecuteAsync("CREATE ROLE program; CREATE ROLE manager");
+        StringWriter setup = new();
+        Terminal terminal = new(setup, setup, TextReader.Null, interactive: false);
+        await CommandLine.RunAsync(["sql", "postgresql", "--user", "program", "--messages"], terminal, default);
+        await cluster.ExecuteAsync(setup.ToString());
         foreach (Piece piece in pieces)
         {
             string sql = string.Join('\n', piece.Lines);

@@ -2,8 +2,10 @@ namespace Ccr.Kubernetes;
 
 internal static class KubernetesManual
 {
-    /// <summary>The fenced piece of docs/KUBERNETES.md that has these words.</summary>
+    private static readonly string[] Pages = ["docs/KUBERNETES.md", "deploy/kubernetes/README.md"];
+
+    /// <summary>The fenced piece of the pages on Kubernetes that has these words.</summary>
     public static string PieceWith(string words) =>
-        ManualPage.PiecesOf("docs/KUBERNETES.md").Select(piece => string.Join('\n', piece.Lines))
+        Pages.SelectMany(ManualPage.PiecesOf).Select(piece => string.Join('\n', piece.Lines))
             .Single(text => text.Contains(words, StringComparison.Ordinal));
 }

@@ -38,7 +38,7 @@
 #define ROOTSERVER 0 /* 1: the root has a Server of its own */
 #endif
 
-/* Invariants, numbered as in docs/FAULT-MODEL.md; T1 is the tables, B1 the model's own bounds. */
+/* Invariants, numbered as in tests/fault-model.md; T1 is the tables, B1 the model's own bounds. */
 enum { I1 = 1, I2, I3, I4, I5, I6, I7, I8, I9, I10, V1, T1, B1 };
 
 /* Coordinator.Phase; Waiting: a foreign leaf that waits to be told the result. */
