@@ -6,8 +6,8 @@ using Microsoft.CodeAnalysis.Operations;
 namespace Ccr.Analyzers;
 
 /// <summary>
-/// CCR101 and CCR103, in the work of RunAsync and ReadAsync. It reads a lambda, or a method of the same file. It does
-/// not follow the calls in there.
+/// CCR101 and CCR103, in the work of RunAsync and ReadAsync, and in a consumer's handler. It reads a lambda, or a
+/// method of the same file. It does not follow the calls in there.
 /// </summary>
 [DiagnosticAnalyzer(LanguageNames.CSharp)]
 internal sealed class WorkAnalyzer : DiagnosticAnalyzer
@@ -19,12 +19,15 @@ internal sealed class WorkAnalyzer : DiagnosticAnalyzer
     {
         context.ConfigureGeneratedCodeAnalysis(GeneratedCodeAnalysisFlags.None);
         context.EnableConcurrentExecution();
-        context.RegisterOperationAction(Analyze, OperationKind.Invocation);
+        context.RegisterOperationAction(
+            at => Analyze(at, WorkOf((IInvocationOperation)at.Operation)), OperationKind.Invocation);
+        context.RegisterOperationAction(
+            at => Analyze(at, IsHandler(at.ContainingSymbol) ? at.Operation : null), OperationKind.MethodBody);
     }
 
-    private static void Analyze(OperationAnalysisContext context)
+    private static void Analyze(OperationAnalysisContext context, IOperation? work)
     {
-        if (WorkOf((IInvocationOperation)context.Operation) is not { } work)
+        if (work is null)
         {
             return;
         }
@@ -54,12 +57,18 @@ internal sealed class WorkAnalyzer : DiagnosticAnalyzer
         }
     }
 
+    private static bool IsHandler(ISymbol method) => method.ContainingType.AllInterfaces
+        .Where(one => one.Name == "IRabbitMqHandler" && one.IsIn("Ccr")).SelectMany(one => one.GetMembers())
+        .Select(method.ContainingType.FindImplementationForInterfaceMember)
+        .Contains(method, SymbolEqualityComparer.Default);
+
     private static IOperation? WorkOf(IInvocationOperation call)
     {
         IOperation? work = !call.TargetMethod.IsOfCcr("RunAsync", "ReadAsync") ? null
             : (call.Arguments.FirstOrDefault(one => one.Parameter?.Name == "work")?.Value as IDelegateCreationOperation)
                 ?.Target;
         return work is not IMethodReferenceOperation named ? work
+            : IsHandler(named.Method) ? null // analyzed by itself
             : named.Method.DeclaringSyntaxReferences.FirstOrDefault(one => one.SyntaxTree == call.Syntax.SyntaxTree)
                 is { } declared ? call.SemanticModel?.GetOperation(declared.GetSyntax())
             : null;

@@ -46,15 +46,16 @@ internal static class FittedTable
 
     private static Text Bold(string text) => new(text, new Style(decoration: Decoration.Bold));
 
+    /// <summary>It has no frame, which leaves room for a SHA-256 fingerprint.</summary>
     private static Table Block(string[] columns, string[] row)
     {
-        Table block = new Table().Border(TableBorder.Rounded).HideHeaders().Expand()
+        Table block = new Table().Border(TableBorder.None).HideHeaders()
             .AddColumn(new TableColumn("").Width(columns.Max(name => name.Length)).NoWrap()).AddColumn("");
         foreach ((string name, string value) in columns.Zip(row).Where(field => field.Second.Length > 0))
         {
             block.AddRow(Bold(name), new Text(value));
         }
 
-        return block;
+        return block.AddEmptyRow();
     }
 }

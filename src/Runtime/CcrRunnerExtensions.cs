@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Ccr;
 
 /// <summary>Transactions whose result says whether they commit.</summary>
@@ -9,9 +11,15 @@ public static class CcrRunnerExtensions
     /// </summary>
     /// <remarks>Inside another transaction, a result that is not accepted makes that one fail at its commit.</remarks>
     /// <example><c>await ccr.RunAsync(SellAsync, commitIf: sold => sold)</c></example>
+    public static Task<T> RunAsync<T>(
+        this ICcrRunner ccr, Func<CancellationToken, Task<T>> work, Func<T, bool> commitIf,
+        CancellationToken cancellationToken = default) => RunAsync(ccr, work, commitIf, null, cancellationToken);
+
+    /// <summary>The same, with other options than the defaults.</summary>
+    [OverloadResolutionPriority(1)]
     public static async Task<T> RunAsync<T>(
         this ICcrRunner ccr, Func<CancellationToken, Task<T>> work, Func<T, bool> commitIf,
-        CcrRunOptions? options = null, CancellationToken cancellationToken = default)
+        CcrRunOptions? options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(ccr);
         ArgumentNullException.ThrowIfNull(work);
@@ -46,5 +54,7 @@ public static class CcrRunnerExtensions
         }
     }
 
-    private sealed class DeclinedException() : Exception("Its commitIf has not accepted the result.");
+    private sealed class DeclinedException() : Exception(
+        "The commitIf of an inner RunAsync has not accepted its result, which rolls back the outer transaction too. "
+        + "To undo only a part, use a savepoint: call BeginTransaction on the connection.");
 }

@@ -164,7 +164,7 @@ internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest)
         request.Terminal.Line($"Prepared branches rolled back: {rolledBack}.");
         request.Terminal.Line($"Messages {(isProduction ? "kept for sending" : "deleted")}: {messages}.");
         Array.ForEach(undated, one => request.Terminal.Line(
-            $"Not verified: {one} has the right tables, but could be from another backup. Check that yourself."));
+            $"Not verified: {one} has no rows of Ccr that date it. Make sure that its dump is from this directory."));
         left.ForEach(one => request.Terminal.Line($"Still prepared, by a coordinator outside this backup: {one}"));
         request.Terminal.Line(left.Count == 0 ? "The application can start." : "Finish those branches with SQL.");
     }

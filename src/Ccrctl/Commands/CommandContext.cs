@@ -15,7 +15,7 @@ internal sealed class CommandContext(Terminal terminal)
     public Option<string?> Data { get; } = new("--data")
     {
         Description = $"the directory of a node or an application; else ${NodeChoice.Variable}, ., ./data, the one "
-            + "node in ./data, or a running application",
+            + "node in ./data, a running application, or the installed node",
         HelpName = "DIR",
         Recursive = true,
     };
@@ -29,8 +29,9 @@ internal sealed class CommandContext(Terminal terminal)
     public bool WantsJson(ParseResult parse) => parse.GetValue(Json);
 
     public NodeLayout Node(ParseResult parse) =>
-        NodeChoice.HasCandidate(parse.GetValue(Data)) || Terminal.Variable(Store.StoreOptions.Variable) is not [_, ..]
-            ? NodeChoice.Of(parse.GetValue(Data))
+        NodeChoice.HasCandidate(parse.GetValue(Data)) ? NodeChoice.Of(parse.GetValue(Data))
+        : Terminal.Variable(Store.StoreOptions.Variable) is not [_, ..]
+            ? NodeChoice.Of(Terminal.IsOfProcess ? SystemServices.NodeSettings.InstalledData() : null)
             : throw new CommandFailedException(ExitCodes.Usage, NodeChoice.NoneNamed)
             {
                 MoreLines = ["This command cannot use CCR_STORE. It needs a node, or the directory of a replica."],

@@ -79,6 +79,10 @@ internal static class NodeCommands
         }
     }
 
+    /// <summary>A path relative to the working directory, unless that is the root.</summary>
+    internal static string Shown(string path) =>
+        Directory.GetParent(Directory.GetCurrentDirectory()) is null ? path : Path.GetRelativePath(".", path);
+
     private static Command Init(CommandContext context)
     {
         Argument<string> name = NameArgument("the node's name, as its services use it");
@@ -106,7 +110,7 @@ internal static class NodeCommands
             using X509Certificate2 certificate = X509CertificateLoader.LoadCertificateFromFile(tls.NodeCertificate);
             Tell(context, parse, certificate, $"""
                 {node} speaks TLS from the next start of its services on, and with trusted nodes alone.
-                  certificate  {Path.GetRelativePath(Directory.GetCurrentDirectory(), tls.NodeCertificate)}
+                  certificate  {Shown(tls.NodeCertificate)}
                   SHA-256      {TlsFolder.Fingerprint(certificate)}
                 Copy that file to each other node, and say there: {CommandLine.InvokedAs} node trust FILE
                 """);

@@ -46,7 +46,8 @@ internal static class SetupScripts
     {
         string role = SqlText.Name(user);
         string[] tables = ["decisions", "slots", "log", .. MessageTables(messages, "outbox_servers")];
-        string grants = string.Concat(tables.Select(table => $"GRANT {Rights} ON ccr.{table} TO {role};\n"));
+        string grants = string.Concat(tables.Select(table => $"GRANT {Rights} ON ccr.{table} TO {role};\n"))
+            + (messages ? $"GRANT SELECT ON ALL SEQUENCES IN SCHEMA ccr TO {role}; -- for backups\n" : "");
         return $"""
             -- Run this in each database of the application, as a superuser.
             CREATE SCHEMA IF NOT EXISTS ccr;

@@ -48,6 +48,22 @@ internal sealed record NodeSettings(string Node, string Data, IReadOnlyList<stri
         }
     }
 
+    /// <summary>The data directory of this machine's services. Null if this user can read no such settings.</summary>
+    public static string? InstalledData()
+    {
+        string? file = OperatingSystem.IsLinux() ? new SystemdServices("/", new SystemTool()).SettingsFile
+            : OperatingSystem.IsWindows() ? new WindowsServices(new SystemTool()).SettingsFile
+            : null;
+        try
+        {
+            return File.Exists(file) ? Read(file).Data : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>The folder is given to the services' account with all in it: so it has to be a node's.</summary>
     public static void RefuseForeign(string data)
     {

@@ -61,8 +61,9 @@ public sealed class FakeCcrTests
     [Fact]
     public async Task An_inner_call_joins_and_its_failure_prevents_the_commit()
     {
-        await Assert.ThrowsAsync<TransactionAbortedException>(
-            () => _ccr.RunAsync(cancel => _ccr.RunAsync(HandleAsync, commitIf: _ => false, null, cancel)));
+        TransactionAbortedException aborted = await Assert.ThrowsAsync<TransactionAbortedException>(
+            () => _ccr.RunAsync(cancel => _ccr.RunAsync(HandleAsync, commitIf: _ => false, cancel)));
+        Assert.Contains("savepoint", aborted.InnerException!.Message);
         await _ccr.RunAsync(cancel => _ccr.RunAsync(HandleAsync, cancel));
         Assert.Equal([RolledBack, Committed], _ccr.Outcomes);
     }

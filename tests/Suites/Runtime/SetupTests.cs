@@ -82,7 +82,7 @@ public sealed class SetupTests(Servers servers, ITestOutputHelper output) : Host
         Assert.Equal(409, await runner.RunAsync(_ => SellAsync(409), status => status < 400, always));
         Assert.Equal(201, await runner.RunAsync(_ => SellAsync(201), status => status < 400));
         await Assert.ThrowsAsync<TransactionAbortedException>(() => ccr.RunAsync(
-            async _ => Assert.Equal(404, await ccr.RunAsync(_ => SellAsync(404), commitIf: _ => false))));
+            async cancel => Assert.Equal(404, await ccr.RunAsync(_ => SellAsync(404), _ => false, cancel))));
 
         Assert.Equal([201], committed);
         await AssertEndedAsync(201, isThere: true, orders, stock);

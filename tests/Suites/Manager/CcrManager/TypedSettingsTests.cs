@@ -33,7 +33,7 @@ public sealed class TypedSettingsTests
 
     [Theory]
     [InlineData("ActionTimeoutMs", "60,000", "without separators (60000)")]
-    [InlineData("ActionTimeoutMs", "00:00:05", "such as 500ms, 2s")]
+    [InlineData("ActionTimeoutMs", "00:05", "such as 500ms, 2s")]
     [InlineData("ActionTimeoutMs", "256MB", "such as 500ms, 2s")]
     [InlineData("ActionTimeoutMs", "1,500s", "write 1500s or 1.500s")]
     [InlineData("ActionTimeoutMs", "1000h", "the limit is 2147483647 milliseconds")]

@@ -3,15 +3,18 @@ using System.Text.RegularExpressions;
 namespace Ccr.Ccrctl.Tests;
 
 /// <summary>A terminal of 80 columns gets whole words.</summary>
-public sealed partial class NarrowTerminalTests
+public sealed partial class NarrowTerminalTests : IDisposable
 {
     private static readonly string[] Columns =
         ["slot", "status", "owner", "liveness", "epoch", "unfinished", "in doubt", "databases", "note"];
 
     private readonly StringWriter _screen = new();
 
+    public void Dispose() => _screen.Dispose();
+
     [Theory]
     [InlineData("web-r1", "orders, stock", "")]
+    [InlineData("web-r1", "orders", "0123456789ABCDEF0123456789ABCDEF0123456789ABCDEF0123456789ABCDEF")]
     [InlineData("web-r1", "orders, stock, billing, shipping, returns, audit", "")]
     [InlineData("contoso-order-a1b2c3-r12", "orders, stock", "Its log was written by a newer release of Ccr.")]
     public void A_wide_table_keeps_every_word_whole(string slot, string databases, string note)

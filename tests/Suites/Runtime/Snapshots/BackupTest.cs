@@ -25,17 +25,19 @@ public abstract class BackupTest(Servers servers, ITestOutputHelper output) : Sn
     }
 
     /// <summary>Restores the dumps into new databases.</summary>
-    protected async Task<Db[]> RestoreAsync(string backup, params string[] names)
+    protected Task<Db[]> RestoreAsync(string backup, params string[] names) => RestoreAsync(backup, names, "ccr");
+
+    protected async Task<Db[]> RestoreAsync(string backup, string[] names, string user)
     {
         List<Db> restored = [];
         foreach (string name in names)
         {
             Db empty = await DatabaseAsync(name);
-            await empty.AskAsync("DROP TABLE t");
+            await empty.AskAsync($"DROP TABLE t; ALTER DATABASE {empty.Own} OWNER TO {user}");
             await new TestCommand(
-                "pg_restore", "--exit-on-error", "-h", "127.0.0.1", "-p", $"{PostgreSql.Port}", "-U", "ccr",
-                "-d", empty.Own, Path.Combine(backup, $"{name}.dump")).RunAsync();
-            restored.Add(empty);
+                "pg_restore", "--exit-on-error", "--no-owner", "-h", "127.0.0.1", "-p", $"{PostgreSql.Port}",
+                "-U", user, "-d", empty.Own, Path.Combine(backup, $"{name}.dump")).RunAsync();
+            restored.Add(empty with { User = user });
         }
 
         return [.. restored];

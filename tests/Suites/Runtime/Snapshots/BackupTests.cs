@@ -85,6 +85,26 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
     }
 
     [Fact]
+    public async Task The_role_of_the_setup_script_can_back_up_and_restore()
+    {
+        Db[] databases = await DatabasesAsync();
+        string user = $"shop_{databases[0].Own}";
+        await databases[0].AskAsync($"CREATE ROLE {user} LOGIN");
+        foreach (Db one in databases)
+        {
+            await one.AskAsync($"GRANT ALL ON t TO {user}");
+            await SetupScript.RunAsync(one, user, "--messages");
+        }
+
+        Db[] limited = [.. databases.Select(one => one with { User = user })];
+        await SellAsync(await StartShopAsync(limited), isAssisted: false, 1, limited);
+        await CcrctlAsync(ExitCodes.Done, limited, "backup", Backup);
+
+        Db[] restored = await RestoreAsync(Backup, ["orders", "stock"], user);
+        Assert.Contains("can start", await CcrctlAsync(0, restored, "after-restore", Backup, "--copy"));
+    }
+
+    [Fact]
     public async Task A_database_is_left_out_or_added_only_on_request()
     {
         Db[] databases = await DatabasesAsync(isSecondMariaDb: true);

@@ -53,6 +53,26 @@ public sealed class AnalyzerTests
     }
 
     [Fact]
+    public async Task The_handler_of_a_consumer_is_work()
+    {
+        Compilation code = UserCode.Compile($$"""
+            using Ccr; using Dapper; using Npgsql;
+            class Billing(NpgsqlConnection injected, ICcrOutbox outbox) : IRabbitMqHandler
+            {
+                public async Task HandleAsync(ReceivedMessage message, CancellationToken cancel)
+                {
+                    await injected{{Insert}};
+                    _ = outbox.SendAsync("invoices", message.Body);
+                }
+
+                public Task OtherAsync() => injected{{Insert}};
+            }
+            """);
+        Assert.Empty(UserCode.ErrorsOf(code));
+        Assert.Equal(["CCR101", "CCR103"], (await UserCode.WarningsOfAsync(code)).Select(found => found.Id).Order());
+    }
+
+    [Fact]
     public async Task The_samples_get_no_warning()
     {
         foreach (IGrouping<string?, SourceFile> sample in Repository.CSharp.Where(file => file.IsIn("samples"))

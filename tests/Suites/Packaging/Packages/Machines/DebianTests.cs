@@ -44,6 +44,7 @@ public sealed class DebianTests : IAsyncLifetime
         await _machine.RunAsync($"sed -i s/7400/7500/ /etc/ccr/node.json; hostname osaka; dpkg -i '{_deb}'");
         Assert.Contains("1 -> 2", await _machine.CommitAsync("alice add 1"), StringComparison.Ordinal);
         await _machine.RunAsync("ccrctl --data /var/lib/ccr/tokyo status | grep :7500");
+        await _machine.RunAsync("ccrctl status | grep :7500"); // it finds the installed node
 
         string advice = await _machine.RunAsync("dpkg --remove ccr; test -f /etc/ccr/node.json; dpkg --purge ccr");
         Assert.Equal("/var/lib/ccr", await _machine.RunAsync(Traces));
