@@ -49,7 +49,7 @@ public static class CcrDbContextOptionsExtensions
         where TContext : DbContext =>
         (DbContextOptionsBuilder<TContext>)UseCcr((DbContextOptionsBuilder)options, database);
 
-    /// <inheritdoc cref="UseCcr(DbContextOptionsBuilder, XaDatabase)"/>
+    /// <summary>Makes the context use a database of AddCcr, and join its transactions.</summary>
     /// <param name="options">Those of a context in the container, after UseNpgsql() or UseMySql(version).</param>
     /// <param name="database">The name under which AddCcr has the database.</param>
     [OverloadResolutionPriority(-1)]

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>ccrctl backup and after-restore, with dumps.</summary>
-[Trait("Category", "Integration")]
+[Trait("Category", "Long")]
 [Trait("Servers", "MariaDB")] // The pg_dump on the PATH is too old for the repeated run.
 public sealed class BackupTests(Servers servers, ITestOutputHelper output) : BackupTest(servers, output)
 {

@@ -182,7 +182,7 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
-    [Trait("Category", "Integration")]
+    [Trait("Category", "Long")]
     public async Task A_plain_program_that_keeps_writing_to_both_databases_only_delays_it()
     {
         Db[] databases = await DatabasesAsync();
@@ -234,7 +234,7 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
-    [Trait("Category", "Integration")]
+    [Trait("Category", "Long")]
     public async Task A_replica_with_SQLite_is_a_reason_to_refuse_although_the_reader_has_none()
     {
         Db[] databases = await DatabasesAsync();

@@ -94,7 +94,7 @@ public sealed class SnapshotFaultTests(Servers servers, ITestOutputHelper output
     }
 
     [Fact]
-    [Trait("Category", "Integration")]
+    [Trait("Category", "Long")]
     public async Task A_snapshot_is_void_if_a_decision_table_appears_during_the_pause()
     {
         Db[] databases = await DatabasesAsync();
@@ -128,7 +128,7 @@ public sealed class SnapshotFaultTests(Servers servers, ITestOutputHelper output
     }
 
     [Theory]
-    [Trait("Category", "Integration")]
+    [Trait("Category", "Long")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_missing_privilege_is_named_with_a_GRANT_that_is_enough(bool isMariaDb)
