@@ -16,15 +16,8 @@ public sealed class BusyLanesTests
         await using ManagerFixture manager = await ManagerFixture.StartAsync("tokyo", options => options.Lanes = 1);
         await using var server = await manager.ServerAsync(Server);
         LaneHost lane = manager.Service.Runtime!.Lanes[0];
-        TaskCompletionSource busy = new(TaskCreationOptions.RunContinuationsAsynchronously);
         TaskCompletionSource<int> waited = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = Task.Run(() => lane.Post(new LaneJob(_ =>
-        {
-            busy.SetResult();
-            SpinWait.SpinUntil(() => lane.Waiting >= ManagerLimits.SessionInputsMax, TimeSpan.FromMinutes(1));
-            waited.SetResult(lane.Waiting);
-        })));
-        await busy.Task;
+        await Until.TrueAsync(() => TryBlockAsync(lane, waited), "the lane is blocked");
 
         AeTitle tokyo = AeTitle.Of(NodeName.Parse("tokyo"));
         for (ulong number = 1; number <= 50_000; number++)
@@ -52,5 +45,26 @@ public sealed class BusyLanesTests
         Assert.False(room.IsCompleted);
         inflow.Release(10);
         Assert.True(room.IsCompleted);
+    }
+
+    /// <summary>False if another thread runs the lane. That may be the session's reader, which must go on.</summary>
+    private static Task<bool> TryBlockAsync(LaneHost lane, TaskCompletionSource<int> waited)
+    {
+        TaskCompletionSource<bool> blocked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = Task.Run(() =>
+        {
+            int own = Environment.CurrentManagedThreadId;
+            lane.Post(new LaneJob(_ =>
+            {
+                bool isOwn = Environment.CurrentManagedThreadId == own;
+                blocked.SetResult(isOwn);
+                if (isOwn)
+                {
+                    SpinWait.SpinUntil(() => lane.Waiting >= ManagerLimits.SessionInputsMax, TimeSpan.FromMinutes(1));
+                    waited.SetResult(lane.Waiting);
+                }
+            }));
+        });
+        return blocked.Task;
     }
 }

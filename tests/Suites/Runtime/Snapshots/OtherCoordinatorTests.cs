@@ -183,7 +183,7 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task A_plain_program_that_keeps_writing_to_both_databases_only_delays_it()
+    public async Task A_burst_of_a_plain_program_s_writes_to_both_databases_only_delays_it()
     {
         Db[] databases = await DatabasesAsync();
         CcrRuntime ccr = await StartShopAsync(databases);
@@ -195,7 +195,8 @@ public sealed class OtherCoordinatorTests(Servers servers, ITestOutputHelper out
             }
         });
 
-        while (!reading.IsCompleted)
+        // Beside writes that never end, the snapshot may be refused.
+        for (int round = 0; round < 100 && !reading.IsCompleted; round++)
         {
             await Task.WhenAll(databases.Select(one => one.AskAsync("INSERT INTO t VALUES (0)")));
         }
