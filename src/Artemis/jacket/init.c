@@ -12,6 +12,7 @@
 #include "common.h"
 #include "conversation.h"
 #include "end_restart.h"
+#include "file_access.h"
 #include "identity.h"
 #include "keep.h"
 #include "maps.h"
@@ -160,6 +161,7 @@ static void run(void)
     keep_if_begun();
     give_first_stack();
     ARENA->on = 1;
+    file_access_report();
     mask_own_signal(SIG_UNBLOCK);
 }
 
@@ -170,6 +172,7 @@ static void run_as_child(void)
     ARENA->must_be_full = 1;
     give_first_stack();
     ARENA->on = 1;
+    file_access_report();
     install_handler();
     mask_own_signal(SIG_UNBLOCK);
 }

@@ -16,6 +16,7 @@ struct change change_begin(void)
     uint64_t all = ~(reserved_signals() & 1ull << (SIGSYS - 1)); /* the program's malloc may make a trapped call */
     RAW(SYS_rt_sigprocmask, SIG_SETMASK, &all, &change.mask, 8);
     change.is_held = true;
+    change.generation = jacket_generation();
     return change;
 }
 

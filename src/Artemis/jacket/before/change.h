@@ -11,6 +11,7 @@
  * jacket is_held is false, and nothing may be kept.
  */
 struct change {
+    uint64_t generation; /* the jacket's, at the beginning */
     uint64_t mask;
     bool is_held;
     bool makes_file;

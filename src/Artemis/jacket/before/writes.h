@@ -21,11 +21,9 @@ struct write_call {
 /* Makes the call if its file is tracked, and gives the kernel's result. False: the caller has to make it. */
 bool writes_try(const struct write_call *call, long *result);
 
-/* After a new shared mapping of this descriptor's file, or with -1 of any file. Writes through it are not seen. */
-void writes_note_mapping(int descriptor);
-
 /* Null if the file is not tracked. */
 struct tracked_file *writes_file(uint64_t device, uint64_t inode);
+struct tracked_file *writes_file_of(int descriptor);
 
 /* Call it under the keeper's lock. */
 void writes_add(struct tracked_file *file, uint64_t start, uint64_t end);

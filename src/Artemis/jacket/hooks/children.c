@@ -5,15 +5,15 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "file_access.h"
 #include "generated_code.h"
-#include "writes.h"
 
 #include <stdarg.h>
 
 static void begin_child(void)
 {
     jacket_in_child();
-    writes_note_mapping(-1);
+    file_access_remapped();
     generated_code_add_thread();
 }
 

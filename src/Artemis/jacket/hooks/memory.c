@@ -6,13 +6,13 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "file_access.h"
 #include "generated_code.h"
 #include "shared_with_traps.h"
 #include "hints.h"
 #include "notes.h"
 #include "pagemap.h"
 #include "syscalls.h"
-#include "writes.h"
 
 #include <linux/futex.h>
 #include <stdarg.h>
@@ -64,7 +64,7 @@ HOOK void *mmap(void *address, size_t octets, int protection, int flags, int des
     if (result > 0)
         hints_forget((uint64_t)result, octets);
     if (result > 0 && (flags & MAP_SHARED) && !(flags & MAP_ANONYMOUS))
-        writes_note_mapping(descriptor);
+        file_access_mapped(descriptor);
     return (void *)answer(result);
 }
 
@@ -77,10 +77,9 @@ HOOK void *mremap(void *address, size_t octets, size_t new_octets, int flags, ..
     void *to = flags & (MREMAP_FIXED | MREMAP_DONTUNMAP) ? va_arg(more, void *) : 0;
     va_end(more);
     long result = RAW(SYS_mremap, address, octets, new_octets, flags, to);
-    if (!octets || (flags & MREMAP_DONTUNMAP)) {
+    if (!octets || (flags & MREMAP_DONTUNMAP))
         hooks_note_unmarked();
-        writes_note_mapping(-1);
-    }
+    file_access_remapped();
     return (void *)answer(result);
 }
 

@@ -6,6 +6,7 @@
 #define FILE_HOOKS
 #include "real.h"
 #include "ccr_guard.h"
+#include "file_access.h"
 #include "keep.h"
 #include "text.h"
 
@@ -21,7 +22,7 @@ static bool may_change(int flags)
 /* A pipe may wait for its other end for as long as it likes: a checkpoint does not wait for that. */
 static struct change opening(int folder, const char *path, int flags)
 {
-    struct change change = {0};
+    struct change change = {.generation = jacket_generation()};
     if (may_change(flags))
         change = change_begin();
     if (change.is_held && !keep_opened(&change, folder, path, flags))
@@ -33,6 +34,8 @@ static int opened(struct change *change, int descriptor)
 {
     if (change->makes_file && descriptor >= 0)
         keep_made(descriptor, "");
+    if (descriptor >= 0)
+        file_access_opened(descriptor, change->generation);
     change_end(change);
     return descriptor;
 }

@@ -8,6 +8,7 @@
 #include <linux/userfaultfd.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include "file_access.h"
 #include "keeper.h"
 #include "pagemap.h"
 #include "syscalls.h"
@@ -16,6 +17,7 @@
 
 #define MAPPINGS_MAX 128
 #define MAPPED_BYTES_MAX (64ULL << 30U) /* the marks take 2 MiB for each GiB */
+#define READ_ONLY_BYTES_MAX (4ULL << 30U) /* such a mapping is often far larger than its file */
 
 struct mapping {
     uint64_t start;
@@ -42,12 +44,12 @@ static bool report(struct tracked_file *file, const struct mapping *mapping)
     return true;
 }
 
-static bool protect(const struct mapping *mapping)
+static bool protect(const struct mapping *mapping, uint64_t bytes_max)
 {
     struct uffdio_range all = {mapping->start, mapping->end - mapping->start};
     struct uffdio_register request = {.range = all, .mode = UFFDIO_REGISTER_MODE_WP};
     struct uffdio_writeprotect protection = {.range = all, .mode = UFFDIO_WRITEPROTECT_MODE_WP};
-    return ARENA->tracking == TRACKING_SCAN && all.len <= MAPPED_BYTES_MAX &&
+    return ARENA->tracking == TRACKING_SCAN && all.len <= bytes_max &&
            RAW(SYS_ioctl, ARENA->own_fds[OWN_USERFAULT], UFFDIO_REGISTER, &request) >= 0 &&
            RAW(SYS_ioctl, ARENA->own_fds[OWN_USERFAULT], UFFDIO_WRITEPROTECT, &protection) >= 0;
 }
@@ -60,20 +62,24 @@ static bool was_watched(const struct mapping *mapping, const struct mapping *bef
     return false;
 }
 
-/* A mapping that is read-only now is not watched. If it is written to, the file's times show that. */
+/* mprotect can make a read-only mapping writable. One that cannot be protected is missing from the next report. */
 static void watch(const struct region *region, const struct mapping *before, uint32_t count)
 {
     struct mapping mapping = {region->start, region->end, region->file_offset, region->device, region->inode};
     struct tracked_file *file = region->kind & REGION_MAY_WRITE ? writes_file(region->device, region->inode) : 0;
     if (!file)
         return;
-    bool is_writable = region->protection & PROT_WRITE;
-    bool is_reported = is_writable && was_watched(&mapping, before, count) && report(file, &mapping);
-    file->mappings_reported = is_reported ? file->mappings_reported + 1 : UINT32_MAX / 2;
-    if (is_writable && watched_count < MAPPINGS_MAX && (is_reported || protect(&mapping))) {
+    bool is_reported = was_watched(&mapping, before, count) && report(file, &mapping);
+    if (is_reported)
+        file->mappings_reported++;
+    else
+        file->is_incomplete = 1;
+    if (file_access_hides_mappings())
+        file->may_be_mapped = 1;
+    file->mappings_watched++;
+    uint64_t bytes_max = region->protection & PROT_WRITE ? MAPPED_BYTES_MAX : READ_ONLY_BYTES_MAX;
+    if (watched_count < MAPPINGS_MAX && (is_reported || protect(&mapping, bytes_max)))
         watched[watched_count++] = mapping;
-        file->mappings_watched++;
-    }
 }
 
 void file_marks_report(void)
@@ -84,9 +90,10 @@ void file_marks_report(void)
     watched_count = 0;
     if (!WRITE_LOG->file_count)
         return;
+    file_access_report();
     keeper_lock();
     if (WRITE_LOG->reported_at && WRITE_LOG->reported_at != ARENA->number)
-        writes_note_mapping(-1); /* the server has not read the reports of the last attempt */
+        file_access_remapped(); /* the server has not read the reports of the last attempt */
     WRITE_LOG->reported_at = ARENA->number;
     const struct region *regions = TABLE_AT(SECTION_REGIONS, struct region);
     for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_REGIONS, struct region); i++)

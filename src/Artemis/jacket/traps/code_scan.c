@@ -6,7 +6,7 @@
 #include "call.h"
 #include "instruction.h"
 
-enum { RAX, RCX, RDX, RSI = 6, RDI, R11 = 11, CALLER_SAVED = 0x0fc7 };
+enum { RAX, RCX, RDX, RSI = 6, RDI, R10 = 10, R11, CALLER_SAVED = 0x0fc7 };
 enum {
     SYSCALL = 0x105,
     JUMPS_MAX = 32,
@@ -46,6 +46,13 @@ static bool may_write(const struct state *state)
         return rule->condition != IF_ANY_BIT || !is_known(state, flags) || (state->value[flags] & rule->value);
     }
     return false;
+}
+
+static bool may_map(const struct state *state)
+{
+    int32_t number = state->value[RAX], flags = state->value[R10];
+    bool may_share_file = !is_known(state, R10) || ((flags & MAP_SHARED) && !(flags & MAP_ANONYMOUS));
+    return !is_known(state, RAX) || number == SYS_mremap || (number == SYS_mmap && may_share_file);
 }
 
 static void load(struct walk *walk, unsigned number, bool is_constant, int32_t value)
@@ -139,15 +146,16 @@ static void step(struct walk *walk, const struct instruction *one)
 }
 
 /* Outside a function the bytes may be data. There, a call must follow the loading of its number and first argument. */
-static bool range_may_write(const uint8_t *start, const uint8_t *end, bool is_function)
+static unsigned range_effects(const uint8_t *start, const uint8_t *end, bool is_function)
 {
     const uint32_t expected = is_function ? 0 : 1u << RAX | 1u << RDI;
     struct walk walk = {.now.at = start, .falls_through = true};
+    unsigned effects = 0;
     while (walk.now.at < end) {
         struct instruction one = instruction_at(walk.now.at, end);
         bool counts = (walk.loaded & expected) == expected && (is_function || walk.now.at + one.length == end);
-        if (one.opcode == SYSCALL && one.length == 2 && counts && may_write(&walk.now))
-            return true;
+        if (one.opcode == SYSCALL && one.length == 2 && counts)
+            effects |= (may_write(&walk.now) ? MAY_WRITE : 0) | (may_map(&walk.now) ? MAY_MAP : 0);
         if (one.length) {
             step(&walk, &one);
         } else {
@@ -155,7 +163,7 @@ static bool range_may_write(const uint8_t *start, const uint8_t *end, bool is_fu
             walk.now.known = walk.loaded = 0;
         }
     }
-    return false;
+    return effects;
 }
 
 /* The start of the function that contains an address, or null. */
@@ -194,8 +202,9 @@ static bool is_boundary(const uint8_t *start, const uint8_t *address, const uint
     return start == address;
 }
 
-bool code_may_write(const uint8_t *code, const uint8_t *end, const int32_t *unwind_table)
+unsigned code_effects(const uint8_t *code, const uint8_t *end, const int32_t *unwind_table)
 {
+    unsigned effects = 0;
     for (const uint8_t *at = next_candidate(code, end); at < end; at = next_candidate(at + 1, end)) {
         uint32_t bytes = 0;
         const uint8_t *function = function_at(at, unwind_table, &bytes);
@@ -204,10 +213,11 @@ bool code_may_write(const uint8_t *code, const uint8_t *end, const int32_t *unwi
         const uint8_t *near = at - first > LOOK_BACK_BYTES ? at - LOOK_BACK_BYTES : first;
         if (!is_boundary(near, at, end))
             continue;
-        if (is_function ? range_may_write(function, function + bytes, true) : range_may_write(near, at + 2, false))
-            return true;
+        effects |= is_function ? range_effects(function, function + bytes, true) : range_effects(near, at + 2, false);
+        if (effects == ALL_EFFECTS)
+            break;
         if (is_function)
             at = function + bytes - 1;
     }
-    return false;
+    return effects;
 }

@@ -4,6 +4,7 @@
 #include <sys/auxv.h>
 #include <sys/stat.h>
 #include "code_scan.h"
+#include "file_access.h"
 #include "generated_code.h"
 #include "keeper.h"
 #include "note.h"
@@ -38,39 +39,40 @@ static bool is_exempt(const char *path)
     return text_find(path, "/libtcmalloc") != 0;
 }
 
-static bool scan(const struct dl_phdr_info *object)
+static unsigned scan(const struct dl_phdr_info *object)
 {
     const Elf64_Phdr *end = object->dlpi_phdr + object->dlpi_phnum;
     const int32_t *unwind_table = 0;
+    unsigned effects = 0;
     for (const Elf64_Phdr *segment = object->dlpi_phdr; segment < end; segment++)
         if (segment->p_type == PT_GNU_EH_FRAME && segment->p_filesz)
             unwind_table = (const int32_t *)(object->dlpi_addr + segment->p_vaddr);
     for (const Elf64_Phdr *segment = object->dlpi_phdr; segment < end; segment++) {
         const uint8_t *code = (const uint8_t *)(object->dlpi_addr + segment->p_vaddr);
         bool is_jacket = (uint64_t)scan - (uint64_t)code < segment->p_filesz;
-        if (segment->p_type == PT_LOAD && (segment->p_flags & PF_X) && !is_jacket &&
-            (!(segment->p_flags & PF_R) || code_may_write(code, code + segment->p_filesz, unwind_table)))
-            return true;
+        if (segment->p_type == PT_LOAD && (segment->p_flags & PF_X) && !is_jacket)
+            effects |= segment->p_flags & PF_R ? code_effects(code, code + segment->p_filesz, unwind_table)
+                                               : ALL_EFFECTS;
     }
-    return false;
+    return effects;
 }
 
-/* The group's processes share their results. An entry is a hash of the file's identity, with the result in bit 0. */
-static bool has_inline_calls(const struct dl_phdr_info *object)
+/* The group's processes share their results. An entry is a hash of the file's identity, with the result in two bits. */
+static unsigned effects_of(const struct dl_phdr_info *object)
 {
     const uint64_t multiplier = 0x9e3779b97f4a7c15;
     struct stat file = {0};
     if (is_exempt(object->dlpi_name))
-        return false;
+        return 0;
     if (RAW(SYS_stat, path_of(object), &file) != 0)
         return scan(object);
     uint64_t changed_ns = (uint64_t)file.st_ctim.tv_sec * 1000000000 + (uint64_t)file.st_ctim.tv_nsec;
-    uint64_t hash = ((file.st_dev * multiplier + file.st_ino) * multiplier + changed_ns) * multiplier & ~1ull;
+    uint64_t hash = ((file.st_dev * multiplier + file.st_ino) * multiplier + changed_ns) * multiplier & ~3ull;
     volatile uint64_t *place = &KEEPER->scanned[(hash >> 32) % SCANNED_MAX];
     uint64_t entry = *place;
-    if ((entry & ~1ull) != hash)
+    if ((entry & ~3ull) != hash)
         *place = entry = hash | scan(object);
-    return entry & 1;
+    return entry & ALL_EFFECTS;
 }
 
 /* Code can be generated in these segments without a system call. */
@@ -97,7 +99,11 @@ static int check_object(struct dl_phdr_info *object, size_t size, void *count)
         return 0;
     checked++;
     check_writable_code(object);
-    if ((index == 0 && calls_are_trapped && filter_covers(object->dlpi_addr)) || !has_inline_calls(object))
+    bool is_trapped = index == 0 && calls_are_trapped && filter_covers(object->dlpi_addr);
+    unsigned effects = is_trapped && bypasses_library ? ALL_EFFECTS : effects_of(object);
+    if (bypasses_library || (effects & MAY_MAP))
+        file_access_hide_mappings();
+    if (is_trapped || !(effects & MAY_WRITE))
         return 0;
     outside_code(path_of(object));
     generated_code_stop_trapping(); /* such code may block SIGSYS, or have no stack for a handler */
@@ -107,7 +113,7 @@ static int check_object(struct dl_phdr_info *object, size_t size, void *count)
 static int check_executable(struct dl_phdr_info *object, size_t size, void *result)
 {
     (void)size;
-    *(bool *)result = !is_started_by_loader() && filter_covers(object->dlpi_addr) && has_inline_calls(object);
+    *(bool *)result = !is_started_by_loader() && filter_covers(object->dlpi_addr) && (effects_of(object) & MAY_WRITE);
     return 1;
 }
 

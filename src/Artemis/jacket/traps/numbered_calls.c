@@ -5,6 +5,8 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "file_access.h"
+#include "generated_code.h"
 #include "handler.h"
 
 #define TEXT(number) #number
@@ -22,6 +24,12 @@ static __attribute__((used)) long diverted_call(int number, long a, long b, long
 {
     long result = handle_call(&(struct call){.number = number, .argument = {a, b, c, d, e}});
     return result < 0 ? failed_call(result) : result;
+}
+
+static __attribute__((used)) void announced_call(int number, long a, long b, long c, long d)
+{
+    file_access_before_call(number, d);
+    generated_code_before_call(number, a, b, c, d);
 }
 
 HOOK int pkey_alloc(unsigned flags, unsigned rights)
@@ -45,10 +53,11 @@ __asm__(".pushsection .text\n .globl syscall\n .type syscall, @function\n syscal
         DIVERT(SYS_execve) DIVERT(SYS_execveat)
         ANNOUNCE(SYS_mmap) ANNOUNCE(SYS_mprotect) ANNOUNCE(SYS_pkey_mprotect) ANNOUNCE(SYS_shmat) ANNOUNCE(SYS_prctl)
         ANNOUNCE(SYS_seccomp) ANNOUNCE(SYS_clone) ANNOUNCE(SYS_clone3) ANNOUNCE(SYS_fork) ANNOUNCE(SYS_vfork)
+        ANNOUNCE(SYS_mremap)
         "1: mov %rdi, %rax\n mov %rsi, %rdi\n mov %rdx, %rsi\n mov %rcx, %rdx\n"
         "mov %r8, %r10\n mov %r9, %r8\n mov 8(%rsp), %r9\n"
         "syscall\n"
         "mov %rax, %rdi\n cmp $-4095, %rax\n jae failed_call\n ret\n"
         ".cfi_endproc\n"
-        "2: " SAVE_ARGUMENTS "call generated_code_before_call\n" RESTORE_ARGUMENTS "jmp 1b\n"
+        "2: " SAVE_ARGUMENTS "call announced_call\n" RESTORE_ARGUMENTS "jmp 1b\n"
         ".size syscall, . - syscall\n .popsection");

@@ -6,8 +6,8 @@ namespace Ccr.Artemis.Processes;
 /// <summary>A checkpoint reads only what was written to a large file, and still has every write (ADR 40).</summary>
 public sealed class WriteTrackingTests
 {
-    private const string Setup = """
-        import subprocess, threading
+    private const string Setup = TrackedFile.Functions + """
+        import resource, signal, subprocess, threading
         os.makedirs("data", exist_ok=True); MIB = 1 << 20
         libc = ctypes.CDLL(None); libc.fopen.restype = ctypes.c_void_p
         with open("data/file", "wb") as file: file.write(os.urandom(16 * MIB))
@@ -38,19 +38,23 @@ public sealed class WriteTrackingTests
             memory[9 * MIB:9 * MIB + 5000] = new(); memory.close(); memory = mmap.mmap(fd, 16 * MIB)
         def evicted():
             memory[10 * MIB:10 * MIB + 5000] = new(); memory.flush(); memory.madvise(mmap.MADV_DONTNEED); drop()
-        def drop(): os.fsync(fd); os.posix_fadvise(fd, 12 * MIB, 4 * MIB, os.POSIX_FADV_DONTNEED)
-        def was_read():
-            with mmap.mmap(fd, 4096, mmap.MAP_PRIVATE, offset=15 * MIB) as page:
-                present = ctypes.c_ubyte()
-                libc.mincore(ctypes.byref(ctypes.c_char.from_buffer(page)), 4096, ctypes.byref(present))
-                return bool(present.value & 1)
+        def reopen():
+            os.close(os.open("data/file", os.O_RDONLY))
+            with open("data/file", "r+b") as file: file.write(new())
+        def fork(): os.fork() or os._exit(0); os.wait(); pwrite()
+        def chatter():
+            while True: libc.puts(b"."); libc.fflush(None); time.sleep(0.001)
         """;
 
     private const string Map = "\nmemory = mmap.mmap(fd, 16 * MIB); memory.madvise(mmap.MADV_RANDOM)";
+    private const string View = "\nlibc.mmap(None, 16 * MIB, mmap.PROT_READ, mmap.MAP_SHARED, fd, ctypes.c_long(0))";
+    private const string Logger = "\nthreading.Thread(target=chatter, daemon=True).start()";
 
     [Theory]
     [Trait("Category", "Integration")]
-    [InlineData("", "pwrite write append threads")]
+    [InlineData("", "pwrite write append reopen fork threads")]
+    [InlineData(Logger, "pwrite write append reopen fork threads")]
+    [InlineData(View, "pwrite append")]
     [InlineData(Map, "mapped evicted")]
     public Task Only_what_was_written_is_read(string more, string ways) =>
         ReadsLittleAsync(more, ways, hasParent: false);
@@ -58,6 +62,7 @@ public sealed class WriteTrackingTests
     [Theory]
     [Trait("Category", "Long")]
     [InlineData("", "pwrite append")]
+    [InlineData(Logger, "pwrite append")]
     [InlineData(Map, "mapped")]
     public Task The_same_holds_in_a_group(string more, string ways) => ReadsLittleAsync(more, ways, hasParent: true);
 
@@ -72,7 +77,7 @@ public sealed class WriteTrackingTests
         await script.StartAsync(Setup + more);
         foreach (string way in ways.Split(' '))
         {
-            await WarmUpAsync(script, recorded);
+            await TrackedFile.WarmUpAsync(script, recorded);
             await script.AskAsync(way == "outside" ? $"{recorded}()" : $"{recorded}(), {way}(), {recorded}()");
             if (way == "outside")
             {
@@ -87,6 +92,50 @@ public sealed class WriteTrackingTests
             await script.Program.TakeAsync();
             await AssertRestoredAsync(script, way);
         }
+    }
+
+    [Fact]
+    [Trait("Category", "Integration")]
+    public async Task A_program_gets_its_own_signals_and_none_from_a_helper()
+    {
+        await using Scripted script = new();
+        await script.StartAsync(Setup + Logger + """
+
+            got = []
+            for number in signal.SIGCHLD, signal.SIGXFSZ: signal.signal(number, lambda n, _: got.append(n))
+            def beyond_limit():
+                resource.setrlimit(resource.RLIMIT_FSIZE, (17 * MIB, -1))
+                return libc.pwrite(fd, new(), 1, ctypes.c_long(17 * MIB))
+            """);
+        await TrackedFile.WarmUpAsync(script, "pwrite");
+
+        Assert.Equal("-1", await script.AskAsync("beyond_limit()"));
+        Assert.Equal("[25]", await script.AskAsync("got"));
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Checkpoints_are_taken_while_helpers_come_and_go(bool hasParent)
+    {
+        await using Scripted script = new();
+        await script.StartAsync(Setup + """
+
+            done = threading.Event()
+            def busy():
+                while not done.wait(0.001): os.pwrite(fd, new(), int.from_bytes(os.urandom(3), "big") // 2)
+            every = [threading.Thread(target=busy) for _ in range(3)]
+            [one.start() for one in every]
+            """, hasParent);
+        for (int round = 0; round < 60; round++)
+        {
+            await script.Program.TakeAsync();
+        }
+
+        await script.AskAsync("done.set(), [one.join() for one in every]");
+        await script.Program.TakeAsync();
+        await AssertRestoredAsync(script, "busy");
     }
 
     [Theory]
@@ -138,7 +187,7 @@ public sealed class WriteTrackingTests
     {
         await using Scripted script = new();
         await script.StartAsync(Setup + more, hasParent);
-        await WarmUpAsync(script, ways.Split(' ')[0]);
+        await TrackedFile.WarmUpAsync(script, ways.Split(' ')[0]);
         await script.AskAsync("drop()");
         foreach (string way in ways.Split(' '))
         {
@@ -148,16 +197,6 @@ public sealed class WriteTrackingTests
 
         Assert.Equal("False", await script.AskAsync("was_read()"));
         await AssertRestoredAsync(script, ways);
-    }
-
-    /// <summary>A file is tracked once it has changed, and its mappings one checkpoint later.</summary>
-    private static async Task WarmUpAsync(Scripted script, string way)
-    {
-        for (int round = 0; round < 3; round++)
-        {
-            await script.AskAsync($"{way}()");
-            await script.Program.TakeAsync();
-        }
     }
 
     private static async Task AssertRestoredAsync(Scripted script, string what, string later = "pwrite()")

@@ -10,8 +10,11 @@ namespace Ccr.Artemis;
 internal sealed class FileEvents(SafeFileHandle group) : IDisposable
 {
     private const uint CloseOnExec = 1, NonBlocking = 2, ReportHandles = 0x200, AddMark = 1;
-    private const ulong Modified = 2, ClosedAfterWriting = 8, Opened = 0x20, Overflow = 0x4000;
+    private const ulong Modified = 2, Opened = 0x20, Overflow = 0x4000;
     private const int MaskAt = 8, PidAt = 20, TryAgain = 11;
+
+    /// <summary>Whether every system call that writes causes an event. Older kernels leave out splice.</summary>
+    internal static bool SeesEveryCall { get; } = Environment.OSVersion.Version >= new Version(6, 4);
 
     /// <summary>Null before Linux 5.13, in most containers, and on some file systems.</summary>
     internal static FileEvents? Watch(SafeFileHandle file)
@@ -27,11 +30,11 @@ internal sealed class FileEvents(SafeFileHandle group) : IDisposable
         return events;
     }
 
-    /// <summary>Since the last call: whether another process has opened it, and how many have written.</summary>
-    internal (bool WasOpened, int Writers) Take()
+    /// <summary>Since the last call: how many other processes have opened it, and how many have written.</summary>
+    internal (int Openers, int Writers) Take()
     {
         Span<byte> bytes = stackalloc byte[4096];
-        (bool wasOpened, int writers) = (false, 0);
+        (int openers, int writers) = (0, 0);
         for (int got; (got = (int)Libc.ReadEvents(group, ref bytes[0], bytes.Length)) > 0;)
         {
             for (Span<byte> rest = bytes[..got]; !rest.IsEmpty;
@@ -39,17 +42,17 @@ internal sealed class FileEvents(SafeFileHandle group) : IDisposable
             {
                 ulong mask = BinaryPrimitives.ReadUInt64LittleEndian(rest[MaskAt..]);
                 bool isOwn = BinaryPrimitives.ReadInt32LittleEndian(rest[PidAt..]) == Environment.ProcessId;
-                wasOpened |= !isOwn && (mask & ~Modified) != 0;
+                openers += (mask & Overflow) != 0 ? short.MaxValue : (mask & Opened) != 0 && !isOwn ? 1 : 0;
                 writers += (mask & Overflow) != 0 ? short.MaxValue : (mask & Modified) != 0 ? 1 : 0;
             }
         }
 
-        return Libc.LastError == TryAgain ? (wasOpened, writers) : (true, int.MaxValue);
+        return Libc.LastError == TryAgain ? (openers, writers) : (int.MaxValue, int.MaxValue);
     }
 
     /// <summary>The kernel takes milliseconds to close a group, and the program may be paused.</summary>
     public void Dispose() => _ = Task.Run(group.Dispose);
 
     private bool Mark(SafeFileHandle file) =>
-        Libc.fanotify_mark(group, AddMark, Modified | ClosedAfterWriting | Opened, file, 0) == 0;
+        Libc.fanotify_mark(group, AddMark, Modified | Opened, file, 0) == 0;
 }

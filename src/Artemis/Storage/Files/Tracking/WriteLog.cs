@@ -11,8 +11,9 @@ namespace Ccr.Artemis;
 internal sealed class WriteLog(SafeFileHandle state) : IDisposable
 {
     internal const int FilesMax = 32, HeldMax = 256;
+    internal const uint Helpers = uint.MaxValue;
 
-    private const int Version = 1, RangesMax = 16_384;
+    private const int Version = 2, RangesMax = 16_384;
     private const long HeadAt = 3 << 20;
     private static readonly long FilesAt = HeadAt + Unsafe.SizeOf<Head>();
     private static readonly long HeldAt = FilesAt + (FilesMax * Unsafe.SizeOf<Entry>());
@@ -61,7 +62,8 @@ internal sealed class WriteLog(SafeFileHandle state) : IDisposable
     [StructLayout(LayoutKind.Sequential, Size = 288)]
     internal readonly record struct Entry(
         FileKey Key, long WrittenNs, long ChangedNs, uint WritesLeft, uint IsIncomplete, uint Writers = 0,
-        uint MappingsWatched = 0, uint MappingsReported = 0, uint Processes = 0);
+        uint MappingsWatched = 0, uint MappingsReported = 0, uint SoleWriter = 0, uint WritingProcesses = 0,
+        uint MayBeMapped = 0, uint Openers = 0);
 
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct WrittenRange(long File, long Start, long End);

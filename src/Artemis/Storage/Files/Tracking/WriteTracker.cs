@@ -9,7 +9,7 @@ namespace Ccr.Artemis;
 internal sealed class WriteTracker(GroupFolder folder) : IDisposable
 {
     /// <summary>A recorded write costs the program about as much time as reading so many bytes.</summary>
-    private const int BytesPerWrite = 32 << 10;
+    private const int BytesPerWrite = 32 << 10, BytesPerHelper = 64 << 10;
 
     private const int WritesLeast = 64, WritesMost = 8192, IdlePausesMax = 256;
 
@@ -17,12 +17,13 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
     private readonly HashSet<ulong> _unsupported = [];
     private Dictionary<FileKey, bool> _closed = [];
     private WriteLog? _log;
+    private int _pid;
 
     /// <summary>Call it in each pause, before any file is read.</summary>
     internal void BeginPause(int pid)
     {
         _log?.Dispose();
-        _log = WriteLog.Read(pid, folder);
+        (_log, _pid) = (WriteLog.Read(pid, folder), pid);
         foreach (Tracked file in _files.Values)
         {
             file.Collect(_log);
@@ -64,7 +65,7 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
         {
             if (tracked.GetValueOrDefault(file.Key) is { State: { } state } now && file.IdlePauses < IdlePausesMax)
             {
-                entries.Add(file.Restart(now.Version, state));
+                entries.Add(file.Restart(now.Version, state, _pid));
             }
             else if (_files.Remove(file.Key))
             {
@@ -101,12 +102,13 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
 
     private sealed class Tracked(FileKey key, FileEvents events)
     {
+        private readonly OutsideWriters _outsiders = new(key);
         private FileVersion? _since;
         private WriteLog.Entry? _entry;
         private List<(long Start, long End)> _ranges = [];
         private uint _mappings; // that were watched from the last pause on
         private int _writers;
-        private bool _isShared; // another process may have mapped it, unseen
+        private bool _isPrivate; // it was read whole when no outside process could map it, and none has opened it since
 
         internal FileKey Key => key;
 
@@ -116,41 +118,63 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
 
         internal void Collect(WriteLog? log)
         {
-            (bool wasOpened, _writers) = events.Take();
-            _isShared |= wasOpened && _mappings > 0;
-            _since = _entry is null ? _since : null; // the last pause has not ended in order
+            (int openers, _writers) = events.Take();
+            bool hasEndedInOrder = _entry is null; // the last pause
+            _since = hasEndedInOrder ? _since : null;
             int index = Array.FindIndex(log?.Files ?? [], one => one.Key == key);
             _entry = index < 0 ? null : log!.Files[index];
             _ranges = [.. (log?.Ranges ?? []).Where(one => one.File == index).Select(one => (one.Start, one.End))];
+            if (!hasEndedInOrder || openers != _entry?.Openers)
+            {
+                _isPrivate = false;
+                _outsiders.NoteOpen();
+            }
         }
 
-        internal List<(long Start, long End)>? ChangesSince(FileVersion before, FileState now) =>
-            _since is { } since && _entry is { IsIncomplete: 0, Writers: 0 } entry && now.Size >= since.Size
-            && (before.CapturedAtNs, before.ChangedNs, before.Size) == (since.CapturedAtNs, since.ChangedNs, since.Size)
-            && (IsOnlyWritten(entry, now) || IsOnlyMapped(entry))
-                ? _ranges
-                : null;
+        /// <summary>After null, the caller reads the whole file.</summary>
+        internal List<(long Start, long End)>? ChangesSince(FileVersion before, FileState now)
+        {
+            bool isKnown = _isPrivate && _since is { } since && now.Size >= since.Size
+                && (before.CapturedAtNs, before.ChangedNs) == (since.CapturedAtNs, since.ChangedNs)
+                && before.Size == since.Size && _entry is { IsIncomplete: 0, Writers: 0, MayBeMapped: 0 } entry
+                && HasAllCalls(entry) && HasAllMappings(entry) && ExplainsTimes(entry, now);
+            _isPrivate = _outsiders.AreRuledOut;
+            return isKnown ? _ranges : null;
+        }
 
-        internal WriteLog.Entry Restart(FileVersion version, FileState state)
+        internal WriteLog.Entry Restart(FileVersion version, FileState state, int pid)
         {
             // Within the tick of the last change, only the jacket's mark makes the next one visible.
             bool showsChanges = FileCapture.IsDatedFrom(version.Flags)
                 && (HasMark(state) || FileClock.IsOver(state.ChangedNs, FileClock.NowNs));
             IdlePauses = version.ChangedNs == _since?.ChangedNs ? IdlePauses + 1 : 0;
-            (_since, _mappings, _entry) = (version, _entry?.MappingsWatched ?? 0, null);
+            WriteLog.Entry last = _entry.GetValueOrDefault();
+            if (IdlePauses == 0 && last.MayBeMapped == 0)
+            {
+                _outsiders.Search(pid);
+            }
+
+            (_since, _mappings, _entry) = (version, last.MappingsWatched, null);
+            bool hasHelpers = last.SoleWriter == WriteLog.Helpers;
+            long writes = hasHelpers && !FileEvents.SeesEveryCall
+                ? 0
+                : Math.Clamp(state.Size / (hasHelpers ? BytesPerHelper : BytesPerWrite), WritesLeast, WritesMost);
             return new WriteLog.Entry(
-                key, showsChanges ? state.WrittenNs : 0, state.ChangedNs,
-                (uint)Math.Clamp(state.Size / BytesPerWrite, WritesLeast, WritesMost), IsIncomplete: 0);
+                key, showsChanges ? state.WrittenNs : 0, state.ChangedNs, (uint)writes, IsIncomplete: last.MayBeMapped,
+                SoleWriter: hasHelpers ? WriteLog.Helpers : 0);
         }
 
         private bool HasMark(FileState now) =>
             _entry is { } entry && (entry.WrittenNs, entry.ChangedNs) == (now.WrittenNs, now.ChangedNs);
 
-        /// <summary>A write through a mapping changes the file's times too.</summary>
-        private bool IsOnlyWritten(WriteLog.Entry entry, FileState now) =>
-            _mappings == 0 && HasMark(now) && _writers == entry.Processes;
+        private bool HasAllCalls(WriteLog.Entry entry) =>
+            _writers == entry.WritingProcesses && (entry.SoleWriter != WriteLog.Helpers || FileEvents.SeesEveryCall);
 
-        private bool IsOnlyMapped(WriteLog.Entry entry) =>
-            _mappings > 0 && entry.MappingsReported == _mappings && _writers == 0 && !_isShared;
+        private bool HasAllMappings(WriteLog.Entry entry) => _mappings == 0 || entry.MappingsReported == _mappings;
+
+        /// <summary>A write through a watched mapping changes the file's times, and leaves no mark.</summary>
+        private bool ExplainsTimes(WriteLog.Entry entry, FileState now) =>
+            HasMark(now)
+            || (_mappings > 0 && _writers == 0 && (_ranges.Count > 0 || now.ChangedNs == entry.ChangedNs));
     }
 }

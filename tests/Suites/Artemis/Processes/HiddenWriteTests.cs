@@ -1,0 +1,174 @@
+using System.Diagnostics;
+using Ccr.Artemis.Processes.Support;
+
+namespace Ccr.Artemis.Processes;
+
+/// <summary>A checkpoint has a write that no hook sees, even if the file's times do not show it (ADR 40).</summary>
+[Trait("Category", "Long")]
+public sealed class HiddenWriteTests
+{
+    /// <summary><c>during</c> makes a write while a logged one of 8 MiB waits for the disk.</summary>
+    private static readonly string Setup = TrackedFile.Functions + $$"""
+        import threading
+        from ctypes import c_int, c_long, c_void_p
+        MIB = 1 << 20; AT = 12 * MIB; libc = ctypes.CDLL(None)
+        libc.fdopen.restype = libc.syscall.restype = libc.mmap.restype = c_void_p
+        with open("file", "ab") as file: file.write(os.urandom(16 * MIB - file.tell())); os.fsync(file.fileno())
+        with open("source", "wb") as file: file.write(os.urandom(MIB))
+        fd = os.open("file", os.O_RDWR); slow = os.open("file", os.O_RDWR | os.O_DSYNC)
+        source = os.open("source", os.O_RDONLY); stream = c_void_p(libc.fdopen(os.dup(fd), b"r+"))
+        def new(): return os.urandom(100)
+        def logged(): os.pwrite(fd, new(), 0)
+        def in_thread(): thread = threading.Thread(target=logged); thread.start(); thread.join()
+        def mapped(): memory[:100] = new()
+        def await_write(before):
+            while os.pread(fd, 16, 8 * MIB - 16) == before: pass
+        def during(way):
+            before = os.pread(fd, 16, 8 * MIB - 16)
+            thread = threading.Thread(target=os.pwrite, args=(slow, os.urandom(8 * MIB), 0)); thread.start()
+            await_write(before); way(); thread.join()
+        def stdio(): libc.fseek(stream, AT, 0); libc.fwrite(new(), 1, 100, stream); libc.fflush(stream)
+        def dprintf(): os.lseek(fd, AT, 0); libc.dprintf(fd, new().hex().encode())
+        def sendfile(): os.lseek(fd, AT, 0); os.sendfile(fd, source, new()[0], 100)
+        def splice():
+            out, into = os.pipe(); os.write(into, new()); os.splice(out, fd, 100, offset_dst=AT)
+        def copy(): os.copy_file_range(source, fd, 100, new()[0], AT)
+        def fallocate(): libc.fallocate(fd, 3, c_long(AT), c_long(8192))
+        def truncate(): os.ftruncate(fd, 16 * MIB - 8192); os.ftruncate(fd, 16 * MIB)
+        def aio():
+            data = ctypes.create_string_buffer(new()); block = (c_long * 21)(fd, 0, ctypes.addressof(data), 100)
+            block[5] = 1 << 32; block[16] = AT; libc.aio_write(block)  # SIGEV_NONE, and the offset
+            while libc.aio_error(block): pass
+        def numbered(): libc.syscall(18, fd, new(), 100, c_long(AT))
+        def inline():
+            code = mmap.mmap(-1, 4096, mmap.MAP_PRIVATE, 7); code.write(bytes.fromhex("4989cab8120000000f05c3"))
+            start = ctypes.addressof(ctypes.c_char.from_buffer(code))
+            ctypes.CFUNCTYPE(c_long, c_int, c_void_p, c_long, c_long)(start)(fd, new(), 100, AT)
+        def through(address): ctypes.memmove(address + AT, new(), 100); libc.munmap(c_void_p(address), 16 * MIB)
+        def mapping(): through(libc.mmap(None, 16 * MIB, 3, 1, fd, c_long(0)))
+        def numbered_mapping(): through(libc.syscall(*map(c_long, (9, 0, 16 * MIB, 3, 1, fd, 0))))
+        def inline_mapping():
+            library = ctypes.CDLL("{{AppContext.BaseDirectory}}programs/inline_mapping.so")
+            library.map_inline.restype = c_void_p; through(library.map_inline(fd, 16 * MIB))
+        def unprotected():
+            libc.mprotect(c_void_p(view), 16 * MIB, 3); ctypes.memmove(view + AT, new(), 100)
+            libc.mprotect(c_void_p(view), 16 * MIB, 1)
+        def in_processes():
+            before = os.pread(fd, 16, 8 * MIB - 16); logged()
+            if not os.fork(): os.pwrite(slow, os.urandom(8 * MIB), 0); os._exit(0)
+            await_write(before); stdio(); os.wait()
+        def outside():
+            with open("signal", "r+b", 0) as signal:
+                signal.write(b"1")
+                while os.pread(signal.fileno(), 1, 0) == b"1": pass
+        """;
+
+    private const string Map = "\nmemory = mmap.mmap(fd, 8 * MIB); memory.madvise(mmap.MADV_RANDOM)";
+    private const string View = "\nview = libc.mmap(None, 16 * MIB, 1, 1, fd, c_long(0))";
+
+    /// <summary>It writes through its mapping whenever the program asks for that.</summary>
+    private const string Outsider = """
+        import mmap, os, time
+        with open("file", "ab") as file: file.write(bytes((16 << 20) - file.tell()))
+        with open("file", "r+b") as file: memory = mmap.mmap(file.fileno(), 0)
+        signal = os.open("signal", os.O_RDWR | os.O_CREAT); print(flush=True)
+        while True:
+            while os.pread(signal, 1, 0) != b"1": time.sleep(0.0002)
+            memory[12 << 20:(12 << 20) + 100] = os.urandom(100); os.pwrite(signal, b"0", 0)
+        """;
+
+    [Theory]
+    [InlineData("", "in_thread", "during(stdio)")]
+    [InlineData("", "in_thread", "during(dprintf)")]
+    [InlineData("", "in_thread", "during(sendfile)")]
+    [InlineData("", "in_thread", "during(splice)")]
+    [InlineData("", "in_thread", "during(copy)")]
+    [InlineData("", "in_thread", "during(fallocate)")]
+    [InlineData("", "in_thread", "during(truncate)")]
+    [InlineData("", "in_thread", "during(aio)")]
+    [InlineData("", "in_thread", "during(numbered)")]
+    [InlineData("", "in_thread", "during(inline)")]
+    [InlineData("", "in_thread", "during(mapping)")]
+    [InlineData("", "in_thread", "during(numbered_mapping)")]
+    [InlineData("", "in_thread", "during(inline_mapping)")]
+    [InlineData(View, "in_thread", "during(unprotected)")]
+    [InlineData("", "logged", "in_processes()")]
+    [InlineData("", "in_thread", "in_processes()")]
+    [InlineData("", "logged", "logged(), during(stdio)")]
+    public async Task A_write_during_a_logged_write_is_saved(string more, string usual, string writes)
+    {
+        await using Scripted script = new();
+        await script.StartAsync(Setup + more);
+        await TrackedFile.WarmUpAsync(script, usual);
+
+        await AssertSavedAsync(script, writes);
+    }
+
+    [Theory]
+    [InlineData("numbered_mapping")]
+    [InlineData("inline_mapping")]
+    public async Task A_write_through_a_mapping_beside_a_watched_one_is_saved(string way)
+    {
+        await using Scripted script = new();
+        await script.StartAsync(Setup + Map);
+        await TrackedFile.WarmUpAsync(script, "mapped");
+
+        await AssertSavedAsync(script, $"mapped(), {way}()");
+    }
+
+    [Theory]
+    [InlineData(true, "", "logged", "during(outside)")]
+    [InlineData(false, "", "logged", "during(outside)")]
+    [InlineData(true, Map, "mapped", "mapped(), outside()")]
+    [InlineData(false, Map, "mapped", "mapped(), outside()")]
+    public async Task A_write_through_the_mapping_of_an_outside_process_is_saved(
+        bool isFirst, string more, string usual, string writes)
+    {
+        await using Scripted script = new();
+        using Process outsider = new();
+        outsider.StartInfo = new ProcessStartInfo("python3", ["-c", Outsider])
+        {
+            WorkingDirectory = script.PathOf(""),
+            RedirectStandardOutput = true,
+        };
+        if (!isFirst)
+        {
+            await script.StartAsync(Setup + more);
+            await TrackedFile.WarmUpAsync(script, usual);
+        }
+
+        outsider.Start();
+        try
+        {
+            Assert.Equal("", await outsider.StandardOutput.ReadLineAsync());
+            await (isFirst ? script.StartAsync(Setup + more) : Task.CompletedTask);
+            for (int round = 0; round < 10; round++)
+            {
+                await script.AskAsync($"{usual}()");
+                await script.Program.TakeAsync();
+            }
+
+            await AssertSavedAsync(script, writes);
+        }
+        finally
+        {
+            outsider.Kill();
+        }
+    }
+
+    private static async Task AssertSavedAsync(Scripted script, string writes)
+    {
+        byte[] before = await File.ReadAllBytesAsync(script.PathOf("file"));
+        await script.AskAsync(writes);
+        await script.Program.TakeAsync();
+        byte[] saved = await File.ReadAllBytesAsync(script.PathOf("file"));
+        Assert.False(before.AsSpan(12 << 20).SequenceEqual(saved.AsSpan(12 << 20)), "Nothing was written.");
+
+        await script.AskAsync("logged()");
+        await script.Program.KillAsync();
+        await script.Program.RestartAsync();
+
+        byte[] restored = await File.ReadAllBytesAsync(script.PathOf("file"));
+        Assert.Equal(saved.Length, saved.AsSpan().CommonPrefixLength(restored));
+    }
+}
