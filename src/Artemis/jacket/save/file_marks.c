@@ -82,6 +82,14 @@ static void watch(const struct region *region, const struct mapping *before, uin
         watched[watched_count++] = mapping;
 }
 
+/* A write through kernel AIO causes no fanotify event. The launcher hides AIO, unless it is allowed. */
+static void distrust_async_io(void)
+{
+    if (RAW(SYS_io_setup, 0, 0) != -ENOSYS)
+        for (uint32_t i = 0; i < WRITE_LOG->file_count && i < TRACKED_FILES_MAX; i++)
+            WRITE_LOG->files[i].is_incomplete = 1;
+}
+
 void file_marks_report(void)
 {
     struct mapping before[MAPPINGS_MAX];
@@ -90,6 +98,7 @@ void file_marks_report(void)
     watched_count = 0;
     if (!WRITE_LOG->file_count)
         return;
+    distrust_async_io();
     file_access_report();
     keeper_lock();
     if (WRITE_LOG->reported_at && WRITE_LOG->reported_at != ARENA->number)

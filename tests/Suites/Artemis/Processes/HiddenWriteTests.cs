@@ -39,6 +39,11 @@ public sealed class HiddenWriteTests
             data = ctypes.create_string_buffer(new()); block = (c_long * 21)(fd, 0, ctypes.addressof(data), 100)
             block[5] = 1 << 32; block[16] = AT; libc.aio_write(block)  # SIGEV_NONE, and the offset
             while libc.aio_error(block): pass
+        def kernel_aio():
+            data = ctypes.create_string_buffer(new()); context = c_long()
+            block = (c_long * 8)(0, 0, fd << 32 | 1, ctypes.addressof(data), 100, AT)  # IOCB_CMD_PWRITE
+            libc.syscall(206, 1, ctypes.byref(context))  # io_setup, io_submit and io_destroy
+            libc.syscall(209, context, c_long(1), ctypes.byref(ctypes.pointer(block))); libc.syscall(207, context)
         def numbered(): libc.syscall(18, fd, new(), 100, c_long(AT))
         def inline():
             code = mmap.mmap(-1, 4096, mmap.MAP_PRIVATE, 7); code.write(bytes.fromhex("4989cab8120000000f05c3"))
@@ -47,9 +52,11 @@ public sealed class HiddenWriteTests
         def through(address): ctypes.memmove(address + AT, new(), 100); libc.munmap(c_void_p(address), 16 * MIB)
         def mapping(): through(libc.mmap(None, 16 * MIB, 3, 1, fd, c_long(0)))
         def numbered_mapping(): through(libc.syscall(*map(c_long, (9, 0, 16 * MIB, 3, 1, fd, 0))))
-        def inline_mapping():
+        def load():
+            global library
             library = ctypes.CDLL("{{AppContext.BaseDirectory}}programs/inline_mapping.so")
-            library.map_inline.restype = c_void_p; through(library.map_inline(fd, 16 * MIB))
+            library.map_inline.restype = c_void_p
+        def inline_mapping(): through(library.map_inline(fd, 16 * MIB))
         def unprotected():
             libc.mprotect(c_void_p(view), 16 * MIB, 3); ctypes.memmove(view + AT, new(), 100)
             libc.mprotect(c_void_p(view), 16 * MIB, 1)
@@ -90,7 +97,7 @@ public sealed class HiddenWriteTests
     [InlineData("", "in_thread", "during(inline)")]
     [InlineData("", "in_thread", "during(mapping)")]
     [InlineData("", "in_thread", "during(numbered_mapping)")]
-    [InlineData("", "in_thread", "during(inline_mapping)")]
+    [InlineData("", "in_thread", "load(), during(inline_mapping)")]
     [InlineData(View, "in_thread", "during(unprotected)")]
     [InlineData("", "logged", "in_processes()")]
     [InlineData("", "in_thread", "in_processes()")]
@@ -105,15 +112,15 @@ public sealed class HiddenWriteTests
     }
 
     [Theory]
-    [InlineData("numbered_mapping")]
-    [InlineData("inline_mapping")]
+    [InlineData("numbered_mapping()")]
+    [InlineData("load(), inline_mapping()")]
     public async Task A_write_through_a_mapping_beside_a_watched_one_is_saved(string way)
     {
         await using Scripted script = new();
         await script.StartAsync(Setup + Map);
         await TrackedFile.WarmUpAsync(script, "mapped");
 
-        await AssertSavedAsync(script, $"mapped(), {way}()");
+        await AssertSavedAsync(script, $"mapped(), {way}");
     }
 
     [Theory]
@@ -142,17 +149,34 @@ public sealed class HiddenWriteTests
         {
             Assert.Equal("", await outsider.StandardOutput.ReadLineAsync());
             await (isFirst ? script.StartAsync(Setup + more) : Task.CompletedTask);
-            for (int round = 0; round < 10; round++)
-            {
-                await script.AskAsync($"{usual}()");
-                await script.Program.TakeAsync();
-            }
+            await RepeatAsync(script, usual);
 
             await AssertSavedAsync(script, writes);
         }
         finally
         {
             outsider.Kill();
+        }
+    }
+
+    /// <summary>Kernel AIO causes no fanotify event.</summary>
+    [Fact]
+    public async Task A_write_through_kernel_AIO_is_saved()
+    {
+        await using Scripted script = new() { Wrapper = ["env", "CCR_ARTEMIS_ALLOW=async-io"] };
+        await script.StartAsync(Setup + Map);
+        await RepeatAsync(script, "mapped");
+
+        await AssertSavedAsync(script, "mapped(), kernel_aio()");
+    }
+
+    /// <summary>Takes so many checkpoints that the server would begin to believe the log.</summary>
+    private static async Task RepeatAsync(Scripted script, string write)
+    {
+        for (int round = 0; round < 10; round++)
+        {
+            await script.AskAsync($"{write}()");
+            await script.Program.TakeAsync();
         }
     }
 

@@ -30,6 +30,9 @@ internal sealed class Scripted : IAsyncDisposable
     /// <summary>Whether its files are captured as for a backup, although there is none.</summary>
     internal bool HasBackup { get; init; }
 
+    /// <summary>As <see cref="Jacketed.Wrapper"/>.</summary>
+    internal string[]? Wrapper { get; init; }
+
     internal string PathOf(string name) => Path.Combine(_work.Folder, name);
 
     /// <summary>Starts it, and takes a checkpoint.</summary>
@@ -55,6 +58,7 @@ internal sealed class Scripted : IAsyncDisposable
             new OutsideList().Save(Program.Folder);
         }
 
+        Program.Wrapper = Wrapper ?? Program.Wrapper;
         Program.Launch($"-- {python} script.py > {Jacketed.Output} 2>&1");
         await Program.ArrivedAsync();
         await AskAsync("1");
