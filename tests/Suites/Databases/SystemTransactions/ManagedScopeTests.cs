@@ -116,10 +116,13 @@ public sealed class ManagedScopeTests(ScopeFixture fixture)
     {
         Task<TransactionStatus> ended;
         string backend;
+
+        // The shared pool is cleared a second after another test has ended one of its sessions.
+        await using CcrTransactions own = fixture.New();
         using (Scope())
         {
             ended = Statements.EndOfAsync(Transaction.Current!);
-            XaConnection connection = await fixture.Ccr.OpenAsync("orders");
+            XaConnection connection = await own.OpenAsync("orders");
             backend = await connection.AskAsync("SELECT pg_backend_pid()");
         }
 
