@@ -130,6 +130,14 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
             }
         }
 
+        const int DayMs = 86_400_000; // these are the limits of Polly
+        if (options is { ConnectRetries: < 1 } or { ConnectTimeoutMs: (> 0 and < 10) or > DayMs }
+            or { ConnectRetryDelayMs: > DayMs })
+        {
+            yield return "ConnectRetries must be 1 or more, and ConnectTimeoutMs 10 or more. ConnectTimeoutMs and "
+                + "ConnectRetryDelayMs must not exceed a day.";
+        }
+
         if (options.PingTimeoutMs <= options.PingIntervalMs)
         {
             yield return $"PingTimeoutMs ({options.PingTimeoutMs}) must be more than PingIntervalMs "

@@ -57,7 +57,6 @@ internal sealed partial class LinkDialer : IAsyncDisposable
     private readonly NodeCredentials? _credentials;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly ResiliencePipeline _pipeline;
     private readonly Dictionary<NodeName, string> _configured;
     private readonly Dictionary<NodeName, Target> _targets = [];
     private readonly HashSet<Task> _dialing = [];
@@ -77,22 +76,24 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         _time = time;
         _logger = logger;
         _configured = options.PeerAddresses();
-        _pipeline = new ResiliencePipelineBuilder { TimeProvider = time }
-            .AddRetry(new RetryStrategyOptions
-            {
-                ShouldHandle = new PredicateBuilder().Handle<IOException>().Handle<SocketException>()
-                    .Handle<TimeoutRejectedException>(),
-                MaxRetryAttempts = options.ConnectRetries,
-                Delay = TimeSpan.FromMilliseconds(options.ConnectRetryDelayMs),
-                BackoffType = DelayBackoffType.Exponential,
-                UseJitter = true,
-            })
-            .AddTimeout(TimeSpan.FromMilliseconds(options.ConnectTimeoutMs))
-            .Build();
     }
 
     /// <summary>Gets the frames of the links that are opened. Set before the first.</summary>
     public IFrameSink? Sink { get; set; }
+
+    /// <summary>It is built at the first dial, which most applications never make.</summary>
+    private ResiliencePipeline Pipeline => field ??= new ResiliencePipelineBuilder { TimeProvider = _time }
+        .AddRetry(new RetryStrategyOptions
+        {
+            ShouldHandle = new PredicateBuilder().Handle<IOException>().Handle<SocketException>()
+                .Handle<TimeoutRejectedException>(),
+            MaxRetryAttempts = _options.ConnectRetries,
+            Delay = TimeSpan.FromMilliseconds(_options.ConnectRetryDelayMs),
+            BackoffType = DelayBackoffType.Exponential,
+            UseJitter = true,
+        })
+        .AddTimeout(TimeSpan.FromMilliseconds(_options.ConnectTimeoutMs))
+        .Build();
 
     /// <summary>A lane wants a link of our own: it gets LinkUp, as all lanes do, or ConnectFailed.</summary>
     public void Connect(int lane, ConnectTo wanted)
@@ -240,7 +241,7 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         string? failure = null;
         try
         {
-            await _pipeline.ExecuteAsync(token => AttemptAsync(target, token), _stopping.Token).ConfigureAwait(false);
+            await Pipeline.ExecuteAsync(token => AttemptAsync(target, token), _stopping.Token).ConfigureAwait(false);
         }
         catch (TimeoutRejectedException)
         {

@@ -3,7 +3,6 @@ using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
-using Polly;
 
 namespace Ccr.Client;
 
@@ -15,7 +14,6 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
 {
     private readonly string _managerSocket;
     private readonly CcrClientOptions _options;
-    private readonly ResiliencePipeline _connecting;
     private readonly ConcurrentDictionary<AtomicActionId, AtomicAction> _actions = new();
     private readonly AcknowledgeQueue _acknowledge;
     private readonly CancellationTokenSource _disposing = new();
@@ -29,7 +27,6 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
         _managerSocket = managerSocket;
         _options = options;
         Lines = new LineLog(options.Log, options.LoggerFactory, "Ccr.Client");
-        _connecting = Connecting.Pipeline(options.ConnectAttempts, options.Time, Lines.Warn);
         _acknowledge = new AcknowledgeQueue(options.AcknowledgeDelay, options.Time, CurrentSession);
         _leases = new LeasePool(SessionAsync);
         Proven = new ProvenDatabases(options.Time);
@@ -462,15 +459,15 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
 
     private async Task<ManagerSession> ConnectAsync()
     {
-        ManagerSession session = await _connecting.ExecuteAsync(
-            static async (client, stop) => await ManagerSession.ConnectAsync(
-                client.Host?.Socket ?? client._managerSocket,
-                new Hello(ManagerSession.ProtocolVersion, SessionRole.Client, client._options.Program, Address: null)
-                {
-                    ReportsHealth = true,
-                },
-                client, client._options.Time, stop).ConfigureAwait(false),
-            this, _disposing.Token).ConfigureAwait(false);
+        Hello hello = new(ManagerSession.ProtocolVersion, SessionRole.Client, _options.Program, Address: null)
+        {
+            ReportsHealth = true,
+        };
+        ManagerSession session = await LateRetry.RunAsync(
+            async stop => await ManagerSession
+                .ConnectAsync(Host?.Socket ?? _managerSocket, hello, this, _options.Time, stop).ConfigureAwait(false),
+            () => Connecting.Pipeline(_options.ConnectAttempts, _options.Time, Lines.Warn), _disposing.Token)
+            .ConfigureAwait(false);
         Manager = session.Identity;
         return session;
     }

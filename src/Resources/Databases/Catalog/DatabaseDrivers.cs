@@ -183,6 +183,11 @@ internal sealed class DatabaseDrivers(DatabasesOptions options)
     /// <summary>False where the driver knows no such word.</summary>
     private static bool TrySet(DbConnectionStringBuilder builder, string word, object value)
     {
+        if (builder.GetType().FullName == "Npgsql.NpgsqlConnectionStringBuilder" && !builder.ContainsKey(word))
+        {
+            return false; // it has all its words, so this needs no exception
+        }
+
         try
         {
             builder[word] = value;

@@ -134,16 +134,11 @@ internal sealed class DatabaseServer(
 
     private async Task SessionsAsync(CancellationToken stop)
     {
-        ResiliencePipeline connecting = Connecting.Pipeline(
-            int.MaxValue, parts.Time, reason => DatabasesLog.NoSession(parts.Logger, Definition.Name, reason),
-            ClientLimits.ServerPauseMax);
         while (!stop.IsCancellationRequested)
         {
             try
             {
-                ManagerSession session = await connecting.ExecuteAsync(
-                    static async (server, stop) => await server.OpenAsync(stop).ConfigureAwait(false), this, stop)
-                    .ConfigureAwait(false);
+                ManagerSession session = await LateRetry.RunAsync(OpenAsync, Retries, stop).ConfigureAwait(false);
                 await using (session.ConfigureAwait(false))
                 {
                     _registered.TrySetResult();
@@ -162,6 +157,10 @@ internal sealed class DatabaseServer(
             }
         }
     }
+
+    private ResiliencePipeline Retries() => Connecting.Pipeline(
+        int.MaxValue, parts.Time, reason => DatabasesLog.NoSession(parts.Logger, Definition.Name, reason),
+        ClientLimits.ServerPauseMax);
 
     /// <summary>One attempt: connect and register. Orders may come from then on.</summary>
     private async Task<ManagerSession> OpenAsync(CancellationToken cancel)

@@ -159,7 +159,18 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
     private async Task ScanAsync(IReadOnlyList<PendingOrder> waiting, CancellationToken stop)
     {
         (long Number, long Ms) began = default;
-        RetryStrategyOptions retry = new()
+        await LateRetry.RunAsync(
+            cancel =>
+            {
+                began = (orders.NextNumber(), parts.NowMs);
+                return ScanOnceAsync(waiting, cancel);
+            },
+            () => new ResiliencePipelineBuilder { TimeProvider = parts.Time }.AddRetry(Retry()).Build(), stop)
+            .ConfigureAwait(false);
+        Unreachable = null;
+        _failures.IsWell();
+
+        RetryStrategyOptions Retry() => new()
         {
             ShouldHandle = new PredicateBuilder().Handle<Exception>(_ => !stop.IsCancellationRequested),
             MaxRetryAttempts = int.MaxValue,
@@ -178,17 +189,6 @@ internal sealed partial class RecoveryWorker(string name, IDatabase database, Or
                 return default;
             },
         };
-        ResiliencePipeline pipeline =
-            new ResiliencePipelineBuilder { TimeProvider = parts.Time }.AddRetry(retry).Build();
-        await pipeline.ExecuteAsync(
-            cancel =>
-            {
-                began = (orders.NextNumber(), parts.NowMs);
-                return new ValueTask(ScanOnceAsync(waiting, cancel));
-            },
-            stop).ConfigureAwait(false);
-        Unreachable = null;
-        _failures.IsWell();
     }
 
     private async Task ScanOnceAsync(IReadOnlyList<PendingOrder> waiting, CancellationToken cancel)

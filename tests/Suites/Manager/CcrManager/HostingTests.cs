@@ -24,6 +24,7 @@ public sealed class HostingTests
     [InlineData("Peers:tokyo", "127.0.0.1:1", "own name")]
     [InlineData("LogLimitBytes", "1000", "too small")]
     [InlineData("HelloTimeoutMs", "0", "must be more than 0")]
+    [InlineData("ConnectRetries", "0", "must be 1 or more")]
     [InlineData("PingTimeoutMs", "10", "must be more than PingIntervalMs")]
     public void WhatCannotBeIsRefusedInASentence(string key, string value, string words)
     {
