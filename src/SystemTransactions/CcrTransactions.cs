@@ -267,23 +267,26 @@ public sealed class CcrTransactions : IAsyncDisposable
             throw new TransactionAbortedException(ErrorMessages.Over, AbruptEnd.WhyAborted(transaction));
         }
 
-        if (!_scopes.TryGetValue(transaction, out Lazy<Task<ScopeAction>>? scope))
-        {
-            if (CcrAmbient.Branch is not null)
-            {
-                throw new InvalidOperationException(ErrorMessages.InBranch);
-            }
+        Lazy<Task<ScopeAction>> scope = _scopes.GetValueOrDefault(transaction) ?? Add(transaction, isRun, isAssisted);
+        return await scope.Value.WaitAsync(cancellation).ConfigureAwait(false);
+    }
 
-            Transaction own = transaction.Clone();
-            Lazy<Task<ScopeAction>> mine = new(() => BeginAsync(own, isRun, isAssisted));
-            scope = _scopes.GetOrAdd(own, mine);
-            if (scope != mine)
-            {
-                own.Dispose(); // somebody else was first
-            }
+    private Lazy<Task<ScopeAction>> Add(Transaction transaction, bool isRun, bool isAssisted)
+    {
+        if (CcrAmbient.Branch is not null)
+        {
+            throw new InvalidOperationException(ErrorMessages.InBranch);
         }
 
-        return await scope.Value.WaitAsync(cancellation).ConfigureAwait(false);
+        Transaction own = transaction.Clone();
+        Lazy<Task<ScopeAction>> mine = new(() => BeginAsync(own, isRun, isAssisted));
+        Lazy<Task<ScopeAction>> scope = _scopes.GetOrAdd(own, mine);
+        if (scope != mine)
+        {
+            own.Dispose(); // somebody else was first
+        }
+
+        return scope;
     }
 
     private async Task<ScopeAction> BeginAsync(Transaction transaction, bool isRun, bool isAssisted)

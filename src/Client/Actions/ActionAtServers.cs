@@ -93,11 +93,15 @@ internal sealed class ActionAtServers(AtomicAction action)
     /// <exception cref="CcrManagerLostException">The session broke: the action is rolled back.</exception>
     public async Task<RequestContext> ContextAsync(string server, CancellationToken cancellation)
     {
-        ServerPlace place = await _extending.GetAsync(
-            server,
-            () => _places.GetValueOrDefault(server),
-            () => new ValueTask<ServerPlace>(ExtendAsync(server, cancellation)),
-            cancellation).ConfigureAwait(false);
+        ServerPlace place = await _extending.GetAsync(new Extension(this, server), cancellation).ConfigureAwait(false);
         return RequestProof.Context(action.Id, place);
+    }
+
+    private sealed class Extension(ActionAtServers servers, string server) : SingleFlight.Flight<ServerPlace>(server)
+    {
+        public override ServerPlace? Find() => servers._places.GetValueOrDefault(Name);
+
+        public override ValueTask<ServerPlace> GetAsync(CancellationToken cancellation) =>
+            new(servers.ExtendAsync(Name, cancellation));
     }
 }

@@ -164,33 +164,7 @@ public sealed class AtomicAction : IAsyncDisposable
         string database, Func<CancellationToken, ValueTask<IApplicationBranch>> begin, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(begin);
-        return _opening.GetAsync(database, FindWhileOpen, BeginAsync, cancellation);
-
-        IApplicationBranch? FindWhileOpen()
-        {
-            IApplicationBranch? found = Enlisted.Find(database);
-            if (found is null)
-            {
-                State.ThrowUnlessOpen();
-            }
-
-            return found;
-        }
-
-        async ValueTask<IApplicationBranch> BeginAsync()
-        {
-            IApplicationBranch branch = await begin(cancellation).ConfigureAwait(false);
-            try
-            {
-                Add(branch);
-                return branch;
-            }
-            catch
-            {
-                await branch.RollbackAsync(CancellationToken.None).ConfigureAwait(false); // it was closed meanwhile
-                throw;
-            }
-        }
+        return FindOrAddAsync(new BranchOpening.ByCallback(this, database, begin), cancellation);
     }
 
     /// <summary>
@@ -281,6 +255,9 @@ public sealed class AtomicAction : IAsyncDisposable
             await new ActionEnd(this).UndoAsync(CancellationToken.None).ConfigureAwait(false);
         }
     }
+
+    internal ValueTask<IApplicationBranch> FindOrAddAsync(BranchOpening opening, CancellationToken cancellation) =>
+        _opening.GetAsync(opening, cancellation);
 
     /// <exception cref="CcrRefusedException">The transaction already has a one-phase database.</exception>
     internal void ExcludeOnePhase(LogUse use)

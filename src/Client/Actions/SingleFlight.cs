@@ -10,56 +10,43 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
     private Flight? _underWay;
 
     /// <summary>What is there already; else what is got now.</summary>
-    /// <param name="name">What is wanted.</param>
-    /// <param name="find">Looks for it, under the lock.</param>
-    /// <param name="get">Gets it: it is found afterwards.</param>
+    /// <param name="mine">What this caller wants.</param>
     /// <param name="cancellation">Ends the wait, of this caller alone.</param>
-    public async ValueTask<T> GetAsync<T>(
-        string name, Func<T?> find, Func<ValueTask<T>> get, CancellationToken cancellation)
+    public async ValueTask<T> GetAsync<T>(Flight<T> mine, CancellationToken cancellation)
         where T : class
     {
         while (true)
         {
-            Flight? mine = null;
-            Task? others = null;
+            Task others;
             lock (guard)
             {
-                if (find() is { } found)
+                if (mine.Find() is { } found)
                 {
                     return found;
                 }
 
                 Flight? same = _underWay;
-                while (same is not null && same.Name != name)
+                while (same is not null && same.Name != mine.Name)
                 {
                     same = same.Next;
                 }
 
                 if (same is null)
                 {
-                    _underWay = mine = new Flight(name) { Next = _underWay };
+                    (mine.Next, _underWay) = (_underWay, mine);
+                    break;
                 }
-                else
-                {
-                    others = (same.Over ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-                }
+
+                others = (same.Over ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
-            if (mine is not null)
-            {
-                return await GetFirstAsync(mine, get).ConfigureAwait(false);
-            }
-
-            await others!.WaitAsync(cancellation).ConfigureAwait(false);
+            await others.WaitAsync(cancellation).ConfigureAwait(false);
         }
-    }
 
-    private async ValueTask<T> GetFirstAsync<T>(Flight flight, Func<ValueTask<T>> get)
-    {
         Exception? failure = null;
         try
         {
-            return await get().ConfigureAwait(false);
+            return await mine.GetAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (sharesFailure && e is not OperationCanceledException)
         {
@@ -68,31 +55,36 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
         }
         finally
         {
-            lock (guard)
-            {
-                ref Flight? link = ref _underWay;
-                while (link != flight)
-                {
-                    link = ref link!.Next;
-                }
+            End(mine, failure);
+        }
+    }
 
-                link = flight.Next;
+    private void End(Flight flight, Exception? failure)
+    {
+        lock (guard)
+        {
+            ref Flight? link = ref _underWay;
+            while (link != flight)
+            {
+                link = ref link!.Next;
             }
 
-            if (failure is null)
-            {
-                flight.Over?.SetResult(); // the others find it, or get it themselves
-            }
-            else
-            {
-                flight.Over?.SetException(failure);
-                _ = flight.Over?.Task.Exception; // seen, also when nobody waits any more
-            }
+            link = flight.Next;
+        }
+
+        if (failure is null)
+        {
+            flight.Over?.SetResult(); // the others find it, or get it themselves
+        }
+        else
+        {
+            flight.Over?.SetException(failure);
+            _ = flight.Over?.Task.Exception; // seen, also when nobody waits any more
         }
     }
 
     /// <summary>A list, because few are under way at a time, and usually one.</summary>
-    private sealed class Flight(string name)
+    internal abstract class Flight(string name)
     {
         public Flight? Next;
 
@@ -100,5 +92,16 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
 
         /// <summary>Null until a second caller waits.</summary>
         public TaskCompletionSource? Over { get; set; }
+    }
+
+    /// <summary>One caller's request for the thing with this name.</summary>
+    internal abstract class Flight<T>(string name) : Flight(name)
+        where T : class
+    {
+        /// <summary>Looks for it, under the lock.</summary>
+        public abstract T? Find();
+
+        /// <summary>Gets it, so that it is found afterwards.</summary>
+        public abstract ValueTask<T> GetAsync(CancellationToken cancellation);
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -15,7 +16,8 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
     private static readonly TimeSpan Overdue = TimeSpan.FromSeconds(1);
 
     /// <summary>Null: no database can decide here, or the manager has to show that it knows them all.</summary>
-    public async Task<CcrOutcome?> TryAsync(CloseAnswer answer, CancellationToken cancellation)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<CcrOutcome?> TryAsync(CloseAnswer answer, CancellationToken cancellation)
     {
         if (action.OnePhase is { } onePhase && await NameAsync(onePhase, cancellation).ConfigureAwait(false) is { } no)
         {

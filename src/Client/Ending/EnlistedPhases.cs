@@ -13,18 +13,8 @@ internal sealed class EnlistedPhases(AtomicAction action)
     /// <summary>The first phase; null when nothing stands against committing, else why.</summary>
     /// <param name="databases">Those of the whole action.</param>
     /// <param name="cancellation">Ends the wait.</param>
-    public async Task<Refusal?> PrepareAsync(string databases, CancellationToken cancellation)
-    {
-        EnlistedBranches own = action.Enlisted;
-        int asked = own.All.Count;
-        Refusal? why = await own.PrepareAsync(cancellation).ConfigureAwait(false);
-        if (why is null && own.All.Count < asked)
-        {
-            action.Client.ReadOnly.Seen(databases);
-        }
-
-        return why;
-    }
+    public ValueTask<Refusal?> PrepareAsync(string databases, CancellationToken cancellation) =>
+        action.Enlisted.PrepareAsync(action.Client.ReadOnly, databases, cancellation);
 
     /// <summary>The second phase, as decided.</summary>
     public async Task<CcrOutcome> CarryOutAsync(CcrOutcome decided)

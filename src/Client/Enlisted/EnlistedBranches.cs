@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -86,7 +87,12 @@ internal sealed class EnlistedBranches(EnlistedReport report)
         report.Enlist(_branches.Where(b => !b.IsReadOnly).Select(b => Named(b, b.Note)), timeoutMs, isFirstWord);
 
     /// <summary>Prepares all, side by side; null when nothing stands against committing, else why.</summary>
-    public async Task<Refusal?> PrepareAsync(CancellationToken cancellation)
+    /// <param name="history">Learns of a branch that has changed nothing.</param>
+    /// <param name="databases">Those of the whole action, for the history.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<Refusal?> PrepareAsync(
+        ReadOnlyHistory? history, string databases, CancellationToken cancellation)
     {
         Refusal? why = EndedByApplication;
         if (why is not null)
@@ -125,6 +131,11 @@ internal sealed class EnlistedBranches(EnlistedReport report)
         }
 
         report.TellOver(over ?? Enumerable.Empty<(ApplicationBranch, BranchEnd)>());
+        if (why is null && _branches.Count < asked.Length)
+        {
+            history?.Seen(databases);
+        }
+
         return why;
     }
 
@@ -132,10 +143,10 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     public void TellPrepared() => report.TellPrepared(_ready);
 
     /// <summary>Commits what is prepared, side by side; returns what could not be done as decided.</summary>
-    public Task<IReadOnlyList<Damage>> CommitAsync() => EndAsync(DoneOutcome.Committed);
+    public ValueTask<IReadOnlyList<Damage>> CommitAsync() => EndAsync(DoneOutcome.Committed);
 
     /// <summary>Undoes all, side by side.</summary>
-    public Task<IReadOnlyList<Damage>> RollbackAsync() => EndAsync(DoneOutcome.RolledBack);
+    public ValueTask<IReadOnlyList<Damage>> RollbackAsync() => EndAsync(DoneOutcome.RolledBack);
 
     /// <summary>
     /// Rolls back for want of a decision. Null: somebody else had ended all of them before, as it was decided.
@@ -165,7 +176,8 @@ internal sealed class EnlistedBranches(EnlistedReport report)
         _branches.Clear();
     }
 
-    private async Task<IReadOnlyList<Damage>> EndAsync(DoneOutcome decided)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<IReadOnlyList<Damage>> EndAsync(DoneOutcome decided)
     {
         Task<BranchEnd>[] calls = StartEnds(commits: decided == DoneOutcome.Committed);
         Task all = WhenAll(calls);

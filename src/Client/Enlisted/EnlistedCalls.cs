@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 
@@ -57,6 +58,7 @@ internal static class EnlistedCalls
         }
     }
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public static async ValueTask<AloneEnd> EndAloneAsync(
         this IApplicationBranch branch, CancellationToken cancellation)
     {
@@ -89,6 +91,7 @@ internal static class EnlistedCalls
         }
     }
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public static async ValueTask<AloneEnd> DecideSafelyAsync(
         this IDecidingBranch branch, CancellationToken cancellation)
     {

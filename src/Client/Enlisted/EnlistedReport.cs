@@ -83,10 +83,12 @@ internal sealed class EnlistedReport(
     public IReadOnlyList<Damage> TellEnds(
         IReadOnlyList<(ApplicationBranch Branch, BranchEnd End)> ends, DoneOutcome wanted, bool isCommitted = false)
     {
-        List<Damage> damages = [];
+        List<Damage>? damages = null;
         bool othersWait = of is not null || wanted != DoneOutcome.Committed;
-        foreach ((ApplicationBranch branch, BranchEnd said) in ends)
+        for (int i = 0; i < ends.Count; i++)
         {
+            (ApplicationBranch branch, BranchEnd said) = ends[i];
+
             // Without its owner's session the manager may have ended a branch itself: that it is gone says nothing
             // then.
             BranchEnd end = said.Outcome == DoneOutcome.Hazard && session.IsLost && !IsOnePhase(branch)
@@ -103,17 +105,17 @@ internal sealed class EnlistedReport(
             othersWait |= end.Outcome != wanted;
             if (isDamage)
             {
-                damages.Add(DamageOf(branch, end));
+                (damages ??= []).Add(DamageOf(branch, end));
             }
         }
 
-        TellUnsaid(isCommitted || (damages.Count > 0 && wanted == DoneOutcome.Committed));
-        if (othersWait)
+        TellUnsaid(isCommitted || (damages is not null && wanted == DoneOutcome.Committed));
+        if (othersWait) // otherwise a Client's Done rides along with the acknowledgement, or the next action
         {
             session.Flush();
         }
 
-        return damages; // otherwise a Client's Done rides along with the acknowledgement, or the next action
+        return (IReadOnlyList<Damage>?)damages ?? [];
     }
 
     /// <summary>Such a branch is never prepared, and the manager may not know its database.</summary>

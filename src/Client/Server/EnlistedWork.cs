@@ -135,7 +135,7 @@ internal sealed class EnlistedWork(BranchContext context)
         try
         {
             using Activity? span = StartSpan("Prepare", null);
-            Refusal? why = await branches.PrepareAsync(cancellation).ConfigureAwait(false);
+            Refusal? why = await branches.PrepareAsync(history: null, "", cancellation).ConfigureAwait(false);
             lock (_lock)
             {
                 foreach (EnlistedBelow enlisted in _all)

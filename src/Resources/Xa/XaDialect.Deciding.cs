@@ -22,5 +22,7 @@ public abstract partial class XaDialect
     /// <summary>Where a database of this kind keeps decisions; null: nowhere.</summary>
     /// <param name="make">Makes a connection to it that is not open.</param>
     internal virtual IDecisionStore? DecisionsOf(Func<DbConnection> make) =>
-        CanDecide ? new PostgreSqlDecisions(DecideAsync) : null;
+        CanDecide
+            ? new PostgreSqlDecisions((connection, key, use, cancel) => new(DecideAsync(connection, key, use, cancel)))
+            : null;
 }

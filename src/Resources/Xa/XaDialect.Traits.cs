@@ -99,13 +99,13 @@ public abstract partial class XaDialect
     internal virtual bool MayLoseOnePhase(DbConnection connection) => false;
 
     /// <summary>Prepares a branch that this connection will end, by <see cref="EndPreparedAsync"/>.</summary>
-    internal virtual Task<PrepareResult> PrepareOwnAsync(
+    internal virtual ValueTask<PrepareResult> PrepareOwnAsync(
         DbConnection connection, string branch, BranchMode mode, SessionHints hints, CancellationToken cancel) =>
-        PrepareAsync(connection, branch, mode, cancel);
+        new(PrepareAsync(connection, branch, mode, cancel));
 
-    internal virtual Task<EndResult> EndPreparedAsync(
-        DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel) =>
-        commits ? CommitPreparedAsync(connection, branch, cancel) : RollbackPreparedAsync(connection, branch, cancel);
+    internal virtual ValueTask<EndResult> EndPreparedAsync(
+        DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel) => new(
+        commits ? CommitPreparedAsync(connection, branch, cancel) : RollbackPreparedAsync(connection, branch, cancel));
 
     /// <summary>
     /// Returns when the synchronous standbys have the commits that the server has shown so far. Call it before acting

@@ -82,7 +82,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
             {
                 if (rows.IsDBNull(0))
                 {
-                    _life = PostgreSqlDialect.LifeOf(rows.GetValue(2));
+                    _life = PostgreSqlDialect.LifeOf(rows, 2);
                 }
                 else
                 {
@@ -209,7 +209,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
             vote.Found[Database].Add(PostgreSqlDialect.Widen(
                 uint.Parse(row.GetString(1), CultureInfo.InvariantCulture),
                 ulong.Parse(row.GetString(2), CultureInfo.InvariantCulture)));
-            _life = _life != 0 ? _life : PostgreSqlDialect.LifeOf(row.GetValue(3));
+            _life = _life != 0 ? _life : PostgreSqlDialect.LifeOf(row, 3);
             _needsStandbys = row.GetBoolean(4);
             if (!row.IsDBNull(5))
             {

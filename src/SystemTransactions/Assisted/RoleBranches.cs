@@ -37,7 +37,7 @@ internal sealed class RoleBranches
         try
         {
             return (await branch.Database.Source.OpenConnectionAsync().UseAsync(connection => branch.Database.Dialect
-                .EndPreparedAsync(connection, branch.Name, commits: true, AsOwner, CancellationToken.None))
+                .EndPreparedAsync(connection, branch.Name, commits: true, AsOwner, CancellationToken.None).AsTask())
                 .ConfigureAwait(false)).End;
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -18,6 +18,8 @@ internal sealed class RuntimeEnlistments
     /// <summary>The runtime whose order of calls, and whose locking, the tests of stand-ins have seen.</summary>
     private const int RuntimeTested = 10;
 
+    private static readonly object[] None = [];
+
     private readonly FieldInfo _internal = Field(typeof(Transaction), "_internalTransaction");
     private readonly FieldInfo _volatiles;
     private readonly FieldInfo _enlistments;
@@ -102,14 +104,14 @@ internal sealed class RuntimeEnlistments
         (IEnlistmentNotification)NotificationOf(enlistment)!, other => _notification.SetValue(enlistment, other));
 
     public IReadOnlyList<object> Enlisted(Transaction transaction) =>
-        [.. Enlistments(transaction).Select(NotificationOf).OfType<object>()];
+        Enlistments(transaction) is { Count: > 0 } all ? [.. all.Select(NotificationOf).OfType<object>()] : None;
 
     public IReadOnlyList<object> Enlistments(Transaction transaction)
     {
         object set = _volatiles.GetValue(_internal.GetValue(transaction)!)!;
         int count = (int)_count.GetValue(set)!;
         return count == 0
-            ? []
+            ? None
             : [.. ((IEnumerable)_enlistments.GetValue(set)!).Cast<object?>().Take(count).OfType<object>()];
     }
 

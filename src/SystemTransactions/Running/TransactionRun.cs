@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using System.Transactions;
 using Ccr.Client;
@@ -27,7 +28,8 @@ internal sealed class TransactionRun(
     private bool HasTimeLeft => options.RetryTimeout == Timeout.InfiniteTimeSpan
         || owner.Options.Time.GetElapsedTime(_began) < options.RetryTimeout;
 
-    public async Task RunAsync()
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    public async ValueTask RunAsync()
     {
         SavedContexts.Watch();
         cancellation.ThrowIfCancellationRequested();
@@ -56,7 +58,8 @@ internal sealed class TransactionRun(
     };
 
     /// <summary>A commit ignores the token: once it has begun, only its outcome is a true answer.</summary>
-    private static async Task CommitAsync(CommittableTransaction transaction, ScopeAction scope)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private static async ValueTask CommitAsync(CommittableTransaction transaction, ScopeAction scope)
     {
         bool isLeftToDriver = !scope.IsEnlisted && EnlistedDrivers.MayCommitInOnePhase(transaction);
         try
@@ -123,6 +126,7 @@ internal sealed class TransactionRun(
     }
 
     /// <summary>Returns true if the attempt was rolled back, and the work should run again.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<bool> AttemptAsync(int retries)
     {
         _attempt?.PrepareRetry();
@@ -219,7 +223,8 @@ internal sealed class TransactionRun(
             && scope.Action.State.Outcome is not { Damages.Count: > 0 };
     }
 
-    private async Task WorkAsync(CommittableTransaction transaction, ScopeAction scope, AttemptFence fence)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask WorkAsync(CommittableTransaction transaction, ScopeAction scope, AttemptFence fence)
     {
         CancellationToken rolledBack = scope.Action.State.Undone;
         using CancellationTokenSource? either = cancellation.CanBeCanceled

@@ -17,12 +17,12 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
     public Task A_transaction_over_databases_stays_within_its_costs(bool isMariaDb) => CheckAsync(
         isMariaDb,
         isMariaDb
-            ? [new("ccr-run", 55_000, 9, 20), new("ccr-scope", 53_000, 9, 22), new("ccr-one", 25_000, 4, 8)]
-            : [new("ccr-run", 30_000, 5, 12), new("ccr-scope", 28_500, 5, 12), new("ccr-one", 15_000, 2, 5)]);
+            ? [new("ccr-run", 50_000, 9, 18), new("ccr-scope", 50_000, 9, 20), new("ccr-one", 24_000, 4, 7)]
+            : [new("ccr-run", 18_500, 5, 14), new("ccr-scope", 18_000, 5, 14), new("ccr-one", 11_000, 2, 5)]);
 
     [Fact]
     public Task A_call_to_a_service_stays_within_its_costs() =>
-        CheckAsync(isMariaDb: false, new Cost("ccr-call", 135_000, 6, 12));
+        CheckAsync(isMariaDb: false, new Cost("ccr-call", 115_000, 6, 12));
 
     private async Task CheckAsync(bool isMariaDb, params Cost[] limits)
     {
@@ -87,9 +87,21 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
             return base.SendAsync(connection, isRequest, data);
         }
 
-        /// <summary>PostgreSQL's messages Query and Execute.</summary>
-        private static int StatementsIn(ReadOnlySpan<byte> messages) => messages.IsEmpty ? 0
-            : (messages[0] is (byte)'Q' or (byte)'E' ? 1 : 0)
-            + StatementsIn(messages[(1 + BinaryPrimitives.ReadInt32BigEndian(messages[1..]))..]);
+        /// <summary>PostgreSQL's message Execute has one statement, and Query may have several.</summary>
+        private static int StatementsIn(ReadOnlySpan<byte> messages)
+        {
+            if (messages.IsEmpty)
+            {
+                return 0;
+            }
+
+            int end = 1 + BinaryPrimitives.ReadInt32BigEndian(messages[1..]);
+            return StatementsIn(messages[end..]) + (char)messages[0] switch
+            {
+                'Q' => 1 + messages[5..end].Count((byte)';'),
+                'E' => 1,
+                _ => 0,
+            };
+        }
     }
 }

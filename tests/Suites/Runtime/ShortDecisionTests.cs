@@ -61,6 +61,37 @@ public sealed class ShortDecisionTests(Servers servers, ITestOutputHelper output
             provider: null);
     }
 
+    [Fact]
+    [Trait("Category", "Integration")]
+    public async Task A_new_standby_that_commits_need_not_wait_for_delays_only_one()
+    {
+        await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync("synchronous_commit=local");
+        Db orders = await DatabaseAsync("orders", cluster: server), stock = await DatabaseAsync("stock");
+        await using CcrRuntime ccr = await StartWarmAsync(orders, stock);
+        await server.ExecuteAsync("ALTER SYSTEM SET synchronous_standby_names = 'absent'");
+        await server.ExecuteAsync("SELECT pg_reload_conf()");
+        const string Waiting = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+        List<Task> probes = [];
+        await Until.TrueAsync(
+            async () =>
+            {
+                probes.Add(server.ExecuteAsync("SET synchronous_commit = on; INSERT INTO t VALUES (0)", orders.Own));
+                return await server.ScalarAsync($"SELECT count(*) {Waiting}") != "0";
+            },
+            "commits wait");
+
+        Task first = SellAsync(ccr, 1, "local");
+        const string Cancel = $"SELECT pg_cancel_backend(pid) {Waiting} AND query LIKE 'SAVEPOINT%'";
+        await Until.TrueAsync(async () => await server.ScalarAsync(Cancel) != "", "the first sale waits");
+        await first;
+        await SellAsync(ccr, 2, "local");
+
+        await AssertEndedAsync(2, isThere: true, orders, stock);
+        await server.ExecuteAsync("ALTER SYSTEM RESET synchronous_standby_names");
+        await server.ExecuteAsync("SELECT pg_reload_conf()");
+        await Task.WhenAll(probes);
+    }
+
     private static Task SellAsync(CcrRuntime ccr, int row, string level) => ccr.RunAsync(async cancel =>
     {
         await (await ccr.OpenAsync("orders", cancel))

@@ -42,26 +42,8 @@ public static class XaActions
             return shared;
         }
 
-        return ((XaBranch)await action.FindOrAddAsync(database.Name, BeginAsync, cancellation).ConfigureAwait(false))
-            .Connection;
-
-        async ValueTask<IApplicationBranch> BeginAsync(CancellationToken stop)
-        {
-            action.State.Watch?.Connecting = database.Name;
-            try
-            {
-                return await XaActions.BeginAsync(action, database, options, stop).ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                action.State.Watch?.Note(database.Name, e);
-                throw;
-            }
-            finally
-            {
-                action.State.Watch?.Connecting = null;
-            }
-        }
+        Opening opening = new(action, database, options);
+        return ((XaBranch)await action.FindOrAddAsync(opening, cancellation).ConfigureAwait(false)).Connection;
     }
 
     /// <summary>Returns a connection that takes part in a Server's branch of its caller's transaction.</summary>
@@ -94,11 +76,9 @@ public static class XaActions
         {
             try
             {
-                XaBranch begun = await XaBranch.BeginAsync(
+                return await XaBranch.BeginAsync(
                     database, XaBranch.NameOf(context, context.NewBranch()), options, stop, context: context)
                     .ConfigureAwait(false);
-                begun.Connection.Refuse = why => context.Refuse(why);
-                return begun;
             }
             catch (Exception e)
             {
@@ -169,29 +149,6 @@ public static class XaActions
         return connection;
     }
 
-    private static async ValueTask<XaBranch> BeginAsync(
-        AtomicAction action, XaDatabase database, XaOpenOptions? options, CancellationToken cancellation)
-    {
-        if (database.Registration is { } registration && action.AtManager.Standalone is null)
-        {
-            await registration.EnsureAsync(action.Client, cancellation).ConfigureAwait(false);
-        }
-
-        XaOpenOptions asked = OptionsFor(database, options);
-        if (asked.Isolation == System.Data.IsolationLevel.Unspecified && action.Isolation != asked.Isolation)
-        {
-            asked = asked with { Isolation = action.Isolation };
-        }
-
-        XaBranch begun = database.IsOnePhase
-            ? await OnePhaseChoice.BeginAsync(action, database, asked, cancellation).ConfigureAwait(false)
-            : action.OnePhase is OnePhaseChoice onePhase && asked.Mode != BranchMode.ReadOnly
-                ? await onePhase.BeginOtherAsync(database, asked, cancellation).ConfigureAwait(false)
-            : await BeginTwoPhaseAsync(action, database, asked, cancellation).ConfigureAwait(false);
-        begun.Connection.Refuse = action.State.CanOnlyRollBack;
-        return begun;
-    }
-
     private static XaOpenOptions OptionsFor(XaDatabase database, XaOpenOptions? asked) => database.IsReadOnly
         ? (asked ?? XaOpenOptions.Default) with { Mode = BranchMode.ReadOnly }
         : asked ?? XaOpenOptions.Default;
@@ -207,5 +164,42 @@ public static class XaActions
                 database, XaBranch.NameOf(action, action.NewBranch(), decider), asked, cancellation, action)
                 .ConfigureAwait(false)
             : await StandaloneBranch.BeginAsync(action, database, decider, asked, cancellation).ConfigureAwait(false);
+    }
+
+    private sealed class Opening(AtomicAction action, XaDatabase database, XaOpenOptions? options)
+        : BranchOpening(action, database.Name)
+    {
+        protected override async ValueTask<IApplicationBranch> BeginAsync(CancellationToken cancellation)
+        {
+            Action.State.Watch?.Connecting = Name;
+            try
+            {
+                if (database.Registration is { } registration && Action.AtManager.Standalone is null)
+                {
+                    await registration.EnsureAsync(Action.Client, cancellation).ConfigureAwait(false);
+                }
+
+                XaOpenOptions asked = OptionsFor(database, options);
+                if (asked.Isolation == System.Data.IsolationLevel.Unspecified && Action.Isolation != asked.Isolation)
+                {
+                    asked = asked with { Isolation = Action.Isolation };
+                }
+
+                return database.IsOnePhase
+                    ? await OnePhaseChoice.BeginAsync(Action, database, asked, cancellation).ConfigureAwait(false)
+                    : Action.OnePhase is OnePhaseChoice onePhase && asked.Mode != BranchMode.ReadOnly
+                        ? await onePhase.BeginOtherAsync(database, asked, cancellation).ConfigureAwait(false)
+                    : await BeginTwoPhaseAsync(Action, database, asked, cancellation).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                Action.State.Watch?.Note(Name, e);
+                throw;
+            }
+            finally
+            {
+                Action.State.Watch?.Connecting = null;
+            }
+        }
     }
 }

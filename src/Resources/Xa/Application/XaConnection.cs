@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics;
@@ -18,7 +19,8 @@ public class XaConnection : DbConnection, IStatementOwner
     private readonly XaBranch _branch;
     private readonly string _name;
     private readonly XaConnection? _first;
-    private DbConnection? _lent;
+    private DbConnection? _lent, _firstCopy;
+    private ConcurrentQueue<DbConnection>? _laterCopies;
     private Func<string?>? _finalStatement;
     private int _parts;
 
@@ -43,7 +45,7 @@ public class XaConnection : DbConnection, IStatementOwner
     {
         GC.SuppressFinalize(this);
         (_first, _name, _branch) = (first, name, first._branch);
-        (Inner, Statements, Refuse) = (first.Inner, first.Statements, first.Refuse);
+        (Inner, Statements) = (first.Inner, first.Statements);
         first.Ending += OnEnding;
     }
 
@@ -109,9 +111,6 @@ public class XaConnection : DbConnection, IStatementOwner
 
     /// <summary>The transaction of System.Transactions that the branch belongs to, if any.</summary>
     internal Transaction? Scope { get; set; }
-
-    /// <summary>Makes the branch's action rollback-only.</summary>
-    internal Action<Refusal>? Refuse { get; set; }
 
     /// <summary>Returns a statement to run before the branch prepares or decides for others, or null.</summary>
     internal Func<string?>? FinalStatement
@@ -189,7 +188,35 @@ public class XaConnection : DbConnection, IStatementOwner
     /// <inheritdoc cref="XaBranch.IsRolledBackBy"/>
     internal bool IsRolledBackBy(Exception error) => _branch.IsRolledBackBy(error);
 
-    internal void OnEnding() => Ending?.Invoke();
+    /// <inheritdoc cref="XaBranch.Refuse"/>
+    internal void Refuse(Refusal why) => _branch.Refuse(why);
+
+    internal void OnEnding()
+    {
+        CloseCopies();
+        Ending?.Invoke();
+    }
+
+    /// <summary>
+    /// Closes a copy of the driver's connection when the branch or the session ends. Its next statement would run
+    /// outside the branch, or in the transaction of the session's next user.
+    /// </summary>
+    internal void CloseWithBranch(DbConnection copy)
+    {
+        if (Interlocked.CompareExchange(ref _firstCopy, copy, null) is null)
+        {
+            Inner.StateChange += CloseCopies;
+        }
+        else
+        {
+            LazyInitializer.EnsureInitialized(ref _laterCopies).Enqueue(copy);
+        }
+
+        if (State != ConnectionState.Open)
+        {
+            LentConnection.Close(copy);
+        }
+    }
 
     internal async Task OnReleasingAsync()
     {
@@ -303,6 +330,18 @@ public class XaConnection : DbConnection, IStatementOwner
         return _branch.Where.UseDriverCommands ? (Lent ?? Inner).CreateBatch()
             : Lent is { } lent && DriverSubclass.For(lent) is { } driver ? driver.CreateBatch(this, lent)
             : new XaBatch(this, Inner.CreateBatch());
+    }
+
+    private void CloseCopies(object? sender = null, StateChangeEventArgs? change = null)
+    {
+        if (Volatile.Read(ref _firstCopy) is { } first)
+        {
+            LentConnection.Close(first);
+            while (Volatile.Read(ref _laterCopies)?.TryDequeue(out DbConnection? later) == true)
+            {
+                LentConnection.Close(later);
+            }
+        }
     }
 
     /// <summary>A driver's command hands out its connection, whose next session would be outside the branch.</summary>

@@ -25,7 +25,8 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private DbDataReader? _reader;
     private List<DbDataReader>? _openReaders;
     private ManagedStatement? _readerOf;
-    private bool _keepsCommands, _isTagged;
+    private SharedSettings? _settings;
+    private bool _keepsCommands, _isTagged, _isUsedDirectly;
     private object? _atWork;
     private int _count;
 
@@ -33,8 +34,17 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     public UndoneStatements Undone => field ??= new();
 
-    public SharedSettings? Settings { get; } =
-        branch?.Where.Engine.SessionSettings is { } sql ? new(branch, sql) : null;
+    /// <summary>Null for an engine without them. Most branches never need them.</summary>
+    public SharedSettings? Settings
+    {
+        get
+        {
+            lock (_free)
+            {
+                return _settings ??= SettingsSql is { } sql ? SharedSettings.Of(branch!, sql, _isUsedDirectly) : null;
+            }
+        }
+    }
 
     /// <inheritdoc cref="DecisionDialect.AllowsOpenReaders"/>
     public bool AllowsOpenReaders { get; init; }
@@ -45,6 +55,8 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
     /// <summary>The number of statements that have begun.</summary>
     public int Count => Volatile.Read(ref _count);
+
+    private SettingsSql? SettingsSql => branch?.Where.Engine.SessionSettings;
 
     /// <summary>True if the reader of a statement before the current one is still open.</summary>
     public bool HasEarlierReader() => _openReaders?.Exists(static one => !one.IsClosed) == true;
@@ -270,7 +282,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     }
 
     private SettingEffects? EffectsOf(ManagedStatement? by) =>
-        (Settings?.Sql ?? by?.Owner?.Lasting?.Sql)?.EffectsOf(by?.Driver);
+        (SettingsSql ?? by?.Owner?.Lasting?.Sql)?.EffectsOf(by?.Driver);
 
     private async ValueTask<bool> ApplySettingsAsync(
         object? statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
@@ -300,8 +312,19 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
                 .ConfigureAwait(false);
         }
 
-        return Settings is not null
-            && await Settings.ApplyAsync(statement, effects, owner, blocks, cancellation).ConfigureAwait(false);
+        return NeedsSettings(effects, owner) && Settings is { } settings
+            && await settings.ApplyAsync(statement, effects, owner, blocks, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>False while only the branch's own connection has worked, and has touched no setting.</summary>
+    private bool NeedsSettings(SettingEffects? effects, IStatementOwner? owner)
+    {
+        lock (_free)
+        {
+            bool isNeeded = _settings is not null || effects is not null || owner?.Settings is not null;
+            _isUsedDirectly |= !isNeeded;
+            return isNeeded;
+        }
     }
 
     private ValueTask<bool> RecordSettingsAsync(

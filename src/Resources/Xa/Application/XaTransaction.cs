@@ -250,7 +250,7 @@ internal sealed class XaTransaction : DbTransaction
     {
         if (why is not null && _connection.State == ConnectionState.Open)
         {
-            _connection.Refuse?.Invoke(new Refusal(RefusalCode.Asked, why.Message));
+            _connection.Refuse(new Refusal(RefusalCode.Asked, why.Message));
         }
     }
 

@@ -52,7 +52,7 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
     {
         if (await CheckAsync(_mayHaveEnded || Session!.HasFailed, blocks).ConfigureAwait(false) is { } why)
         {
-            Branch.Connection.Refuse?.Invoke(why);
+            Branch.Refuse(why);
             throw new XaSessionEndedException(why.Text, _lastError!)
             {
                 MayRetry = CcrRetry.IsPassing(why),

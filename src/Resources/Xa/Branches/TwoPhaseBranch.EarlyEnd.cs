@@ -57,7 +57,7 @@ internal sealed partial class TwoPhaseBranch
             Refusal why = Of(new Refusal(RefusalCode.WrongState,
                 "The application's COMMIT or ROLLBACK was not executed, and the transaction can only be rolled back. "
                 + "Let Ccr commit and roll back."));
-            Branch.Connection.Refuse?.Invoke(why);
+            Branch.Refuse(why);
             throw new XaSessionEndedException(why.Text, new CcrRefusedException(why));
         }
     }

@@ -208,6 +208,13 @@ public sealed partial class XaBranch
 
     void ISessionBranch.NoteError(Exception error) => NoteError(error);
 
+    /// <summary>Makes its transaction rollback-only.</summary>
+    internal void Refuse(Refusal why)
+    {
+        Action?.State.CanOnlyRollBack(why);
+        Context?.Refuse(why);
+    }
+
     internal Refusal Of(Refusal why) => new(why.Code, $"{Database}: {why.Text}"
         + (why.Code == RefusalCode.Deadlock && NeedsSerializationAdvice ? $" {SerializationAdvice.Text}" : ""));
 

@@ -41,7 +41,7 @@ internal interface IDecisionStore
         DbConnection connection, string name, CancellationToken cancel) => Task.FromResult<IReadOnlyList<ulong>>([]);
 
     /// <summary>Commits a branch together with its row, or declines to. Never throws.</summary>
-    Task<OnePhaseResult> DecideAsync(
+    ValueTask<OnePhaseResult> DecideAsync(
         DbConnection connection, string branch, Guid action, DriverUse use, CancellationToken cancel);
 
     TableFault FaultOf(Exception? refusal);

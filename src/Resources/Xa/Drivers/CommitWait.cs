@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.ExceptionServices;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -42,9 +43,7 @@ internal sealed class CommitWait
         catch (Exception) when (wait.HasClosed)
         {
             cancel.ThrowIfCancellationRequested();
-            throw new TimeoutException(
-                $"No response arrived within {seconds} s, so the connection was closed. The server may be waiting for "
-                + "a lock or for a synchronous standby.");
+            throw Late(seconds);
         }
         finally
         {
@@ -56,18 +55,34 @@ internal sealed class CommitWait
             isUnreplicated = warnings?.Stop(connection) == true;
         }
 
-        if (isUnreplicated)
-        {
-            throw new ExplainedException(RefusalCode.AssociationLost,
-                "PostgreSQL's wait for its synchronous standby was cancelled, so a failover could undo the statement.");
-        }
-
+        ThrowIfFailed(connection, error: null, isUnreplicated);
         if (wait.HasClosed)
         {
             // The answer came just before the socket was closed. This keeps the driver from pooling it.
             await Sql.TryExecuteAsync(connection, "SELECT 1").ConfigureAwait(false);
         }
     }
+
+    /// <summary>Gives the result of a wait that the driver has limited itself the same form.</summary>
+    public static void ThrowIfFailed(DbConnection connection, DbException? error, bool isUnreplicated)
+    {
+        if (error is not null)
+        {
+            ExceptionDispatchInfo.Throw(error.InnerException is TimeoutException
+                ? Late(DriverTraits.Property(connection, "CommandTimeout") as int? ?? 0)
+                : error);
+        }
+
+        if (isUnreplicated)
+        {
+            throw new ExplainedException(RefusalCode.AssociationLost,
+                "PostgreSQL's wait for its synchronous standby was cancelled, so a failover could undo the statement.");
+        }
+    }
+
+    private static TimeoutException Late(int seconds) => new(
+        $"No response arrived within {seconds} s, so the connection was closed. The server may be waiting for a lock "
+        + "or for a synchronous standby.");
 
     private bool HasClosed
     {

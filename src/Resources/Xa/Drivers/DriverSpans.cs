@@ -13,6 +13,9 @@ internal static class DriverSpans
 
     private static Activity? s_unsampled;
 
+    /// <summary>True if a command of Npgsql would now become a span of the application's trace.</summary>
+    public static bool IsNpgsqlTraced => Npgsql.HasListeners() && Activity.Current is not null;
+
     public static Scope BeginNoTrace()
     {
         if (!(Npgsql.HasListeners() || MySqlConnector.HasListeners()) || Activity.Current is not null)

@@ -87,7 +87,7 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
             ? ServerFacts.DeciderNumber(name, comment)
             : 0;
 
-    public async Task<OnePhaseResult> DecideAsync(
+    public async ValueTask<OnePhaseResult> DecideAsync(
         DbConnection connection, string branch, Guid action, DriverUse use, CancellationToken cancel)
     {
         BranchNote note = new(DriverTraits.BackendOf(connection), 0);

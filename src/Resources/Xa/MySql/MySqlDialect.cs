@@ -67,21 +67,25 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
         BeginTaggedAsync(connection, branch, isolation, mode, null, cancel);
 
     /// <summary>Marks the session with a named lock. The pool's reset releases it, so each branch takes it.</summary>
-    internal static string Tagging(string tag) => $"DO GET_LOCK(CONCAT('ccr1/{tag}/', CONNECTION_ID()), 0)";
+    internal static string Tagging(string tag) => $"DO {LockOf(tag)}";
 
     internal override async Task<DbTransaction?> BeginTaggedAsync(
         DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode, string? tag,
         CancellationToken cancel)
     {
         string start = mode == BranchMode.ReadOnly ? "START TRANSACTION READ ONLY" : $"XA START {branch}";
-        string begin = (tag is null ? "" : $"{Tagging(tag)};") + LevelOf(isolation) + start;
         if (mode == BranchMode.ReadOnly || !IsMariaDb(connection))
         {
-            await Sql.ExecuteAsync(connection, begin, cancel).ConfigureAwait(false);
+            string tagging = tag is null ? "" : $"{Tagging(tag)};";
+            await Sql.ExecuteAsync(connection, tagging + LevelOf(isolation) + start, cancel).ConfigureAwait(false);
+            return null;
         }
-        else if (await Sql.ScalarAsync(connection, $"{begin};{HasBinaryLog}", cancel).ConfigureAwait(false) is not null)
+
+        // It is asked each time, because a failover behind a proxy may change it. The same statement takes the lock.
+        string begin = $"{LevelOf(isolation)}{start};SELECT @@log_bin{(tag is null ? "" : $", {LockOf(tag)}")} LIMIT 1";
+        if ($"{await Sql.ScalarAsync(connection, begin, cancel).ConfigureAwait(false)}" != "0")
         {
-            WithBinaryLog.TryAdd(connection, null); // asked each time: a restart or a failover may change it
+            WithBinaryLog.TryAdd(connection, null);
         }
 
         return null;
@@ -120,10 +124,10 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
         DbConnection connection, string branch, CancellationToken cancel = default) =>
         EndDetachedAsync(connection, branch, commits: false, cancel);
 
-    internal override Task<EndResult> EndPreparedAsync(
+    internal override ValueTask<EndResult> EndPreparedAsync(
         DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel) =>
-        EndAsync(() => Sql.CommitAsync(
-            connection, commits ? Unlimited(connection, $"XA COMMIT {branch}") : $"XA ROLLBACK {branch}", cancel));
+        new(EndAsync(() => Sql.CommitAsync(
+            connection, commits ? Unlimited(connection, $"XA COMMIT {branch}") : $"XA ROLLBACK {branch}", cancel)));
 
     /// <inheritdoc/>
     public override async Task<OnePhaseResult> CommitOnePhaseAsync(
@@ -203,6 +207,8 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
             return new MySqlDecisions(this, $"{name}");
         }
     }
+
+    private static string LockOf(string tag) => $"GET_LOCK(CONCAT('ccr1/{tag}/', CONNECTION_ID()), 0)";
 
     private static string Preparing(DbConnection connection, string branch) =>
         $"XA END {branch};{Unlimited(connection, $"XA PREPARE {branch}")}";

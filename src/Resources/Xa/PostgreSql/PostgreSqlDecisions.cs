@@ -5,7 +5,7 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>Decisions in <see cref="DecisionTable"/>.</summary>
 internal sealed class PostgreSqlDecisions(
-    Func<DbConnection, Guid, DriverUse, CancellationToken, Task<OnePhaseResult>> decide) : IDecisionStore
+    Func<DbConnection, Guid, DriverUse, CancellationToken, ValueTask<OnePhaseResult>> decide) : IDecisionStore
 {
     private const string NoTable = "42P01", NoSchema = "3F000", NoRight = "42501", ReadOnly = "25006";
 
@@ -15,7 +15,7 @@ internal sealed class PostgreSqlDecisions(
     public Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel) =>
         DecisionTable.IdentityAsync(connection, name, cancel);
 
-    public Task<OnePhaseResult> DecideAsync(
+    public ValueTask<OnePhaseResult> DecideAsync(
         DbConnection connection, string branch, Guid action, DriverUse use, CancellationToken cancel) =>
         decide(connection, action, use, cancel);
 

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -13,7 +14,7 @@ public sealed partial class PostgreSqlDialect
     /// <inheritdoc/>
     public override Task<OnePhaseResult> DecideAsync(
         DbConnection connection, Guid action, DriverUse use = default, CancellationToken cancel = default) =>
-        DecideAsync(connection, action, use, server: null, cancel);
+        DecideAsync(connection, action, use, server: null, cancel).AsTask();
 
     internal override IDecisionStore DecisionsOf(Func<DbConnection> make)
     {
@@ -23,7 +24,8 @@ public sealed partial class PostgreSqlDialect
     }
 
     /// <summary>Only with a server may the result be <see cref="OnePhaseResult.IsDeclined"/>.</summary>
-    private async Task<OnePhaseResult> DecideAsync(
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<OnePhaseResult> DecideAsync(
         DbConnection connection, Guid action, DriverUse use, DecidingServer? server, CancellationToken cancel)
     {
         BranchNote note = new(DriverTraits.BackendOf(connection), 0);
@@ -41,9 +43,18 @@ public sealed partial class PostgreSqlDialect
             else
             {
                 DecidingServer.Commit commit = new(server, connection, action);
-                await commit.RunAsync(cancel).ConfigureAwait(false);
-                isCommitted = true;
-                if (commit.MayMissStandbys)
+                bool mayMissStandbys;
+                try
+                {
+                    await commit.RunAsync(cancel).ConfigureAwait(false);
+                    isCommitted = true;
+                }
+                finally
+                {
+                    mayMissStandbys = commit.Finish();
+                }
+
+                if (mayMissStandbys)
                 {
                     await PostgreSqlStandbys.AwaitAsync(connection, cancel).ConfigureAwait(false);
                 }

@@ -87,7 +87,7 @@ public sealed partial class PostgreSqlDialect
         List<ServerLife> rows = await Sql.RowsAsync(
             connection, $"SELECT {Life}, left(pg_walfile_name(pg_current_wal_insert_lsn()), 8)",
             static row => new ServerLife(
-                LifeOf(row.GetValue(0)), int.Parse(row.Text(1), NumberStyles.HexNumber, CultureInfo.InvariantCulture)),
+                LifeOf(row, 0), int.Parse(row.Text(1), NumberStyles.HexNumber, CultureInfo.InvariantCulture)),
             cancel).ConfigureAwait(false);
         return rows[0];
     }
@@ -126,9 +126,13 @@ public sealed partial class PostgreSqlDialect
         && !await HasCrashedAsync(connection, since, cancel).ConfigureAwait(false);
 
     internal override async Task<long> StartedAsync(DbConnection connection, CancellationToken cancel) =>
-        LifeOf(await Sql.ScalarAsync(connection, $"SELECT {Life}", cancel).ConfigureAwait(false));
+        (await Sql.RowsAsync(connection, $"SELECT {Life}", static row => LifeOf(row, 0), cancel)
+            .ConfigureAwait(false))[0];
 
-    internal static long LifeOf(object? started) => started is DateTime time ? time.Ticks : 0;
+    /// <summary>UTC ticks, whichever type and time zone the application has chosen for timestamps.</summary>
+    internal static long LifeOf(DbDataReader row, int column) => row.IsDBNull(column) ? 0
+        : row.GetDateTime(column) is var time && time.Kind == DateTimeKind.Local ? time.ToUniversalTime().Ticks
+        : time.Ticks;
 
     internal static TransactionFate FateOf(string? status) => status switch
     {

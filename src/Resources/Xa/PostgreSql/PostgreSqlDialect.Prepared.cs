@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 
 namespace Ccr.Resources.Xa;
 
@@ -20,9 +21,10 @@ public sealed partial class PostgreSqlDialect
     /// <inheritdoc/>
     public override Task<EndResult> RollbackPreparedAsync(
         DbConnection connection, string branch, CancellationToken cancel = default) =>
-        EndPreparedAsync(connection, branch, false, default, cancel);
+        EndPreparedAsync(connection, branch, false, default, cancel).AsTask();
 
-    internal override async Task<EndResult> EndPreparedAsync(
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    internal override async ValueTask<EndResult> EndPreparedAsync(
         DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel)
     {
         try
@@ -63,14 +65,22 @@ public sealed partial class PostgreSqlDialect
     /// one statement. All statements are sent together, and the last one runs also after an error: a pooler cannot
     /// hand the session on in between.
     /// </summary>
-    private static Task SendEndAsync(
+    private static ValueTask SendEndAsync(
         DbConnection connection, string branch, bool commits, PreparedSession session, CancellationToken cancel)
     {
-        string end = WithName(commits ? "COMMIT PREPARED " : "ROLLBACK PREPARED ", branch);
+        string verb = commits ? "COMMIT PREPARED " : "ROLLBACK PREPARED ";
         bool changesRole = session.HasOtherRole && connection.CanCreateBatch;
+        if (!changesRole && IsPlain(branch) && NpgsqlSession.Of(connection) is { } direct)
+        {
+            SimpleQueries query = SimpleQueries.Of(verb, "'", branch, "'");
+            return direct.CommitAsync(
+                connection, session.IsPinned ? SimpleQueries.Of("ROLLBACK").Then(query) : query, blocks: false, cancel);
+        }
+
+        string end = WithName(verb, branch);
         if (!changesRole && !session.IsPinned)
         {
-            return Sql.CommitAsync(connection, end, cancel);
+            return new(Sql.CommitAsync(connection, end, cancel));
         }
 
         string[] statements = !changesRole ? [end] :
@@ -81,7 +91,8 @@ public sealed partial class PostgreSqlDialect
             end,
             "SELECT pg_catalog.set_config('role', pg_catalog.current_setting('ccr.role'), false)",
         ];
-        return Sql.CommitEachAsync(connection, session.IsPinned ? ["ROLLBACK", .. statements] : statements, cancel);
+        return new(
+            Sql.CommitEachAsync(connection, session.IsPinned ? ["ROLLBACK", .. statements] : statements, cancel));
     }
 
     private protected override bool IsUnknownBranch(DbException error) => error.SqlState == Undefined;

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Data;
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -60,13 +61,14 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
     public override Task<PrepareResult> PrepareAsync(
         DbConnection connection, string branch, BranchMode mode = BranchMode.ReadWrite,
         CancellationToken cancel = default) =>
-        PrepareOwnAsync(connection, branch, mode, new SessionHints { ReadsSettings = true }, cancel);
+        PrepareOwnAsync(connection, branch, mode, new SessionHints { ReadsSettings = true }, cancel).AsTask();
 
     /// <summary>
     /// A pooler takes the session back after PREPARE. Transactions that wait for the branch's locks can then fill the
     /// pool, and leave no session for COMMIT PREPARED. So behind one, an empty transaction keeps it.
     /// </summary>
-    internal override async Task<PrepareResult> PrepareOwnAsync(
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    internal override async ValueTask<PrepareResult> PrepareOwnAsync(
         DbConnection connection, string branch, BranchMode mode, SessionHints hints, CancellationToken cancel)
     {
         bool prepares = mode != BranchMode.ReadOnly;
@@ -78,11 +80,12 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
         };
         try
         {
-            string end = prepares ? WithName("PREPARE TRANSACTION ", branch) : "COMMIT";
-            await exchange.RunAsync(end, oneByOne: false, cancel).ConfigureAwait(false);
+            await exchange.RunAsync(prepares ? branch : null, oneByOne: false, default, cancel).ConfigureAwait(false);
+            exchange.Finish();
         }
         catch (Exception e)
         {
+            exchange.Finish();
             Refusal why = e is DbException { SqlState: NoTransaction } ? OverBefore : Translate(e);
             return exchange.IsEndedBefore(e) ? PrepareResult.Refused(EndedBefore(e), e)
                 : IsAnswer(e, connection) && await IsClearedAsync(connection).ConfigureAwait(false)
@@ -110,14 +113,16 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
             return new OnePhaseResult(OnePhaseOutcome.RolledBack, default, why, null);
         }
 
-        Exchange exchange = new(connection) { Use = use };
+        Exchange exchange = new(connection);
         try
         {
-            await exchange.RunAsync("COMMIT", oneByOne: true, cancel).ConfigureAwait(false);
+            await exchange.RunAsync(branch: null, oneByOne: true, use, cancel).ConfigureAwait(false);
+            exchange.Finish();
             return new OnePhaseResult(OnePhaseOutcome.Committed, exchange.Note, Refusal.None, null);
         }
         catch (Exception thrown)
         {
+            exchange.Finish();
             Exception e = Sql.FirstOf(thrown);
             if (exchange.IsEndedBefore(e))
             {
@@ -214,7 +219,10 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
 
     // Names of our own need no more than the quotes.
     private static string WithName(string statement, string gid) =>
-        gid.AsSpan().IndexOfAny('\'', '\\') < 0 ? $"{statement}'{gid}'" : statement + SqlText.Literal(gid);
+        IsPlain(gid) ? $"{statement}'{gid}'" : statement + SqlText.Literal(gid);
+
+    private static bool IsPlain(string gid) => gid.Length <= XaName.GidOctetsMax
+        && !gid.AsSpan().ContainsAnyExceptInRange(' ', '~') && !gid.AsSpan().ContainsAny('\'', '\\');
 
     private static string LiteralOf(string gid) => WithName("", gid);
 

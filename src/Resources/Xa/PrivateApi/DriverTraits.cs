@@ -1,11 +1,9 @@
-using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using System.Reflection;
-using System.Text;
 
 namespace Ccr.Resources.Xa;
 
@@ -109,7 +107,7 @@ internal static class DriverTraits
     /// </summary>
     internal static bool TrySendWithNext(DbConnection connection, string query)
     {
-        const int Header = 5, Responses = 3; // RowDescription, CommandComplete and ReadyForQuery
+        const int Responses = 3; // RowDescription, CommandComplete and ReadyForQuery
         if (Member(connection, "Connector") is not { } connector
             || Method(connector, "PrependInternalMessage", [typeof(byte[]), typeof(int)]) is not { } prepend
             || $"{Member(connector, "TransactionStatus")}" is not ("Idle" or "Pending" or "InTransactionBlock"))
@@ -117,9 +115,7 @@ internal static class DriverTraits
             return false;
         }
 
-        byte[] message = [(byte)'Q', 0, 0, 0, 0, .. Encoding.ASCII.GetBytes(query), 0];
-        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(1..Header), message.Length - 1);
-        prepend.Invoke(connector, message, Responses);
+        prepend.Invoke(connector, SimpleQueries.Of(query).Messages, Responses);
         return true;
     }
 

@@ -16,6 +16,7 @@ internal sealed class LentConnection(
     FieldInfo closing, FieldInfo state, FieldInfo enlisted, FieldInfo[] caches, FieldInfo? disposed)
 {
     private static readonly ConditionalWeakTable<Type, LentConnection?> Known = [];
+    private static readonly object Closing = 1, Closed = ConnectionState.Closed;
 
     /// <summary>A copy for a library. It counts as another connection than the managed one.</summary>
     public static DbConnection? Of(XaConnection managed, Transaction? scope)
@@ -42,18 +43,11 @@ internal sealed class LentConnection(
 
         DbConnection copy = members.Copy(managed.Inner, scope);
         GC.SuppressFinalize(copy);
-        managed.Ending += Close;
-        managed.Inner.StateChange += (_, _) => Close();
-        if (managed.State != ConnectionState.Open)
-        {
-            Close();
-        }
-
+        managed.CloseWithBranch(copy);
         return copy;
-
-        // Its next statement would run outside the branch, or in the transaction of the session's next user.
-        void Close() => members.Close(copy);
     }
+
+    public static void Close(DbConnection copy) => Known.GetValue(copy.GetType(), Find)!.CloseCopy(copy);
 
     [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A missing member turns this off.")]
     private static LentConnection? Find(Type type)
@@ -75,7 +69,7 @@ internal sealed class LentConnection(
     private DbConnection Copy(DbConnection original, Transaction? scope)
     {
         DbConnection copy = (DbConnection)MemberwiseClone(original);
-        closing.SetValue(copy, 1); // Close returns at once if the connection seems to be closing already
+        closing.SetValue(copy, Closing); // Close returns at once if the connection seems to be closing already
         enlisted.SetValue(copy, scope); // enlisting in this transaction does nothing, and in another one is rejected
         foreach (FieldInfo cache in caches)
         {
@@ -87,9 +81,9 @@ internal sealed class LentConnection(
 
     private bool HasDisposed(DbConnection copy) => disposed?.GetValue(copy) is true;
 
-    private void Close(DbConnection copy)
+    private void CloseCopy(DbConnection copy)
     {
-        state.SetValue(copy, ConnectionState.Closed);
+        state.SetValue(copy, Closed);
         copy.Dispose();
     }
 }

@@ -17,6 +17,10 @@ internal static class XaPrivateApi
         new("Npgsql", "Sees that a statement has failed, and sends a query together with the next one.",
             "A failure on a driver's connection is seen only at the commit, and tagging a session takes a round trip.",
             $"{Connector} TransactionStatus PrependInternalMessage"),
+        new("Npgsql", "[Sends a commit as simple queries](../../../docs/adr/0042-commits-as-simple-queries.md).",
+            "Commits take more CPU time.",
+            $"{Connector} StartUserAction WritePregenerated Flush ReadMessage ReadBuffer",
+            "Npgsql.Internal.NpgsqlReadBuffer ReadInt16 ReadInt32 ReadString"),
         new("Npgsql", "[Hands out a real `NpgsqlConnection`](../../../docs/adr/0016-lent-connections.md).",
             "Code that needs an NpgsqlConnection cannot get one in a transaction.",
             $"{Connection} _closing _fullState <EnlistedTransaction>k__BackingField <CachedCommand>k__BackingField "

@@ -21,8 +21,6 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     private SettingEffects? _byLast;
     private bool _isUsedDirectly;
 
-    public SettingsSql Sql => sql;
-
     /// <summary>Its lock also guards <see cref="Sessions"/>.</summary>
     private List<Values> Idle => LazyInitializer.EnsureInitialized(ref _idle, static () => []);
 
@@ -38,6 +36,20 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     private bool HasOwnDefaults => _isUsedDirectly || DriverInternals.HasInitializer(branch.Where.Source);
 
     private bool HasOtherDefaults => !sql.CanReset || HasOwnDefaults;
+
+    /// <param name="branch">The branch.</param>
+    /// <param name="sql">Its engine's statements.</param>
+    /// <param name="isUsedDirectly">The branch's own connection has executed statements, none with an effect.</param>
+    public static SharedSettings Of(XaBranch branch, SettingsSql sql, bool isUsedDirectly)
+    {
+        SharedSettings settings = new(branch, sql);
+        if (isUsedDirectly)
+        {
+            settings.Executes(settings._managed, effects: null);
+        }
+
+        return settings;
+    }
 
     /// <summary>Like the driver, it reuses the session of a connection that was closed in this transaction.</summary>
     public void Open(ConnectionSettings connection)

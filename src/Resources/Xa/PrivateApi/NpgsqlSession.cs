@@ -1,0 +1,193 @@
+using System.Collections.Concurrent;
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// Sends the statements of a commit as simple queries on a physical connection of Npgsql, as Npgsql sends its own
+/// COMMIT (docs/adr/0042). This uses private members of its versions 8 to 10. Only the connection's current user may
+/// call it.
+/// </summary>
+[UnconditionalSuppressMessage("Trimming", "IL2070", Justification = Optional)]
+[UnconditionalSuppressMessage("Trimming", "IL2072", Justification = Optional)]
+[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = Optional)]
+internal abstract class NpgsqlSession
+{
+    private const string Optional = "Where a member is missing, the statements are ordinary commands.";
+    private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
+    private static readonly ConcurrentDictionary<Type, MethodInvoker?> Connectors = new();
+    private static readonly ConditionalWeakTable<object, NpgsqlSession?> Known = [];
+
+    /// <summary>The columns of all rows of the last queries, as far as they have arrived.</summary>
+    public List<string?> Values { get; } = [];
+
+    /// <summary>The start of its server. It stays 0 behind a pooler, where the server can change.</summary>
+    public long Life { get; set; }
+
+    /// <summary>True if a transaction is open. The server reports that with each response.</summary>
+    public abstract bool IsInTransaction { get; }
+
+    /// <summary>Null for another driver, and for a statement that has to appear in a trace.</summary>
+    public static NpgsqlSession? Of(DbConnection connection) =>
+        Connectors.GetOrAdd(connection.GetType(), FindConnector) is { } property
+        && connection.State == ConnectionState.Open && !DriverSpans.IsNpgsqlTraced
+        && property.Invoke(connection) is { } connector
+            ? Known.GetValue(connector, Bind)
+            : null;
+
+    /// <summary>Executes statements that prepare or commit, by the rules of <see cref="CommitWait"/>.</summary>
+    /// <param name="connection">The open connection on this session.</param>
+    /// <param name="queries">They must fit into the smallest buffer of Npgsql, which has 4 KiB.</param>
+    /// <param name="blocks">See <see cref="Sql"/>.</param>
+    /// <param name="cancel">Ends the wait, and closes the connection.</param>
+    public abstract ValueTask CommitAsync(
+        DbConnection connection, SimpleQueries queries, bool blocks, CancellationToken cancel);
+
+    private static MethodInfo Method(Type type, string name, params Type[] parameters) =>
+        type.GetMethod(name, Members, parameters) ?? throw new MissingMethodException(type.FullName, name);
+
+    private static MethodInvoker? FindConnector(Type type) =>
+        RuntimeFeature.IsDynamicCodeSupported && type.FullName == "Npgsql.NpgsqlConnection"
+        && type.GetMethod("get_Connector", Members, []) is { } getter
+            ? MethodInvoker.Create(getter)
+            : null;
+
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Native code finds no connector.")]
+    [UnconditionalSuppressMessage("Trimming", "IL2055", Justification = Optional)]
+    private static NpgsqlSession? Bind(object connector)
+    {
+        try
+        {
+            MethodInfo start = Method(connector.GetType(), "StartUserAction", typeof(CancellationToken), typeof(bool));
+            MethodInfo read = connector.GetType().GetMethod("ReadMessage", Members)
+                ?? throw new MissingMethodException();
+            Type bound = typeof(Bound<,>).MakeGenericType([start.ReturnType, .. read.ReturnType.GenericTypeArguments]);
+            return (NpgsqlSession?)Activator.CreateInstance(bound, connector, start, read);
+        }
+        catch (Exception e) when (e is MissingMethodException or ArgumentException or AmbiguousMatchException
+            or TargetInvocationException)
+        {
+            return null;
+        }
+    }
+
+    /// <typeparam name="TUse">Npgsql's exclusive use of the connector.</typeparam>
+    /// <typeparam name="TMessage">A message of the server.</typeparam>
+    private sealed class Bound<TUse, TMessage>(object connector, MethodInfo start, MethodInfo read) : NpgsqlSession
+        where TUse : IDisposable
+    {
+        private const byte Idle = (byte)'I', DataRow = (byte)'D', ReadyForQuery = (byte)'Z';
+        private const int WholeRows = 0;
+
+        private readonly Func<CancellationToken, bool, TUse> _start =
+            start.CreateDelegate<Func<CancellationToken, bool, TUse>>(connector);
+
+        private readonly Func<bool, int, ValueTask<TMessage>> _read =
+            read.CreateDelegate<Func<bool, int, ValueTask<TMessage>>>(connector);
+
+        private readonly Func<byte[], bool, CancellationToken, Task> _write =
+            Method(connector.GetType(), "WritePregenerated", typeof(byte[]), typeof(bool), typeof(CancellationToken))
+                .CreateDelegate<Func<byte[], bool, CancellationToken, Task>>(connector);
+
+        private readonly Func<bool, CancellationToken, Task> _flush =
+            Method(connector.GetType(), "Flush", typeof(bool), typeof(CancellationToken))
+                .CreateDelegate<Func<bool, CancellationToken, Task>>(connector);
+
+        private readonly Func<byte> _status =
+            Method(connector.GetType(), "get_TransactionStatus").CreateDelegate<Func<byte>>(connector);
+
+        private readonly Func<TMessage, byte> _code =
+            Method(typeof(TMessage), "get_Code").CreateDelegate<Func<TMessage, byte>>();
+
+        private readonly RowReader _rows = new(connector);
+
+        public override bool IsInTransaction => _status() != Idle;
+
+        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+        public override async ValueTask CommitAsync(
+            DbConnection connection, SimpleQueries queries, bool blocks, CancellationToken cancel)
+        {
+            Values.Clear();
+            StandbyWarnings? warnings = StandbyWarnings.Listen(connection);
+            DbException? error = null;
+            bool isUnreplicated;
+            try
+            {
+                // With "false", a timeout or the token closes the connection. The server gets no cancel request.
+                using TUse use = _start(cancel, false);
+                await _write(queries.Messages, !blocks, CancellationToken.None).ConfigureAwait(false);
+                await _flush(!blocks, CancellationToken.None).ConfigureAwait(false);
+                for (int responses = queries.Count; responses > 0;)
+                {
+                    try
+                    {
+                        byte code = _code(await _read(!blocks, WholeRows).ConfigureAwait(false));
+                        responses -= code == ReadyForQuery ? 1 : 0;
+                        if (code == DataRow)
+                        {
+                            _rows.AddTo(Values);
+                        }
+                    }
+                    catch (DbException e) when (connection.State == ConnectionState.Open)
+                    {
+                        error ??= e; // Npgsql throws it when the response has ended
+                        responses--;
+                    }
+                }
+            }
+            catch (DbException e)
+            {
+                error ??= e;
+            }
+            finally
+            {
+                isUnreplicated = warnings?.Stop(connection) == true;
+            }
+
+            CommitWait.ThrowIfFailed(connection, error, isUnreplicated);
+        }
+    }
+
+    /// <summary>Reads a row whose columns are text from the connector's buffer.</summary>
+    private sealed class RowReader
+    {
+        private readonly Func<object> _current;
+        private object _buffer;
+        private Func<short> _int16;
+        private Func<int> _int32;
+        private Func<int, string> _text;
+
+        public RowReader(object connector)
+        {
+            _current = Method(connector.GetType(), "get_ReadBuffer").CreateDelegate<Func<object>>(connector);
+            Use(_current());
+        }
+
+        public void AddTo(List<string?> values)
+        {
+            if (_current() is var buffer && buffer != _buffer)
+            {
+                Use(buffer); // a large row gets a buffer of its own
+            }
+
+            for (int columns = _int16(); columns > 0; columns--)
+            {
+                values.Add(_int32() is >= 0 and int length ? _text(length) : null);
+            }
+        }
+
+        [MemberNotNull(nameof(_buffer), nameof(_int16), nameof(_int32), nameof(_text))]
+        private void Use(object buffer)
+        {
+            _buffer = buffer;
+            _int16 = Method(buffer.GetType(), "ReadInt16").CreateDelegate<Func<short>>(buffer);
+            _int32 = Method(buffer.GetType(), "ReadInt32").CreateDelegate<Func<int>>(buffer);
+            _text = Method(buffer.GetType(), "ReadString", typeof(int)).CreateDelegate<Func<int, string>>(buffer);
+        }
+    }
+}
