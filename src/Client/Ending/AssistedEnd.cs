@@ -119,7 +119,7 @@ internal sealed class AssistedEnd(AtomicAction action)
             }
         }
 
-        _own = _phases.CarryOutAsync(decided);
+        _own = _phases.CarryOutAsync(decided).AsTask();
         return decided;
     }
 
@@ -147,7 +147,7 @@ internal sealed class AssistedEnd(AtomicAction action)
         else if (action.State.StartRollback() is null)
         {
             CcrOutcome undone = CcrOutcome.RolledBack(action.Asked);
-            _own = _phases.CarryOutAsync(undone);
+            _own = _phases.CarryOutAsync(undone).AsTask();
             await HandOverAsync(undone).ConfigureAwait(false);
         }
     }

@@ -71,13 +71,13 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
         ?? (action.Enlisted.FindDecider()?.Database == onePhase.Database ? null : new Refusal(
             RefusalCode.RetryLater, $"The other branches would not lead recovery to {onePhase.Database}."));
 
-    private Task<CcrOutcome> CommitAsync(CloseAnswer answer)
+    private ValueTask<CcrOutcome> CommitAsync(CloseAnswer answer)
     {
         action.Enlisted.Overdue = (Overdue, action.Client.Time);
         CcrOutcome decided = CcrOutcome.Committed([]);
         return answer == CloseAnswer.Done
             ? phases.CarryOutAsync(decided)
-            : Task.FromResult(phases.CarryOutLater(decided));
+            : new(phases.CarryOutLater(decided));
     }
 
     /// <summary>The database has refused, or its answer was lost and could be had later, or not at all.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -17,7 +18,8 @@ internal sealed class EnlistedPhases(AtomicAction action)
         action.Enlisted.PrepareAsync(action.Client.ReadOnly, databases, cancellation);
 
     /// <summary>The second phase, as decided.</summary>
-    public async Task<CcrOutcome> CarryOutAsync(CcrOutcome decided)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<CcrOutcome> CarryOutAsync(CcrOutcome decided)
     {
         action.State.CanOnlyRollBack(decided.Refusal); // its branches may want to say why
         if (action.Enlisted.All.Count == 0)

@@ -32,9 +32,9 @@ public abstract partial class XaDialect : ISessionDialect
         BranchMode mode = BranchMode.ReadWrite, CancellationToken cancel = default);
 
     /// <summary>The same. It also marks the session, where the connection string cannot do that (ADR 0021).</summary>
-    internal virtual Task<DbTransaction?> BeginTaggedAsync(
+    internal virtual ValueTask<DbTransaction?> BeginTaggedAsync(
         DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode, string? tag,
-        CancellationToken cancel) => BeginAsync(connection, branch, isolation, mode, cancel);
+        CancellationToken cancel) => new(BeginAsync(connection, branch, isolation, mode, cancel));
 
     /// <summary>
     /// Prepares the branch that was begun on the connection. Ready only by the database's word; after Refused and

@@ -25,12 +25,13 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private DbDataReader? _reader;
     private List<DbDataReader>? _openReaders;
     private ManagedStatement? _readerOf;
+    private SavepointStack? _savepoints;
     private SharedSettings? _settings;
     private bool _keepsCommands, _isTagged, _isUsedDirectly;
     private object? _atWork;
     private int _count;
 
-    public SavepointStack Savepoints { get; } = new(database);
+    public SavepointStack Savepoints => _savepoints ?? LazyInitializer.EnsureInitialized(ref _savepoints, NewStack);
 
     public UndoneStatements Undone => field ??= new();
 
@@ -189,7 +190,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private async ValueTask<bool> WaitForTransactionAsync(IStatementOwner? owner, CancellationToken cancellation)
     {
         (int count, long since) = (_count - 1, 0);
-        while (Savepoints.Blocking(owner) is { } other && branch is { IsActive: true })
+        while (_savepoints?.Blocking(owner) is { } other && branch is { IsActive: true })
         {
             (count, since) = count == _count ? (count, since) : (_count, time.GetTimestamp());
             if (!KeepsWaiting(other.Owner.IsStrict || owner is { IsStrict: true }, time.GetElapsedTime(since)))
@@ -270,7 +271,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         _reader = null;
         if (by is not null)
         {
-            Savepoints.Executes(by.Owner);
+            _savepoints?.Executes(by.Owner);
         }
 
         if (!_isTagged && branch?.Where is { Sessions.Pins: true, SessionTag: { } tag } pooled)
@@ -280,6 +281,8 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             _isTagged = pooled.Engine.TagTransaction(branch.Connection.Inner, tag, text ?? "");
         }
     }
+
+    private SavepointStack NewStack() => new(database);
 
     private SettingEffects? EffectsOf(ManagedStatement? by) =>
         (SettingsSql ?? by?.Owner?.Lasting?.Sql)?.EffectsOf(by?.Driver);

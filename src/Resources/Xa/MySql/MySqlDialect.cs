@@ -64,12 +64,12 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
     public override Task<DbTransaction?> BeginAsync(
         DbConnection connection, string branch, IsolationLevel isolation = IsolationLevel.Unspecified,
         BranchMode mode = BranchMode.ReadWrite, CancellationToken cancel = default) =>
-        BeginTaggedAsync(connection, branch, isolation, mode, null, cancel);
+        BeginTaggedAsync(connection, branch, isolation, mode, null, cancel).AsTask();
 
     /// <summary>Marks the session with a named lock. The pool's reset releases it, so each branch takes it.</summary>
     internal static string Tagging(string tag) => $"DO {LockOf(tag)}";
 
-    internal override async Task<DbTransaction?> BeginTaggedAsync(
+    internal override async ValueTask<DbTransaction?> BeginTaggedAsync(
         DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode, string? tag,
         CancellationToken cancel)
     {

@@ -14,20 +14,19 @@ public sealed partial class PostgreSqlDialect
         """;
 
     /// <summary>The lock is the session's, and comes before BEGIN: a query would fix the snapshot.</summary>
-    internal override Task<DbTransaction?> BeginTaggedAsync(
+    internal override ValueTask<DbTransaction?> BeginTaggedAsync(
         DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode, string? tag,
         CancellationToken cancel) =>
         NeedsLock(connection, tag) && Locking("lock", tag!) is var query
         && !DriverTraits.TrySendWithNext(connection, query)
-            ? BeginAfterAsync(query, connection, branch, isolation, mode, cancel)
-            : BeginAsync(connection, branch, isolation, mode, cancel);
+            ? BeginAfterAsync(query, connection, isolation, mode, cancel)
+            : BeginOwnAsync(connection, isolation, mode, cancel);
 
-    private async Task<DbTransaction?> BeginAfterAsync(
-        string query, DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode,
-        CancellationToken cancel)
+    private async ValueTask<DbTransaction?> BeginAfterAsync(
+        string query, DbConnection connection, IsolationLevel isolation, BranchMode mode, CancellationToken cancel)
     {
         await Sql.ExecuteAsync(connection, query, cancel).ConfigureAwait(false);
-        return await BeginAsync(connection, branch, isolation, mode, cancel).ConfigureAwait(false);
+        return await BeginOwnAsync(connection, isolation, mode, cancel).ConfigureAwait(false);
     }
 
     /// <summary>The lock waits for a statement that fixes the snapshot anyway, unlike SET and LOCK.</summary>

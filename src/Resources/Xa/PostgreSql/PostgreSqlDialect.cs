@@ -32,30 +32,10 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
     internal override bool NamesAtPrepare => true;
 
     /// <inheritdoc/>
-    public override async Task<DbTransaction?> BeginAsync(
+    public override Task<DbTransaction?> BeginAsync(
         DbConnection connection, string branch, IsolationLevel isolation = IsolationLevel.Unspecified,
-        BranchMode mode = BranchMode.ReadWrite, CancellationToken cancel = default)
-    {
-        if (mode == BranchMode.ReadWrite)
-        {
-            // Npgsql sends it with the first statement, and with READ COMMITTED where no level is given.
-            IsolationLevel level = isolation == IsolationLevel.Unspecified
-                ? await DefaultLevelAsync(connection, cancel).ConfigureAwait(false)
-                : isolation;
-            DbTransaction own = await connection.BeginTransactionAsync(level, cancel).ConfigureAwait(false);
-            if (level == IsolationLevel.Serializable && IsHotStandby(connection))
-            {
-                // A standby rejects that BEGIN, and still runs the statement that was sent with it. After a promotion
-                // between the two, that statement would commit by itself. So it must not be the application's.
-                await Sql.ExecuteAsync(connection, "SHOW transaction_isolation", cancel).ConfigureAwait(false);
-            }
-
-            return own;
-        }
-
-        await Sql.ExecuteAsync(connection, $"BEGIN{WordsOf(isolation)} READ ONLY", cancel).ConfigureAwait(false);
-        return null;
-    }
+        BranchMode mode = BranchMode.ReadWrite, CancellationToken cancel = default) =>
+        BeginOwnAsync(connection, isolation, mode, cancel).AsTask();
 
     /// <inheritdoc/>
     public override Task<PrepareResult> PrepareAsync(
@@ -143,6 +123,30 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
     public override Task<EndResult> RollbackAsync(
         DbConnection connection, string branch, CancellationToken cancel = default) =>
         EndAsync(() => Sql.ExecuteAsync(connection, "ROLLBACK", cancel));
+
+    private async ValueTask<DbTransaction?> BeginOwnAsync(
+        DbConnection connection, IsolationLevel isolation, BranchMode mode, CancellationToken cancel)
+    {
+        if (mode == BranchMode.ReadWrite)
+        {
+            // Npgsql sends it with the first statement, and with READ COMMITTED where no level is given.
+            IsolationLevel level = isolation == IsolationLevel.Unspecified
+                ? await DefaultLevelAsync(connection, cancel).ConfigureAwait(false)
+                : isolation;
+            DbTransaction own = await connection.BeginTransactionAsync(level, cancel).ConfigureAwait(false);
+            if (level == IsolationLevel.Serializable && IsHotStandby(connection))
+            {
+                // A standby rejects that BEGIN, and still runs the statement that was sent with it. After a promotion
+                // between the two, that statement would commit by itself. So it must not be the application's.
+                await Sql.ExecuteAsync(connection, "SHOW transaction_isolation", cancel).ConfigureAwait(false);
+            }
+
+            return own;
+        }
+
+        await Sql.ExecuteAsync(connection, $"BEGIN{WordsOf(isolation)} READ ONLY", cancel).ConfigureAwait(false);
+        return null;
+    }
 
     /// <summary>A branch is ready only when a failover to a synchronous standby would keep it.</summary>
     private async ValueTask<PrepareResult> ReadyAsync(
