@@ -8,11 +8,18 @@ namespace Ccr.Artemis;
 internal static class JacketSignal
 {
     /// <summary>Sends it; false: there is no such process, or it would be its end.</summary>
-    internal static bool Send(int pid) => IsTakenBy(pid) && Libc.kill(pid, JacketProtocol.JacketSignal) == 0;
+    /// <remarks>
+    /// A signal for the process wakes its main thread, and another thread may then take it. The main thread's wait
+    /// would fail with EINTR, and no handler could hide that. So the main thread gets the signal, if it can take it.
+    /// </remarks>
+    internal static bool Send(int pid) =>
+        ProcessStatus.Read($"/proc/{pid}") is { } status && IsTakenBy(pid, status)
+        && (status.HasEnded || status.Blocks(JacketProtocol.JacketSignal)
+            ? Libc.kill(pid, JacketProtocol.JacketSignal)
+            : Libc.tgkill(pid, pid, JacketProtocol.JacketSignal)) == 0;
 
     /// <summary>Whether the process catches the signal, or blocks it on its way to a handler.</summary>
-    private static bool IsTakenBy(int pid) =>
-        ProcessStatus.Read($"/proc/{pid}") is { } status
-        && (status.Catches(JacketProtocol.JacketSignal) || status.Blocks(JacketProtocol.JacketSignal))
+    private static bool IsTakenBy(int pid, ProcessStatus status) =>
+        (status.Catches(JacketProtocol.JacketSignal) || status.Blocks(JacketProtocol.JacketSignal))
         && status.Filters <= SandboxCheck.HarmlessFilters(pid, status, SandboxCheck.InheritedFilters);
 }
