@@ -26,6 +26,16 @@ public sealed class SimpleQueryTests(Servers servers, ITestOutputHelper output) 
             text => Assert.Contains(trace.Spans, span => span.Contains(text, StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public async Task Logged_commands_stay_commands()
+    {
+        Db orders = await DatabaseAsync("orders");
+        await using NpgsqlDataSource source = new NpgsqlDataSourceBuilder(orders.Text).UseLoggerFactory(Seen).Build();
+        await using NpgsqlConnection connection = await source.OpenConnectionAsync();
+
+        Assert.Null(NpgsqlSession.Of(connection));
+    }
+
     [Theory]
     [InlineData(false, "")]
     [InlineData(false, "SET DateStyle = 'German'; SET TimeZone = 'Asia/Kathmandu'; SET bytea_output = 'escape'")]

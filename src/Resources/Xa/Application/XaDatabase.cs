@@ -118,8 +118,8 @@ public sealed class XaDatabase
     }
 
     /// <summary>
-    /// If true, the statements that Ccr sends with every PostgreSQL commit stay prepared, which makes short
-    /// transactions about 5 % faster. It has no effect behind a pooler such as PgBouncer. After DEALLOCATE ALL, one
+    /// If true, the statements that Ccr sends with every PostgreSQL commit stay prepared. By default they are simple
+    /// queries, which cost little too. It has no effect behind a pooler such as PgBouncer. After DEALLOCATE ALL, one
     /// commit fails.
     /// </summary>
     public bool KeepsStatements { get; init; }

@@ -4,6 +4,7 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Xa;
 
@@ -32,12 +33,16 @@ internal abstract class NpgsqlSession
     /// <summary>True if a transaction is open. The server reports that with each response.</summary>
     public abstract bool IsInTransaction { get; }
 
-    /// <summary>Null for another driver, and for a statement that has to appear in a trace.</summary>
+    /// <summary>True if Npgsql writes each command to the application's log.</summary>
+    protected abstract bool LogsCommands { get; }
+
+    /// <summary>Null for another driver, and for a statement that has to appear in a trace or in a log.</summary>
     public static NpgsqlSession? Of(DbConnection connection) =>
         Connectors.GetOrAdd(connection.GetType(), FindConnector) is { } property
         && connection.State == ConnectionState.Open && !DriverSpans.IsNpgsqlTraced
         && property.Invoke(connection) is { } connector
-            ? Known.GetValue(connector, Bind)
+        && Known.GetValue(connector, Bind) is { LogsCommands: false } session
+            ? session
             : null;
 
     /// <summary>Executes statements that prepare or commit, by the rules of <see cref="CommitWait"/>.</summary>
@@ -104,9 +109,14 @@ internal abstract class NpgsqlSession
         private readonly Func<TMessage, byte> _code =
             Method(typeof(TMessage), "get_Code").CreateDelegate<Func<TMessage, byte>>();
 
+        private readonly ILogger _commands =
+            Method(connector.GetType(), "get_CommandLogger").CreateDelegate<Func<ILogger>>(connector)();
+
         private readonly RowReader _rows = new(connector);
 
         public override bool IsInTransaction => _status() != Idle;
+
+        protected override bool LogsCommands => _commands.IsEnabled(LogLevel.Information);
 
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
         public override async ValueTask CommitAsync(

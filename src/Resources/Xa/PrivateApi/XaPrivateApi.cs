@@ -19,7 +19,7 @@ internal static class XaPrivateApi
             $"{Connector} TransactionStatus PrependInternalMessage"),
         new("Npgsql", "[Sends a commit as simple queries](../../../docs/adr/0042-commits-as-simple-queries.md).",
             "Commits take more CPU time.",
-            $"{Connector} StartUserAction WritePregenerated Flush ReadMessage ReadBuffer",
+            $"{Connector} StartUserAction WritePregenerated Flush ReadMessage ReadBuffer CommandLogger",
             "Npgsql.Internal.NpgsqlReadBuffer ReadInt16 ReadInt32 ReadString"),
         new("Npgsql", "[Hands out a real `NpgsqlConnection`](../../../docs/adr/0016-lent-connections.md).",
             "Code that needs an NpgsqlConnection cannot get one in a transaction.",
