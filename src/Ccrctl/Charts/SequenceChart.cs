@@ -13,25 +13,52 @@ public sealed class SequenceChart
 {
     private const string TimeHeader = "ms";
     private const int TimeColumns = 12;
-    private const int GapMin = 4;
+    private const int GapMin = 2;
+    private const int Padding = 2;
     private const long PauseUs = 250_000;
 
     private readonly IReadOnlyList<TraceEvent> _events;
     private readonly Lifelines _lifelines;
     private readonly int[] _at;
 
-    private SequenceChart(IReadOnlyList<TraceEvent> events)
+    private SequenceChart(IReadOnlyList<TraceEvent> events, int padding)
     {
         _events = events;
         _lifelines = Lifelines.Of(events);
-        _at = Positions();
+        _at = Positions(padding);
     }
 
     /// <summary>The chart as lines of text; empty when there is no event.</summary>
     public static string Render(IEnumerable<TraceEvent> events)
     {
         IReadOnlyList<TraceEvent> ordered = TraceOrder.Of(events);
-        return ordered.Count == 0 ? "" : new SequenceChart(ordered).Draw();
+        return ordered.Count == 0 ? "" : new SequenceChart(ordered, Padding).Draw();
+    }
+
+    /// <summary>The same for a terminal. A chart that is too wide even without padding becomes a list.</summary>
+    internal static string Render(IEnumerable<TraceEvent> events, int columns)
+    {
+        IReadOnlyList<TraceEvent> ordered = TraceOrder.Of(events);
+        return ordered.Count == 0 ? "" : new[] { Padding, 0 }
+            .Select(padding => new SequenceChart(ordered, padding).Draw())
+            .FirstOrDefault(chart => chart.Split('\n').All(line => line.Length <= columns))
+            ?? new SequenceChart(ordered, 0).List(columns);
+    }
+
+    private string List(int columns)
+    {
+        StringBuilder list = new($"{TimeHeader.PadLeft(TimeColumns - 3)}  event\n");
+        string indent = new(' ', TimeColumns - 1);
+        foreach (TraceEvent item in _events)
+        {
+            (int from, int to) = _lifelines.EndsOf(item);
+            string ends = from == to ? _lifelines[from] : $"{_lifelines[from]} ▶ {_lifelines[to]}";
+            string text = WordWrap.Of($"{indent}{ends}: {item.What}", columns).ReplaceLineEndings("\n");
+            list.Append(Milliseconds(item.TimeUs - _events[0].TimeUs).PadLeft(TimeColumns - 3))
+                .Append(text.AsSpan(TimeColumns - 3)).Append('\n');
+        }
+
+        return list.ToString();
     }
 
     private string Draw()
@@ -118,20 +145,20 @@ public sealed class SequenceChart
     private int HeaderStart(int lifeline) => _at[lifeline] - (_lifelines[lifeline].Length / 2);
 
     /// <summary>As close together as headers, labels and notes allow.</summary>
-    private int[] Positions()
+    private int[] Positions(int padding)
     {
         int[] at = new int[_lifelines.Count];
-        at[0] = TimeColumns + (_lifelines[0].Length / 2);
+        at[0] = TimeColumns - Padding + padding + (_lifelines[0].Length / 2);
         for (int i = 1; i < at.Length; i++)
         {
             int halves = _lifelines[i - 1].Length - (_lifelines[i - 1].Length / 2) + (_lifelines[i].Length / 2);
-            at[i] = at[i - 1] + halves + GapMin;
+            at[i] = at[i - 1] + halves + GapMin + padding;
             foreach (TraceEvent item in _events)
             {
                 (int from, int to) = _lifelines.EndsOf(item);
                 int left = Math.Min(from, to);
                 int right = from == to ? left + 1 : Math.Max(from, to);
-                int room = item.What.Length + (from == to ? 4 : 7);
+                int room = item.What.Length + (from == to ? 4 : 5 + padding);
                 if (right == i)
                 {
                     at[i] = Math.Max(at[i], at[left] + room);

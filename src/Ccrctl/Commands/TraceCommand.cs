@@ -44,7 +44,9 @@ internal static class TraceCommand
             }
             else
             {
-                context.Terminal.Output.Write(SequenceChart.Render([.. trace.Events.Select(Shown)]));
+                Terminal terminal = context.Terminal;
+                terminal.Output.Write(SequenceChart.Render(
+                    trace.Events.Select(Shown), terminal.DrawsTables ? terminal.Console.Profile.Width : int.MaxValue));
             }
 
             if (trace.Missing.Count > 0)

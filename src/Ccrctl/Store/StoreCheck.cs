@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using Ccr.Ccrctl.Messages;
 using Ccr.Client;
+using Ccr.Client.Settings;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -12,6 +13,9 @@ internal static class StoreCheck
 {
     /// <summary>MariaDB and MySQL do not tell the age of a branch. There, one is old after so long.</summary>
     private const int WatchMs = 5_000, LookMs = 250;
+
+    /// <summary>A restore looks like a store whose replicas have died. A replica's start would spoil it.</summary>
+    private const string AfterRestore = " If you have restored a backup of Ccr, first run ccrctl after-restore.";
 
     public static async Task<NodeHealth> RunAsync(StoreRequest request, CancellationToken cancel)
     {
@@ -45,7 +49,8 @@ internal static class StoreCheck
         AddDatabases(findings, databases, branches, slots);
         ILookup<string, string> reasons = slots.SelectMany(one => ReportOf(one.Slot, one.Liveness))
             .Where(one => one.Kind == ProblemKinds.StoreDegraded).ToLookup(one => one.Node, one => $" {one.Cause}");
-        string otherwise = slots.Any(one => one.Liveness == StoreStatus.Alive) ? "" : " No replica runs: start one.";
+        string otherwise = slots.Any(one => one.Liveness == StoreStatus.Alive) ? ""
+            : " No replica runs: start one." + (store.Kind.Name == ConnectionUrl.PostgreSql ? AfterRestore : "");
         foreach ((StoredSlot slot, string liveness) in slots)
         {
             findings.Include(OfSlot(slot, liveness, branches, reasons[slot.Row.Node].FirstOrDefault(otherwise)));

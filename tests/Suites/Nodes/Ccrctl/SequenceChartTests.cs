@@ -16,6 +16,30 @@ public sealed class SequenceChartTests
     [Fact]
     public void A_recovery_shows_the_pause_and_c_recover() => AssertGolden("recovered.txt", Recovered());
 
+    [Theory]
+    [InlineData(120, "├── C-PREPARE-RI ───▶│")]
+    [InlineData(86, "├─ DoneCommit ▶│")]
+    [InlineData(80, "    1.950  manager tokyo ▶ manager osaka: C-PREPARE-RI\n")]
+    [InlineData(44, "    1.950  manager tokyo ▶ manager osaka:\n           C-PREPARE-RI\n")]
+    public void A_trace_fits_the_terminal_and_loses_no_event(int columns, string expected)
+    {
+        string drawn = SequenceChart.Render(Normal(), columns);
+
+        Assert.All(drawn.Split('\n'), line => Assert.InRange(line.Length, 0, columns));
+        Assert.All(Normal().SelectMany(one => one.What.Split(' ')), word => Assert.Contains(word, drawn));
+        Assert.Contains(expected, drawn);
+    }
+
+    [Fact]
+    public void A_commit_over_two_nodes_is_a_chart_in_80_columns()
+    {
+        string drawn = SequenceChart.Render(
+            Normal().Select(one => one with { What = one.What.Replace(" forced", "") }), columns: 80);
+
+        Assert.All(drawn.Split('\n'), line => Assert.InRange(line.Length, 0, 80));
+        Assert.Contains("├─ C-PREPARE-RI ▶│", drawn);
+    }
+
     [Fact]
     public void No_event_gives_no_chart() => Assert.Equal("", SequenceChart.Render([]));
 
