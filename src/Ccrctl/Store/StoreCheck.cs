@@ -17,6 +17,9 @@ internal static class StoreCheck
     /// <summary>A restore looks like a store whose replicas have died. A replica's start would spoil it.</summary>
     private const string AfterRestore = " If you have restored a backup of Ccr, first run ccrctl after-restore.";
 
+    private const string NoSlots = "This database holds no log, so no application was checked. Name the database with "
+        + "the log, which is usually the application's first one. If this is it, start the application.";
+
     public static async Task<NodeHealth> RunAsync(StoreRequest request, CancellationToken cancel)
     {
         await using ReadOnlyDatabase store = await request.ConnectAsync(cancel);
@@ -45,12 +48,17 @@ internal static class StoreCheck
         }
 
         HealthFindings findings = new(store.Name, null);
+        if (slots.Length == 0)
+        {
+            findings.Add(new HealthProblem(ProblemKinds.CheckFailed, HealthLevel.Unknown, store.Name, NoSlots, ""));
+        }
+
         await AddForeignAsync(findings, databases, shown, cancel);
         AddDatabases(findings, databases, branches, slots);
         ILookup<string, string> reasons = slots.SelectMany(one => ReportOf(one.Slot, one.Liveness))
             .Where(one => one.Kind == ProblemKinds.StoreDegraded).ToLookup(one => one.Node, one => $" {one.Cause}");
         string otherwise = slots.Any(one => one.Liveness == StoreStatus.Alive) ? ""
-            : " No replica runs: start one." + (store.Kind.Name == ConnectionUrl.PostgreSql ? AfterRestore : "");
+            : (store.Kind.Name == ConnectionUrl.PostgreSql ? AfterRestore : "") + " No replica runs: start one.";
         foreach ((StoredSlot slot, string liveness) in slots)
         {
             findings.Include(OfSlot(slot, liveness, branches, reasons[slot.Row.Node].FirstOrDefault(otherwise)));

@@ -29,6 +29,24 @@ public sealed class DeploymentReportTests(Servers servers, ITestOutputHelper out
             new Terminal(TextWriter.Null, TextWriter.Null, TextReader.Null, interactive: false), default);
     }
 
+    /// <summary>The DBA's script creates the log's tables in each database.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task Ccrctl_check_is_not_ok_for_a_database_that_holds_no_log()
+    {
+        Db stock = await DatabaseAsync("stock");
+        using StringWriter script = new(), printed = new();
+        await CommandLine.RunAsync(
+            ["sql", "postgresql", "--user", "ccr"], new Terminal(script, printed, TextReader.Null, false), default);
+        await stock.AskAsync(script.ToString());
+
+        int code = await CommandLine.RunAsync(
+            ["check", "--store", stock.Text], new Terminal(printed, printed, TextReader.Null, false), default);
+
+        Assert.Equal(3, code);
+        Assert.Contains("This database holds no log", printed.ToString());
+    }
+
     /// <summary>A replica cannot see whether another one has the branch's store.</summary>
     [Fact]
     public void The_report_of_an_unknown_branch_does_not_rule_out_its_recovery()
