@@ -72,8 +72,8 @@ internal static class ListCommand
             ["action", "superior", "state", "age", "outcome", "branches", "note"],
             actions.Items.Select(a => new[]
             {
-                a.Action.ToString(), a.Superior?.Value ?? "", a.State, Words.Age(a.AgeMs), Words.Of(a.Outcome),
-                string.Join(", ", a.Branches.Select(b => b.To)),
+                a.Action.ToString(), a.Superior?.Value ?? "", StateWords.Of(a.State, terminal), Words.Age(a.AgeMs),
+                Words.Of(a.Outcome), string.Join(", ", a.Branches.Select(b => b.To)),
                 a.Damages.Count == 0 ? a.Note : $"DAMAGE at {a.Damages[0].Node}. {a.Note}",
             }),
             databases is null ? "No atomic action is open."

@@ -89,7 +89,7 @@ internal static class ShowCommand
             terminal.Line($"superior {superior}, branch {action.Branch}");
         }
 
-        terminal.Line($"state    {action.State}, since {Words.Age(action.AgeMs)}");
+        terminal.Line($"state    {StateWords.Of(action.State, terminal)}, since {Words.Age(action.AgeMs)}");
         terminal.Line($"outcome  {Words.Of(action.Outcome)}");
         if (action.Note.Length > 0)
         {
@@ -103,7 +103,7 @@ internal static class ShowCommand
 
         terminal.Table(
             ["branch", "to", "state"],
-            action.Branches.Select(b => new[] { b.Branch.ToString(), b.To, b.State }),
+            action.Branches.Select(b => new[] { b.Branch.ToString(), b.To, StateWords.Of(b.State, terminal) }),
             "No branches below.");
     }
 }

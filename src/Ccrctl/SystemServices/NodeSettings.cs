@@ -48,7 +48,8 @@ internal sealed record NodeSettings(string Node, string Data, IReadOnlyList<stri
         }
     }
 
-    /// <summary>The data directory of this machine's services. Null if this user can read no such settings.</summary>
+    /// <summary>The data directory of this machine's services. Null if there are no such settings.</summary>
+    /// <exception cref="CommandFailedException">This user may not read them.</exception>
     public static string? InstalledData()
     {
         string? file = OperatingSystem.IsLinux() ? new SystemdServices("/", new SystemTool()).SettingsFile
@@ -58,7 +59,14 @@ internal sealed record NodeSettings(string Node, string Data, IReadOnlyList<stri
         {
             return File.Exists(file) ? Read(file).Data : null;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (UnauthorizedAccessException)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Usage,
+                $"{Nodes.NodeChoice.NoneNamed} A node is installed, but this user may not read {file}. Run as an "
+                + "administrator, or as a member of the node's group.");
+        }
+        catch (IOException)
         {
             return null;
         }

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Ccr.Protocol.Machine;
 
 namespace Ccr.Ccrctl.Tests;
 
@@ -46,6 +47,17 @@ public sealed partial class NarrowTerminalTests : IDisposable
     [InlineData("  ROLLBACK PREPARED 'a b';")]
     [InlineData("0.1   | a b |")]
     public void Data_is_never_broken(string line) => Assert.Equal(line, WordWrap.Of(line, columns: 5));
+
+    [Fact]
+    public void A_terminal_gets_words_for_the_protocol_states_and_a_pipe_gets_their_codes()
+    {
+        string[] codes = [.. Enum.GetNames<SuperiorState>(), .. Enum.GetNames<SubordinateState>()];
+        Terminal pipe = new(_screen, _screen, TextReader.Null, interactive: false);
+
+        Assert.All(codes, code => Assert.Matches("^[a-z ,-]+$", StateWords.Of(code, Screen())));
+        Assert.Equal("Ready (prepared, disconnected)", StateWords.Of("Ready/DU", Screen()));
+        Assert.Equal("Ready/DU", StateWords.Of("Ready/DU", pipe));
+    }
 
     [GeneratedRegex(@"\e\[[0-9;]*m")]
     private static partial Regex Escape();

@@ -79,6 +79,7 @@ public sealed class DebianTests : IAsyncLifetime
     private async Task OnlyMembersOfTheGroupGetInAsync() => await _machine.RunAsync("""
         cd /; useradd ledger
         if runuser -u ledger -- ccrctl --data /var/lib/ccr/tokyo status; then exit 1; fi
+        { runuser -u ledger -- ccrctl status 2>&1 || true; } | grep 'may not read /etc/ccr/node.json'
         usermod -aG ccr ledger
         runuser -u ledger -- ccrctl --data /var/lib/ccr/tokyo run 'tokyo.files:bob write 1'
         userdel ledger
