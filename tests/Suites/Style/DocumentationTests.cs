@@ -14,6 +14,14 @@ public sealed partial class DocumentationTests
         .Where(f => f.Path.EndsWith(".md", StringComparison.Ordinal))
         .SelectMany(f => DocumentationRules.BrokenLinks(f, Exists)));
 
+    /// <summary>A run of empty lines is what an edit leaves of a lost example.</summary>
+    [Fact]
+    public void No_page_has_a_gap() => Finding.None(
+        from page in Repository.Files
+        where page.Path.EndsWith(".md", StringComparison.Ordinal)
+        where page.Text.Contains("\n\n\n\n", StringComparison.Ordinal)
+        select $"{page.Path} has three empty lines in a row");
+
     [Fact]
     public void The_changelog_has_its_shape() => Finding.None(
         Repository.Files.Where(f => f.Path == "CHANGELOG.md").SelectMany(DocumentationRules.ChangelogShape)
