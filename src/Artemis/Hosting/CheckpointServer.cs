@@ -229,11 +229,32 @@ public sealed class CheckpointServer : IAsyncDisposable
     private void EndProgram(string node)
     {
         _closingDoors = _doors?.CloseAsync() ?? Task.CompletedTask;
-        if (_jackets.Runs && (_options.Folder.Member ?? _jackets.Member?.Pid) is { } pid) // the disk may be dead
+        if (!TryKillProgram(node))
         {
-            _options.Kill(pid); // before the log, whose disk may hang
-            _options.Events.ProgramTakenOver(node, pid);
+            _ = KillOnArrivalAsync(node, _stopping.Token);
         }
+    }
+
+    /// <summary>The program may be starting, or reconnecting, at the moment of the failover.</summary>
+    private async Task KillOnArrivalAsync(string node, CancellationToken cancellation)
+    {
+        do
+        {
+            await _jackets.Arrived.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        while (!TryKillProgram(node));
+    }
+
+    private bool TryKillProgram(string node)
+    {
+        if (!_jackets.Runs || (_options.Folder.Member ?? _jackets.Member?.Pid) is not { } pid) // the disk may be dead
+        {
+            return false;
+        }
+
+        _options.Kill(pid); // before the log, whose disk may hang
+        _options.Events.ProgramTakenOver(node, pid);
+        return true;
     }
 
     private async Task StartingAsync(RestartRequest? restart, Action<string> tell, CancellationToken cancellation)

@@ -257,6 +257,23 @@ public sealed class BackupTests
     }
 
     [Fact]
+    public async Task A_program_that_was_taken_over_during_its_start_is_ended()
+    {
+        await using BackupBench bench = await BackupBench.StartAsync();
+        await using WitnessServer witness =
+            await WitnessServer.StartAsync(bench.Osaka.Folder, "127.0.0.1:0", null, bench.Logged.Enqueue);
+        await witness.Registered.WaitAsync(TimeSpan.FromSeconds(30));
+        await bench.Server.DisposeAsync();
+        await bench.StartServerAsync(witness: "osaka");
+        await bench.Server.PrepareRunAsync(bench.Logged.Enqueue);
+        await bench.WinAtWitnessAsync();
+
+        using FakeJacket jacket = await bench.ProgramAsync();
+
+        Assert.Equal(Environment.ProcessId, await bench.Killed.Task.WaitAsync(TimeSpan.FromSeconds(20)));
+    }
+
+    [Fact]
     public async Task The_backup_follows_a_new_run_of_its_own_primary()
     {
         await using BackupBench bench = await BackupBench.StartAsync();

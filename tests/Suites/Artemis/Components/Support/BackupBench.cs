@@ -73,7 +73,7 @@ internal sealed class BackupBench : IAsyncDisposable
         return bench;
     }
 
-    internal async Task StartServerAsync()
+    internal async Task StartServerAsync(string? witness = null)
     {
         _server = CheckpointServer.Start(OptionsOf(Tokyo, Folder) with
         {
@@ -83,6 +83,7 @@ internal sealed class BackupBench : IAsyncDisposable
             {
                 Node = Tokyo.Folder,
                 Backup = "osaka",
+                Witness = witness,
                 ChainMax = ChainMax,
                 Keep = 1,
                 Files = Files,
@@ -110,6 +111,15 @@ internal sealed class BackupBench : IAsyncDisposable
         await StopBackupAsync();
         _successor = CheckpointServer.Start(OptionsOf(Osaka, Kept));
         await _successor.Registered.WaitAsync(Patience);
+    }
+
+    /// <summary>Osaka claims tokyo's pairing at the witness, and tokyo learns of that.</summary>
+    internal async Task WinAtWitnessAsync()
+    {
+        await using WitnessClient witness = new(OptionsOf(Osaka, Kept));
+        using CancellationTokenSource late = new(Patience);
+        Assert.Equal("osaka", await witness.ClaimAsync(() => Pairing.Read(Folder)!, Logged.Enqueue, late.Token));
+        await Until.TrueAsync(() => Pairing.Read(Folder)!.Role == PairingRole.Outdated, "tokyo knows the winner");
     }
 
     internal async Task<FakeJacket> ProgramAsync()
