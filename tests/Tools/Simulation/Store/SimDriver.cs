@@ -35,7 +35,8 @@ internal sealed class SimDriver(StoreWorld world, SimReplica replica) : DbProvid
     private List<object[]> Answer(string database, string query)
     {
         // Sessions are not modelled here. The product ends them on another thread, which must not touch the world.
-        if (query.Contains("information_schema.processlist", StringComparison.Ordinal))
+        if (query.Contains("information_schema.processlist", StringComparison.Ordinal)
+            || query == "SHOW ENGINE INNODB STATUS")
         {
             return [];
         }
