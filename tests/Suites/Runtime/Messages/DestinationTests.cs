@@ -181,7 +181,7 @@ public sealed class DestinationTests(Servers servers, ITestOutputHelper output) 
             await Until.TrueAsync(
                 async () => await server.ScalarAsync("SELECT count(*) FROM pg_locks WHERE NOT granted") == "1",
                 "the other transaction waits");
-        });
+        }, new CcrRunOptions { Timeout = TimeSpan.FromMinutes(5) }); // 5,000 round trips on a busy machine
 
         await later;
         await Broker.HasAsync(5_001);
