@@ -5,9 +5,11 @@ namespace Ccr.Artemis;
 /// <param name="segments">Where the pages are.</param>
 /// <param name="editor">Knows where the files are that the program does not write.</param>
 /// <param name="library">What the processes had loaded.</param>
+/// <param name="migration">Adapts each process to this CPU.</param>
 /// <param name="root">The root directory of the processes, if that is not this one's.</param>
 internal sealed class GroupPlans(
-    GroupFolder folder, SegmentStore segments, HeadEditor editor, PinnedJacket? library, string root = "")
+    GroupFolder folder, SegmentStore segments, HeadEditor editor, PinnedJacket? library, CpuMigration migration,
+    string root = "")
 {
     /// <summary>Returns the headers of several processes, or none for a single process.</summary>
     /// <param name="head">The checkpoint's header.</param>
@@ -18,7 +20,7 @@ internal sealed class GroupPlans(
         if (!new SlabView(head).IsGroup)
         {
             LaunchRecord.Rewrite(root + folder.LaunchRecord, new SlabView(head)[Section.Start]);
-            PlanWriter.Write(root + folder.Plan, editor.Edit(head), pages, segments, folder.Segments, files, library);
+            WritePlan(folder.Plan, new MemberHead(0, MemberHead.FirstSlot, head), pages, files);
             return [];
         }
 
@@ -37,12 +39,18 @@ internal sealed class GroupPlans(
 
             Dictionary<int, string> opened = KeysOf(member.Head).Index().Where(one => paths.ContainsKey(one.Item))
                 .ToDictionary(one => one.Index + 1, one => paths[one.Item]);
-            PlanWriter.Write(
-                root + folder.PlanOf(member.InnerPid), editor.Edit(member.Head), [.. own], segments, folder.Segments,
-                opened, library);
+            WritePlan(folder.PlanOf(member.InnerPid), member, [.. own], opened);
         }
 
         return members;
+    }
+
+    private void WritePlan(
+        string path, MemberHead member, ReadOnlySpan<PageEntry> pages, IReadOnlyDictionary<int, string> files)
+    {
+        byte[] head = editor.Edit(member.Head);
+        MemoryEdits edits = migration.Adapt(new SlabView(head), member.Base, root);
+        PlanWriter.Write(root, path, head, pages, edits, segments, folder.Segments, files, library);
     }
 
     private static FileKey[] KeysOf(byte[] head) =>

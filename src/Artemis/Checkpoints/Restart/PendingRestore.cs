@@ -17,6 +17,9 @@ internal sealed class PendingRestore(GroupFolder folder, CheckpointImage image, 
 
     internal CheckpointImage Image => image;
 
+    /// <summary>Whether the restored memory differs from the checkpoint. The next checkpoint is then full.</summary>
+    internal bool IsEdited { get; init; }
+
     internal bool IsGroup => members.Count > 0;
 
     internal IReadOnlyDictionary<int, JacketConnection> BySlot => _bySlot;

@@ -10,18 +10,21 @@ internal static class PlanWriter
 {
     private const int Alignment = 8;
     private const int BufferBytes = 1 << 16;
+    private const long InPlan = -1; // in place of a segment's identifier
 
     /// <summary>Writes a plan.</summary>
-    /// <param name="path">The file to write.</param>
+    /// <param name="root">Where this process sees the root directory of the restarted one.</param>
+    /// <param name="path">The file to write, as the restarted process sees it.</param>
     /// <param name="head">The slab's head of the checkpoint, word for word.</param>
     /// <param name="pages">Its pages, by ascending address.</param>
+    /// <param name="edits">What differs from the checkpoint. The plan itself holds those pages.</param>
     /// <param name="segments">Where the pages are.</param>
     /// <param name="folder">The directory of the segments.</param>
     /// <param name="files">Where captures are opened now, by 1 + their index.</param>
     /// <param name="library">What the program had loaded; null: its memory says nothing of it.</param>
     internal static void Write(
-        string path, byte[] head, ReadOnlySpan<PageEntry> pages, SegmentStore segments, string folder,
-        IReadOnlyDictionary<int, string> files, PinnedJacket? library)
+        string root, string path, byte[] head, ReadOnlySpan<PageEntry> pages, MemoryEdits edits, SegmentStore segments,
+        string folder, IReadOnlyDictionary<int, string> files, PinnedJacket? library)
     {
         SlabView view = new(head);
         MemoryStream strings = new();
@@ -46,23 +49,23 @@ internal static class PlanWriter
             }
         }
 
-        RegionBody[] regions = view.Regions.ToArray();
+        RegionBody[] regions = [.. view.Regions.ToArray().Concat(edits.Regions).OrderBy(region => region.Start)];
         if (library is not null)
         {
             LeadTo(library, regions, GroupHead.AddString(strings, library.SeenAs));
         }
 
-        using FileStream plan = new(path, FileMode.Create, FileAccess.Write, FileShare.Read, BufferBytes);
+        using FileStream plan = new(root + path, FileMode.Create, FileAccess.Write, FileShare.Read, BufferBytes);
         plan.Position = Marshal.SizeOf<SlabHead>();
         Dictionary<long, uint> indexes = [];
         List<SourceBody> sources = [];
         SlabHead laid = view.Head;
-        laid.Sections[(int)Section.Extents] = WriteExtents(plan, pages, file =>
+        laid.Sections[(int)Section.Extents] = WriteExtents(plan, WriteEdited(plan, pages, edits), file =>
         {
             if (!indexes.TryGetValue(file, out uint index))
             {
                 indexes[file] = index = (uint)sources.Count;
-                string name = Path.Combine(folder, segments.ById(file)!.Name);
+                string name = file == InPlan ? path : Path.Combine(folder, segments.ById(file)!.Name);
                 sources.Add(new SourceBody { Path = GroupHead.AddString(strings, name) });
             }
 
@@ -124,6 +127,32 @@ internal static class PlanWriter
                 regions[i].FileMtimeNs = file.WrittenNs;
             }
         }
+    }
+
+    /// <summary>Writes the edited pages, and returns the locations of all pages by ascending address.</summary>
+    private static ReadOnlySpan<PageEntry> WriteEdited(
+        FileStream plan, ReadOnlySpan<PageEntry> pages, MemoryEdits edits)
+    {
+        if (edits.Pages.Count == 0)
+        {
+            return pages;
+        }
+
+        List<PageEntry> all = new(pages.Length + edits.Pages.Count);
+        int next = 0;
+        foreach ((ulong address, byte[] page) in edits.Pages)
+        {
+            for (; next < pages.Length && pages[next].Address <= address; next++)
+            {
+                all.AddRange(pages.Slice(next, pages[next].Address == address ? 0 : 1));
+            }
+
+            all.Add(new PageEntry(address, default, new PagePlace(InPlan, plan.Position)));
+            plan.Write(page);
+        }
+
+        all.AddRange(pages[next..]);
+        return CollectionsMarshal.AsSpan(all);
     }
 
     private static SectionEntry WriteSection(FileStream plan, ReadOnlySpan<byte> section)

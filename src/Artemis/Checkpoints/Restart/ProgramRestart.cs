@@ -37,7 +37,7 @@ public sealed record RestartRequest
     /// <summary>False only for tests that show what happens without.</summary>
     internal bool RestoresFiles { get; init; } = true;
 
-    /// <summary>Its registers; tests pretend to have an older one.</summary>
+    /// <summary>Its registers; tests pretend to have another one.</summary>
     internal uint Processor { get; init; } = ProcessorCheck.Here;
 }
 
@@ -87,8 +87,10 @@ internal sealed class ProgramRestart(
 
             options.Folder.UndoLog.Create();
             new IdentityRestore(options.Folder, image, store.Segments).Run(head, manifest, editor);
-            GroupPlans plans = new(options.Folder, store.Segments, editor, library);
-            PendingRestore restore = new(options.Folder, image, plans.Write(head, pages.Span, files));
+            CpuMigration migration = new(image, store.Segments, request.Processor);
+            GroupPlans plans = new(options.Folder, store.Segments, editor, library, migration);
+            List<MemberHead> members = plans.Write(head, pages.Span, files);
+            PendingRestore restore = new(options.Folder, image, members) { IsEdited = migration.HasEdited };
             RestartLaunch launch = new(number, new SlabView(head).Head.MonotonicNs)
             {
                 Library = library,

@@ -227,7 +227,7 @@ internal sealed class JacketListener : IAsyncDisposable
             return;
         }
 
-        _store.Continue(restore.Image);
+        _store.Continue(restore.IsEdited ? null : restore.Image);
         if (restore.BySlot.TryGetValue(MemberHead.FirstSlot, out JacketConnection? first))
         {
             TryTake(first, static () => { });

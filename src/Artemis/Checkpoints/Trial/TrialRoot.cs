@@ -91,7 +91,8 @@ internal sealed class TrialRoot : IDisposable
 
         AddStandIns(named);
         File.Copy(_folder.LaunchRecord, Outside(_folder.LaunchRecord), overwrite: true);
-        GroupPlans plans = new(_folder, segments, editor, new PinnedJacket(Outside(Library), Library), Root);
+        CpuMigration migration = new(image, segments, ProcessorCheck.Here);
+        GroupPlans plans = new(_folder, segments, editor, new PinnedJacket(Outside(Library), Library), migration, Root);
         byte[] head = segments.Of(image.Number)!.ReadMetadata().Head;
         return new PendingRestore(_folder, image, plans.Write(head, image.Pages.InOrder().Span, captures));
     }

@@ -101,8 +101,8 @@ internal sealed partial class GroupStore : IDisposable
     /// <summary>What the process took last is lost: the next checkpoint builds on nothing.</summary>
     internal void Forget() => Live = null;
 
-    /// <summary>The program runs on from a checkpoint: the next one builds on that.</summary>
-    internal void Continue(CheckpointImage image) => Live = image;
+    /// <summary>The program runs on from a checkpoint: the next one builds on that. After null it is full.</summary>
+    internal void Continue(CheckpointImage? image) => Live = image;
 
     /// <summary>
     /// Stores a checkpoint that was taken. It is a link of the chain from now on; nothing is prepared: the record has

@@ -52,7 +52,7 @@ internal sealed class NamedResources
                 FileStamp stamp = FileStamp.Of(region);
                 UsedFile file = Files.GetValueOrDefault(stamp) ?? Add(stamp, view.Text(region.Path));
                 file.Use |= ((region.Kind & RegionKind.Shared) != 0 ? FileUse.MappedShared : FileUse.MappedPrivate)
-                    | ((region.Protection & Libc.ProtExecute) != 0 ? FileUse.Executed : FileUse.None);
+                    | (region.IsExecutable ? FileUse.Executed : FileUse.None);
             }
         }
 

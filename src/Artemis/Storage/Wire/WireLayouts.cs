@@ -127,6 +127,8 @@ internal struct RegionBody
     internal uint Capture;
     internal ulong FileSize;
     internal long FileMtimeNs;
+
+    internal readonly bool IsExecutable => (Protection & Libc.ProtExecute) != 0;
 }
 
 /// <summary>struct capture.</summary>

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
 
 namespace Ccr.Artemis;
@@ -9,11 +8,6 @@ namespace Ccr.Artemis;
 /// </summary>
 internal static class ProcessorCheck
 {
-    private const int Page = JacketProtocol.PageBytes;
-    private const int StackPointerAt = 48; // in SECTION_THREADS: of the first thread, inside the handler
-    private const uint FrameMark = 0x46505853; // FP_XSTATE_MAGIC1; the features stand 8 bytes behind it
-    private const int MarkAt = 16; // within 64 bytes, to which the frame is aligned
-
     private static readonly (uint Bits, string Name)[] Names =
     [
         (1 << 2, "AVX"), (3 << 3, "MPX"), (7 << 5, "AVX-512"), (1 << 9, "protection keys"), (3 << 17, "AMX"),
@@ -29,14 +23,8 @@ internal static class ProcessorCheck
         MemberHead member = new SlabView(head).IsGroup
             ? GroupHead.Read(new SlabView(head)).First(one => one.Slot != MemberHead.InitSlot)
             : new MemberHead(0, MemberHead.FirstSlot, head);
-        ReadOnlySpan<byte> threads = new SlabView(member.Head)[Section.Threads];
-        if (threads.Length < StackPointerAt + sizeof(ulong))
-        {
-            return;
-        }
-
-        ulong stack = member.Base + MemoryMarshal.Read<ulong>(threads[StackPointerAt..]);
-        uint lacks = FeaturesAbove(stack, image, segments) & ~here;
+        ProcessMemory memory = new(image, segments, member.Base);
+        uint lacks = (SignalFrames.First(new SlabView(member.Head), memory)?.Features ?? 0) & ~here;
         if (lacks != 0)
         {
             IEnumerable<string> names = Names.Where(one => (one.Bits & lacks) != 0).Select(one => one.Name);
@@ -45,20 +33,5 @@ internal static class ProcessorCheck
                 + $"{string.Join(" and ", names.DefaultIfEmpty("registers"))}, which this one lacks. Restart it on a "
                 + "machine with the same CPU features. Nothing was modified.");
         }
-    }
-
-    private static uint FeaturesAbove(ulong stack, CheckpointImage image, SegmentStore segments)
-    {
-        byte[] page = new byte[Page];
-        for (ulong at = (stack / 64 * 64) + MarkAt; at < stack + Page; at += 64)
-        {
-            if (image.Pages.TryGetValue(at / Page * Page, out PageEntry entry) && !entry.Place.IsZero
-                && segments.TryRead(entry.Place, page) && BitConverter.ToUInt32(page, (int)(at % Page)) == FrameMark)
-            {
-                return BitConverter.ToUInt32(page, (int)(at % Page) + 8);
-            }
-        }
-
-        return 0;
     }
 }
