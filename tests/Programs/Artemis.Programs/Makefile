@@ -31,11 +31,11 @@ all: $(PROGRAMS) $(STATIC) $(ALSO_STATIC) $(PRELOADED) $(INLINE)
 groups: $(patsubst groups/%.c,$(OUT)/%,$(wildcard groups/*.c)) $(OUT)/fork_exec $(STATIC) $(OUT)/filtered \
   $(OUT)/foreign
 
-$(OUT)/%: groups/%.c groups/shares.h program.h Makefile
+$(OUT)/%: groups/%.c groups/shares.h program.h ports.h Makefile
 	@mkdir -p $(OUT)
 	$(CC) $(FLAGS) -I. -o $@ $<
 
-$(OUT)/%: %.c program.h holds.h Makefile
+$(OUT)/%: %.c program.h holds.h ports.h Makefile
 	@mkdir -p $(OUT)
 	$(CC) $(FLAGS) -o $@ $<
 

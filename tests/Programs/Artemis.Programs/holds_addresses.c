@@ -1,5 +1,6 @@
 /* Sockets whose address or state is hard to recreate. */
 #include "holds.h"
+#include "ports.h"
 
 #include <arpa/inet.h>
 #include <poll.h>
@@ -24,7 +25,10 @@ static int bound(int fd, const char *host)
 {
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = inet_addr(host);
-    MUST(bind(fd, &address, sizeof address) == 0);
+    if (!address.sin_port && address.sin_addr.s_addr == htonl(INADDR_LOOPBACK))
+        bind_to_kept_port(fd, &address, sizeof address);
+    else
+        MUST(bind(fd, &address, sizeof address) == 0);
     address = name_of(fd);
     return fd;
 }

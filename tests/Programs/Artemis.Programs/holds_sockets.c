@@ -1,5 +1,6 @@
 /* Sockets: their names, peers, options, and what waits in them. */
 #include "holds.h"
+#include "ports.h"
 
 #include <arpa/inet.h>
 #include <linux/filter.h>
@@ -109,10 +110,8 @@ static void pair_look(void)
 static void udp_enter(void)
 {
     struct sockaddr_in there = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t length = sizeof there;
     one = socket(AF_INET, SOCK_DGRAM, 0), other = socket(AF_INET, SOCK_DGRAM, 0);
-    MUST(bind(one, (struct sockaddr *)&there, sizeof there) == 0);
-    MUST(getsockname(one, (struct sockaddr *)&there, &length) == 0);
+    bind_to_kept_port(one, &there, sizeof there);
     MUST(connect(other, (struct sockaddr *)&there, sizeof there) == 0);
 }
 
@@ -126,10 +125,9 @@ static void udp_look(void)
 static void itself_enter(void)
 {
     struct sockaddr_in there = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t length = sizeof there;
     one = socket(AF_INET, SOCK_STREAM, 0), other = socket(AF_INET, SOCK_STREAM, 0);
-    MUST(bind(one, (struct sockaddr *)&there, sizeof there) == 0 && listen(one, 4) == 0);
-    MUST(getsockname(one, (struct sockaddr *)&there, &length) == 0);
+    bind_to_kept_port(one, &there, sizeof there);
+    MUST(listen(one, 4) == 0);
     MUST(connect(other, (struct sockaddr *)&there, sizeof there) == 0);
     third = accept(one, NULL, NULL);
 }

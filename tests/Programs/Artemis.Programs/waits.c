@@ -3,6 +3,7 @@
  * with one nothing may seem to: each must last as long as asked, and none may answer EINTR. The program's own alarms
  * must interrupt it all the same.
  */
+#include "ports.h"
 #include "program.h"
 
 #include <poll.h>
@@ -165,6 +166,7 @@ static int by_accept(void)
     static int listener;
     if (!listener) {
         listener = socket(AF_INET, SOCK_STREAM, 0);
+        bind_to_kept_port(listener, &(struct sockaddr_in){.sin_family = AF_INET}, sizeof(struct sockaddr_in));
         MUST(listen(listener, 1) == 0);
         MUST(setsockopt(listener, SOL_SOCKET, SO_RCVTIMEO, &wait_value, sizeof wait_value) == 0);
     }

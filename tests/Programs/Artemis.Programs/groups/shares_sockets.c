@@ -1,4 +1,5 @@
 /* Sockets between processes, with what is on its way. */
+#include "ports.h"
 #include "shares.h"
 
 #include <arpa/inet.h>
@@ -96,10 +97,9 @@ static void mailbox(void)
 static int bound(int type, struct sockaddr_in *address)
 {
     int fd = socket(AF_INET, type, 0);
-    socklen_t octets = sizeof *address;
     *address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     MUST(type != SOCK_STREAM || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0);
-    MUST(bind(fd, (void *)address, octets) == 0 && getsockname(fd, (void *)address, &octets) == 0);
+    bind_to_kept_port(fd, address, sizeof *address);
     MUST(type != SOCK_STREAM || listen(fd, 8) == 0);
     return fd;
 }
@@ -163,8 +163,9 @@ static void families(void)
     int both = socket(AF_INET6, SOCK_STREAM, 0), only = socket(AF_INET6, SOCK_DGRAM, 0), yes = 1;
     MUST(setsockopt(only, IPPROTO_IPV6, IPV6_V6ONLY, &yes, sizeof yes) == 0);
     MUST(setsockopt(both, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0);
-    MUST(inet_pton(AF_INET6, "::ffff:127.0.0.1", &six.sin6_addr) == 1 && bind(both, (void *)&six, sizeof six) == 0);
-    MUST(listen(both, 8) == 0 && getsockname(both, (void *)&six, &(socklen_t){sizeof six}) == 0);
+    MUST(inet_pton(AF_INET6, "::ffff:127.0.0.1", &six.sin6_addr) == 1);
+    bind_to_kept_port(both, &six, sizeof six);
+    MUST(listen(both, 8) == 0);
     struct sockaddr_in four = {AF_INET, six.sin6_port, {htonl(INADDR_LOOPBACK)}, {0}};
     int here = connected(SOCK_STREAM, &four, sizeof four);
     talk(here, accept(both, NULL, NULL), 1);
