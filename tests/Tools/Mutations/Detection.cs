@@ -34,6 +34,7 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
         };
         bool isFound = code == 1
             && (fault.Detector != Detector.Application || await IsDueToFaultAsync(by, cancellation));
+        by += code == 1 && !isFound ? " That is a crash, or the seed fails without this fault too." : "";
         return new Catch(fault, isFound, watch.Elapsed.TotalSeconds, by);
     }
 

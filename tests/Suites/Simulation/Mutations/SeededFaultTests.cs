@@ -52,6 +52,7 @@ public sealed class SeededFaultTests
         CampaignOptions options = new(Path.Combine(artifacts, folder), null, 2_000, 300, 2, 1_800);
         Campaign campaign = new(Checkout, options with { Includes = includes });
         CampaignResult result = await Proof.OfAsync(campaign, CancellationToken.None);
-        Assert.Empty(result.Catches.Where(c => !c.Found).Select(c => c.Fault.Name));
+        string[] missed = [.. result.Catches.Where(c => !c.Found).Select(c => $"{c.Fault.Name}: {c.By}")];
+        Assert.True(missed is [], $"These faults were not found:\n{string.Join('\n', missed)}");
     }
 }
