@@ -26,6 +26,13 @@ internal interface IStandaloneIdentity
     ValueTask<ulong> ListAsync(
         CcrDatabase? decider, ulong number, CcrDatabase database, CancellationToken cancellation);
 
+    /// <summary>
+    /// Makes sure that other replicas can find this process, and so end a new branch if it freezes. It never throws.
+    /// </summary>
+    /// <param name="database">The name of the database in which the branch has just begun.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    Task ShowProcessAsync(string database, CancellationToken cancellation);
+
     /// <summary>Asks for a decision as recovery does. Null if the decider may be an old copy.</summary>
     /// <exception cref="System.Data.Common.DbException">The decider does not answer.</exception>
     Task<bool?> SettleAsync(string decider, Guid action);

@@ -47,10 +47,8 @@ internal sealed class SessionTerminator(DatabaseCatalog catalog, ILogger logger,
     /// <param name="cancel">Ends the wait.</param>
     public async Task EndSilentAsync(SqlDatabase database, bool isPolling, CancellationToken cancel)
     {
-        string? own = isPolling ? catalog.Options.SessionTag : null;
-        List<(string Tag, long IdleSeconds)> sessions = catalog.Node is not { } node ? [] : await database.UseAsync(
-            connection => database.Kind.Store!.ReadPollersAsync(connection, node, own, cancel), cancel)
-            .ConfigureAwait(false);
+        List<(string Tag, long IdleSeconds)> sessions =
+            await ReadPollersAsync(database, isPolling, cancel).ConfigureAwait(false);
         string[] silent = [.. sessions.GroupBy(one => one.Tag, one => one.IdleSeconds)
             .Where(process => process.Min() >= SilentSeconds).Select(process => process.Key)];
         string[] stopped = [.. silent.Intersect(_silent.GetValueOrDefault(database.Name, []))];
@@ -63,6 +61,16 @@ internal sealed class SessionTerminator(DatabaseCatalog catalog, ILogger logger,
 
         End(stopped);
         _silent[database.Name] = silent;
+    }
+
+    /// <summary>Lists the polling sessions. If this process polls, it leaves such a session of its own.</summary>
+    public async Task<List<(string Tag, long IdleSeconds)>> ReadPollersAsync(
+        SqlDatabase database, bool isPolling, CancellationToken cancel)
+    {
+        string? own = isPolling ? catalog.Options.SessionTag : null;
+        return catalog.Node is not { } node ? [] : await database.UseAsync(
+            connection => database.Kind.Store!.ReadPollersAsync(connection, node, own, cancel), cancel)
+            .ConfigureAwait(false);
     }
 
     private async Task EndAsync(DatabaseDefinition definition, string[] tags)

@@ -117,6 +117,10 @@ public sealed partial class XaBranch
                 Ticket = ticket,
             };
             await branch._kind.BeginAsync(cancellation).ConfigureAwait(false);
+
+            // The branch's session has its tag now, so whoever ends the polling session later ends this one too.
+            await (action?.AtManager.Standalone?.ShowProcessAsync(database.Name, cancellation) ?? Task.CompletedTask)
+                .ConfigureAwait(false);
             return ticket.Branch = branch;
         }
         catch (Exception e)

@@ -117,6 +117,7 @@ internal sealed class Plan
         Trap.SlowScans => Scenario is Scenario.Clone or Scenario.Failover && !HasLongOutage && Outbox is not null,
         Trap.LostLogReply => Scenario == Scenario.Ordinary && DecidesInLog,
         Trap.LatePrepare or Trap.FrozenReader => Scenario == Scenario.Ordinary && !DecidesInLog && !HasGeneric,
+        Trap.SecondFreeze => Scenario == Scenario.StoreOutage && !HasGeneric,
         _ => true,
     };
 }

@@ -22,11 +22,16 @@ internal enum Trap
 
     /// <summary>A replica freezes for good while it reads the decision of a dead one.</summary>
     FrozenReader,
+
+    /// <summary>A replica without a slot wakes up after its sessions were ended, writes, and freezes again.</summary>
+    SecondFreeze,
 }
 
 /// <summary>Injects the faults of the plan's <see cref="Trap"/>.</summary>
 internal sealed class Traps(Deployment world)
 {
+    private List<Replica>? _beforeOutage;
+    private (Replica? Replica, Server? Server, long AtUs) _lastWrite;
     private Replica? _victim;
     private long _wakesAtUs;
 
@@ -62,8 +67,13 @@ internal sealed class Traps(Deployment world)
                 request.Answered = () => world.Scheduler.Post(replica.Process, 100, () => link.Break());
                 world.Freeze(replica, Random.Seconds(8, 18));
                 return execute;
-            case Trap.LatePrepare when _victim is null && Has("effects"):
+            case Trap.LatePrepare when _victim is null && Has("INTO effects"):
+                _lastWrite = (replica, link.Server, world.Scheduler.NowUs);
+                return execute;
+            case Trap.LatePrepare when _victim is null && Has("XA START", "BEGIN") && FollowsWrite(replica, link):
+                // A takeover ends the open transactions. This one begins afterwards, so it can still be prepared.
                 _wakesAtUs = world.Scheduler.NowUs + Random.Seconds(17, 24);
+                replica.Network.Delay(link, _wakesAtUs - world.Scheduler.NowUs);
                 world.After(0, () => FreezeUntilFreed(replica));
                 _victim = replica;
                 return execute;
@@ -73,8 +83,33 @@ internal sealed class Traps(Deployment world)
             case Trap.FrozenReader when Has("SELECT committed") && !replica.Network.HasLateMessages:
                 world.Freeze(replica, null);
                 return execute;
+            case Trap.SecondFreeze when _beforeOutage is null:
+                _beforeOutage = world.Replicas;
+                replica.Kill(isMachineLost: false);
+                return execute;
+            case Trap.SecondFreeze when Has("INTO effects") && !_beforeOutage.Contains(replica):
+                FreezeTwice(replica);
+                return execute;
             default:
                 return null;
+        }
+    }
+
+    /// <summary>True if the statement probably belongs to the second branch of a transaction.</summary>
+    private bool FollowsWrite(Replica replica, Link link) =>
+        _lastWrite.Replica == replica && _lastWrite.Server != link.Server
+        && world.Scheduler.NowUs < _lastWrite.AtUs + 50_000;
+
+    private void FreezeTwice(Replica replica)
+    {
+        if (_victim is null)
+        {
+            (_victim, _wakesAtUs) = (replica, world.Scheduler.NowUs + Random.Seconds(7, 15));
+            world.Freeze(replica, _wakesAtUs - world.Scheduler.NowUs);
+        }
+        else if (replica == _victim && world.Scheduler.NowUs >= _wakesAtUs && !replica.Network.HasLateMessages)
+        {
+            world.Freeze(replica, null);
         }
     }
 

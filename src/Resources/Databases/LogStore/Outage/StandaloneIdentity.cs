@@ -68,6 +68,9 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         return state.Origin.Bits;
     }
 
+    public Task ShowProcessAsync(string database, CancellationToken cancellation) =>
+        recovery.ShowProcessAsync(database, cancellation);
+
     public async Task<bool?> SettleAsync(string decider, Guid action)
     {
         Deciding state = _deciders[decider];

@@ -87,6 +87,16 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
         }
     }
 
+    /// <inheritdoc cref="IStandaloneIdentity.ShowProcessAsync"/>
+    public Task ShowProcessAsync(string database, CancellationToken cancel)
+    {
+        // A session in any database is enough. The branch's own database has just answered.
+        StandaloneWatch? watch = _hasOutage
+            ? _watches.Select(one => one.Value).MaxBy(one => (one.Database.Name == database, one.Poll.SentAtMs))
+            : null;
+        return watch is { Poll: { IsDue: true } poll } ? poll.RestoreAsync(cancel) : Task.CompletedTask;
+    }
+
     public bool IsActive(AtomicActionId action) => _active.ContainsKey(action);
 
     public bool IsOwn(XaName name) => StandaloneIdentity.TagOf(name) == Options.SessionTag;

@@ -23,6 +23,8 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
 
     public SqlDatabase Database => database;
 
+    public OutagePoll Poll { get; } = new(recovery, database);
+
     /// <summary>The last scan, with the work that has followed from it.</summary>
     public Task Turn { get; private set; } = Task.CompletedTask;
 
@@ -76,7 +78,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
                 held => EndSessionsOf(due[held]));
             if (recovery.HasOutage && !isLast)
             {
-                await recovery.Sessions.EndSilentAsync(database, isPolling: true, late.Token).ConfigureAwait(false);
+                await Poll.RunAsync(late.Token).ConfigureAwait(false);
             }
         }
         catch (Exception)
