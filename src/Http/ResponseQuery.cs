@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using Ccr.Protocol.Messages;
 using Microsoft.AspNetCore.Http;
 
@@ -64,8 +65,8 @@ internal static class ResponseQuery
                 }
             }
         }
-        catch (Exception e) when (
-            e is HttpRequestException or IOException or OperationCanceledException or InvalidOperationException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or IOException
+            or OperationCanceledException or InvalidOperationException)
         {
             // The response stays unmarked, so the transaction is rolled back.
         }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 using Npgsql;
 
 namespace Ccr.Demo;
@@ -115,7 +116,8 @@ internal sealed class Ledger(Site site)
             LastError = $"{answer.StatusCode}: {await answer.Content.ReadAsStringAsync().ConfigureAwait(false)}";
             return answer.StatusCode == HttpStatusCode.Conflict ? Told.RolledBack : Told.Unknown;
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e)
+            when (e is HttpRequestException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
             LastError = e.Message;
             return Told.Unknown;

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Etcdserverpb;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -93,7 +94,7 @@ internal sealed class EtcdMember : IDisposable
             using StreamReader page = new(response.Content.ReadAsStream(late.Token));
             return response.IsSuccessStatusCode ? page.ReadToEnd() : null;
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return null;
         }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Ccr.Client.Settings;
 using Ccr.Protocol;
@@ -51,6 +52,11 @@ internal static class Discovery
                 {
                     break;
                 }
+            }
+            catch (SocketException e) // HttpClient does not wrap a reset that comes just after the handshake
+            {
+                failure ??= $"failed: {Printable.Clause(e.Message)}";
+                break;
             }
         }
 

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
+using System.Net.Sockets;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Databases.Testing;
@@ -134,7 +135,7 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
                 }
                 catch (Exception e)
                     when (e is CcrException or TransactionException or HttpRequestException or DbException
-                        or global::Grpc.Core.RpcException)
+                        or SocketException or global::Grpc.Core.RpcException)
                 {
                     output.WriteLine($"retry after {(last = e).Message}");
                     return false;

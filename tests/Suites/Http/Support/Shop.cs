@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net.Sockets;
 using Ccr.Databases.Testing;
 
 namespace Ccr.Http.Tests;
@@ -56,7 +57,7 @@ internal sealed class Shop : IAsyncDisposable
                 new Uri(_address, $"/order/{customer}/{amount}"), null);
             return ((int)answer.StatusCode, await answer.Content.ReadAsStringAsync());
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return (0, "");
         }

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Net.Sockets;
 using System.Transactions;
 using Ccr.Client;
 using Microsoft.AspNetCore.Builder;
@@ -53,7 +54,8 @@ public sealed class MySqlServiceTests(Servers servers, ITestOutputHelper output)
                     scope.Complete();
                 }
                 catch (Exception e)
-                    when (e is CcrException or TransactionException or HttpRequestException or DbException)
+                    when (e is CcrException or TransactionException or HttpRequestException or DbException
+                        or SocketException)
                 {
                     Output.WriteLine($"retry after {e.Message}");
                     return false;

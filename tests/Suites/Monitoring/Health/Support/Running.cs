@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Ccr.Ccrctl;
 using Ccr.Demo;
@@ -60,7 +61,17 @@ internal sealed class Running(ServiceProcess process, string log)
         return Regex.Match(Output, pattern);
     }
 
-    public Task<string> GetAsync(string path) => Http.GetStringAsync(new Uri(Url + path));
+    public async Task<string> GetAsync(string path)
+    {
+        try
+        {
+            return await Http.GetStringAsync(new Uri(Url + path));
+        }
+        catch (SocketException e) // HttpClient does not wrap the reset of a process that dies after the handshake
+        {
+            throw new HttpRequestException(e.Message, e);
+        }
+    }
 
     public async Task<HttpStatusCode> ProbeAsync(string path)
     {

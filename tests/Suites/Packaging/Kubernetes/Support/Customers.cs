@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 
 namespace Ccr.Kubernetes;
 
@@ -85,7 +86,7 @@ public sealed class Customers : IDisposable
                     await _http.PostAsync(new Uri($"orders/{id}/{customer}", UriKind.Relative), null);
                 _ledger.Enqueue((id, response.StatusCode, await response.Content.ReadAsStringAsync()));
             }
-            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+            catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
             {
                 _ledger.Enqueue((id, null, e.GetBaseException().Message));
             }
