@@ -26,6 +26,9 @@ public static class FrameDialer
                 try
                 {
                     await socket.ConnectAsync(endPoint, cancellation).ConfigureAwait(false);
+
+                    // The socket keeps the peer's address. Its first reading fails once the connection has been reset.
+                    _ = endPoint is IPEndPoint ? socket.RemoteEndPoint : null;
                     return socket;
                 }
                 catch (SocketException e)

@@ -60,8 +60,7 @@ internal sealed class Forwarder : IDisposable
             await CopyAsync(response, http).ConfigureAwait(false);
             return null;
         }
-        catch (Exception e)
-            when (e is HttpRequestException or SocketException or IOException or OperationCanceledException)
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
         {
             if (http.Response.HasStarted || http.RequestAborted.IsCancellationRequested)
             {

@@ -1,9 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
+using Ccr.Protocol.Names;
+using Ccr.Transport;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>A dying server resets a connection just after the handshake. HttpClient does not wrap that error.</summary>
+/// <summary>A dying server resets a connection just after the handshake, so its address cannot be read.</summary>
 public sealed class ResetConnectionTests
 {
     private const string Address = "http://127.0.0.1/";
@@ -30,6 +32,30 @@ public sealed class ResetConnectionTests
         await ResponseQuery.RestoreMarkAsync(request, response, "context", 1, handler, CancellationToken.None);
 
         Assert.False(response.Headers.Contains(ResponseMarks.Header));
+    }
+
+    [Fact]
+    public async Task A_call_to_a_node_connects_or_fails_with_the_documented_exception()
+    {
+        const int Calls = 1_000;
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        Task resetting = Task.Run(() =>
+        {
+            for (int i = 0; i < Calls; i++)
+            {
+                listener.AcceptSocket().Close(timeout: 0);
+            }
+        });
+
+        for (int i = 0; i < Calls; i++)
+        {
+            Exception? error = await Record.ExceptionAsync(async () => (await FrameDialer.ConnectToNodeAsync(
+                $"tcp:{listener.LocalEndpoint}", NodeName.Parse("b"), null, CancellationToken.None)).Dispose());
+            Assert.True(error is null or IOException, $"{error}");
+        }
+
+        await resetting;
     }
 
     private static SocketsHttpHandler Resetting() => new() { ConnectCallback = ConnectAsync, UseProxy = false };
