@@ -27,7 +27,7 @@ internal interface IStandaloneIdentity
         CcrDatabase? decider, ulong number, CcrDatabase database, CancellationToken cancellation);
 
     /// <summary>
-    /// Makes sure that other replicas can find this process, and so end a new branch if it freezes. It never throws.
+    /// Polls if necessary, so that other replicas can find this process if it freezes. A failed poll is ignored.
     /// </summary>
     /// <param name="database">The name of the database in which the branch has just begun.</param>
     /// <param name="cancellation">Ends the wait.</param>

@@ -118,7 +118,7 @@ public sealed partial class XaBranch
             };
             await branch._kind.BeginAsync(cancellation).ConfigureAwait(false);
 
-            // The branch's session has its tag now, so whoever ends the polling session later ends this one too.
+            // The branch's session is tagged by now. A replica that terminates the polling session terminates it too.
             await (action?.AtManager.Standalone?.ShowProcessAsync(database.Name, cancellation) ?? Task.CompletedTask)
                 .ConfigureAwait(false);
             return ticket.Branch = branch;
