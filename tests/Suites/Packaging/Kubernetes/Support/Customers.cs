@@ -31,6 +31,13 @@ public sealed class Customers : IDisposable
     public static async Task<Customers> StartAsync(ShopCluster cluster) =>
         new(cluster, await cluster.RunAsync("kubectl get service shop -o jsonpath={.spec.clusterIP}"));
 
+    /// <summary>HttpClient resends a request without content if its connection closes before the response.</summary>
+    public static async Task<HttpResponseMessage> PostOnceAsync(HttpClient http, string path)
+    {
+        using ByteArrayContent empty = new([]);
+        return await http.PostAsync(new Uri(path, UriKind.Relative), empty);
+    }
+
     /// <summary>Waits for so many further orders in a row that succeed.</summary>
     public async Task AreServedAsync(int count = 30)
     {
@@ -82,8 +89,7 @@ public sealed class Customers : IDisposable
             string id = $"{Guid.NewGuid()}";
             try
             {
-                using HttpResponseMessage response =
-                    await _http.PostAsync(new Uri($"orders/{id}/{customer}", UriKind.Relative), null);
+                using HttpResponseMessage response = await PostOnceAsync(_http, $"orders/{id}/{customer}");
                 _ledger.Enqueue((id, response.StatusCode, await response.Content.ReadAsStringAsync()));
             }
             catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
