@@ -6,6 +6,8 @@ namespace Ccr.Runtime.Tests;
 /// <summary>Runs ccrctl and PostgreSQL's own programs as the manual does.</summary>
 public abstract class BackupTest(Servers servers, ITestOutputHelper output) : SnapshotTest(servers, output)
 {
+    private const string Admin = "ccr";
+
     protected string Backup => Path.Combine(Folder, "backup");
 
     /// <summary>The first database is the store. Returns the output, and after a failure also the errors.</summary>
@@ -24,19 +26,23 @@ public abstract class BackupTest(Servers servers, ITestOutputHelper output) : Sn
         return code == ExitCodes.Done ? $"{printed}" : $"{printed}{error}";
     }
 
-    /// <summary>Restores the dumps into new databases.</summary>
-    protected Task<Db[]> RestoreAsync(string backup, params string[] names) => RestoreAsync(backup, names, "ccr");
+    /// <summary>Restores the dumps into new databases, as an administrator.</summary>
+    protected Task<Db[]> RestoreAsync(string backup, params string[] names) => RestoreAsync(backup, names, Admin);
 
+    /// <summary>Restores the dumps as the owner of the new databases. Only an administrator keeps the owners.</summary>
     protected async Task<Db[]> RestoreAsync(string backup, string[] names, string user)
     {
+        string[] owners = user == Admin ? [] : ["--no-owner"];
         List<Db> restored = [];
         foreach (string name in names)
         {
             Db empty = await DatabaseAsync(name);
             await empty.AskAsync($"DROP TABLE t; ALTER DATABASE {empty.Own} OWNER TO {user}");
             await new TestCommand(
-                "pg_restore", "--exit-on-error", "--no-owner", "-h", "127.0.0.1", "-p", $"{PostgreSql.Port}",
-                "-U", user, "-d", empty.Own, Path.Combine(backup, $"{name}.dump")).RunAsync();
+            [
+                "pg_restore", "--exit-on-error", .. owners, "-h", "127.0.0.1", "-p", $"{PostgreSql.Port}",
+                "-U", user, "-d", empty.Own, Path.Combine(backup, $"{name}.dump"),
+            ]).RunAsync();
             restored.Add(empty with { User = user });
         }
 

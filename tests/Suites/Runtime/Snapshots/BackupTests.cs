@@ -85,8 +85,10 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
         Assert.Equal(1, (int)JsonNode.Parse(manifest)!["format"]!);
     }
 
-    [Fact]
-    public async Task The_role_of_the_setup_script_can_back_up_and_restore()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_role_of_the_setup_script_can_back_up_and_use_the_restore(bool restoresItself)
     {
         Db[] databases = await DatabasesAsync();
         string user = $"shop_{databases[0].Own}";
@@ -101,8 +103,16 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
         await SellAsync(await StartShopAsync(limited), isAssisted: false, 1, limited);
         await CcrctlAsync(ExitCodes.Done, limited, "backup", Backup);
 
-        Db[] restored = await RestoreAsync(Backup, ["orders", "stock"], user);
-        Assert.Contains("can start", await CcrctlAsync(0, restored, "after-restore", Backup, "--copy"));
+        await StopReplicasAsync();
+        string[] names = ["orders", "stock"];
+        Db[] restored = await (restoresItself ? RestoreAsync(Backup, names, user) : RestoreAsync(Backup, names));
+        limited = [.. restored.Select(one => one with { User = user })];
+        Assert.Contains("can start", await CcrctlAsync(0, limited, "after-restore", Backup, "--production"));
+
+        await SellAsync(await StartShopAsync(limited), isAssisted: false, 2, limited);
+        Assert.Equal(("2 3", "Healthy"), (await AssertWholeAsync(restored), await HealthAsync(LastReplica)));
+        string mayCreate = await restored[0].AskAsync($"SELECT has_schema_privilege('{user}', 'ccr', 'CREATE')::text");
+        Assert.Equal(restoresItself, bool.Parse(mayCreate));
     }
 
     [Fact]
