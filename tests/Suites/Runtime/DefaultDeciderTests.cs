@@ -88,6 +88,7 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
         await WarmUpAsync(ccr, orders, stock);
 
         Assert.Contains(reason, Assert.Single(Seen.Lines("orders cannot decide")));
+        Assert.Contains("ccrctl sql", Assert.Single(Seen.Lines("orders cannot decide")));
         Assert.Equal((false, true), (await orders.HasDecisionTableAsync(), await stock.HasDecisionTableAsync()));
     }
 

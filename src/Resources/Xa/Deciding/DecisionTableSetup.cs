@@ -65,11 +65,11 @@ internal static class DecisionTableSetup
             { HasTable: true, MayUse: true } when isAskedFor || facts.MayDelete => null,
             { HasTable: true } => $"The role {role} may not use the table ccr.decisions. Its owner can run: {grants}",
             { MayCreate: false } =>
-                $"The role {role} may not create the table ccr.decisions. A DBA can create it (docs/DBA.md), and then "
-                + $"run: {grants}",
+                $"The role {role} may not create the table ccr.decisions. A DBA can create it (ccrctl sql, "
+                + $"docs/DBA.md), and then run: {grants}",
             { PublishesAll: true } when !isAskedFor =>
                 "It publishes all its tables, and a new one would stop the subscribers that lack it. Create the table "
-                + "ccr.decisions there and here (docs/DBA.md).",
+                + "ccr.decisions there and here (docs/DBA.md). The script comes from ccrctl sql.",
             _ => null,
         };
     }

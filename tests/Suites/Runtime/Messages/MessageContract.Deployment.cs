@@ -32,6 +32,7 @@ public abstract partial class MessageContract
         {
             Exception denied = await Assert.ThrowsAsync<InvalidOperationException>(() => CommitAsync(ccr, "denied"));
             Assert.Contains("A DBA can create them", denied.Message, StringComparison.Ordinal);
+            Assert.Contains("ccrctl sql --messages", denied.Message, StringComparison.Ordinal);
 
             await SetupScript.RunAsync(orders, user, "--messages");
             await CommitAsync(ccr, "granted", "k");

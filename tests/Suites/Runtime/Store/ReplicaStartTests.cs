@@ -63,7 +63,9 @@ public sealed class ReplicaStartTests(Servers servers, ITestOutputHelper output)
         Task<CcrRuntime> StartAsync(Db database) => CcrRuntime.StartAsync(
             ccr => ccr.UseConfiguration(Configuration(SettingsOf(database))).UseLoggerFactory(Seen));
 
-        Assert.Contains("may not create", (await Assert.ThrowsAsync<IOException>(() => StartAsync(limited))).Message);
+        string missing = (await Assert.ThrowsAsync<IOException>(() => StartAsync(limited))).Message;
+        Assert.Contains("may not create", missing);
+        Assert.Contains("ccrctl sql", missing);
         await (await StartAsync(orders)).DisposeAsync();
         string denied = (await Assert.ThrowsAsync<IOException>(() => StartAsync(limited))).Message;
         await orders.AskAsync(denied[denied.IndexOf("GRANT", StringComparison.Ordinal)..]);

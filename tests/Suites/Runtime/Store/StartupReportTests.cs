@@ -39,6 +39,7 @@ public sealed class StartupReportTests(Servers servers, ITestOutputHelper output
         Assert.StartsWith(
             isNamed ? "Healthy" : "Degraded The log of shop is in the directory", await HealthAsync(replica));
         Assert.Equal(isNamed ? 0 : 1, Seen.Values(1215, "Text").Length);
+        Assert.All(Seen.Values(1215, "Text"), text => Assert.Contains("ccrctl sql", text));
     }
 
     [Fact]

@@ -60,7 +60,7 @@ internal sealed class MessageTables(
         {
             throw Unusable(
                 $"{Printable.Clause(e.Message)}. A DBA can create them, and grant SELECT, INSERT, UPDATE and DELETE on "
-                + "them (docs/DBA.md).", e);
+                + "them (docs/DBA.md). The script comes from ccrctl sql --messages.", e);
         }
 
         await CheckVersionAsync(connection, cancel).ConfigureAwait(false);
@@ -84,7 +84,7 @@ internal sealed class MessageTables(
         {
             throw Unusable(
                 "The database publishes all its tables, and a new one would stop the subscribers that lack it. Create "
-                + "them there and here (docs/DBA.md).");
+                + "them there and here (docs/DBA.md). The script comes from ccrctl sql --messages.");
         }
 
         string create = sql.Create(definitions, catalog.HasSchema);
