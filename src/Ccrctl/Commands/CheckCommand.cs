@@ -69,7 +69,7 @@ internal static class CheckCommand
     private static NodeHealth Failed(string node, string cause, string command) =>
         new(0, node, [new HealthProblem(ProblemKinds.CheckFailed, HealthLevel.Unknown, "", cause, command)], []);
 
-    private static void Print(Terminal terminal, NodeHealth report, bool wantsJson)
+    internal static void Print(Terminal terminal, NodeHealth report, bool wantsJson)
     {
         if (wantsJson)
         {
@@ -89,9 +89,10 @@ internal static class CheckCommand
             + $": {(kinds.Length == 0 ? "no problems" : kinds)}");
         foreach (HealthProblem problem in report.Problems)
         {
+            bool isNodeNamed = problem.Node == report.Node || (terminal.DrawsTables && problem.Node == problem.Subject);
             terminal.Output.WriteLine();
             terminal.Line($"{Words.Of(problem.Level)}: {problem.Kind} {problem.Subject}".TrimEnd()
-                + (problem.Node == report.Node ? "" : $" at {problem.Node}"));
+                + (isNodeNamed ? "" : $" at {problem.Node}"));
             terminal.Line($"  {problem.Cause}");
             if (problem.Command.Length > 0)
             {

@@ -79,9 +79,17 @@ internal static class NodeCommands
         }
     }
 
-    /// <summary>A path relative to the working directory, unless that is the root.</summary>
-    internal static string Shown(string path) =>
-        Directory.GetParent(Directory.GetCurrentDirectory()) is null ? path : Path.GetRelativePath(".", path);
+    /// <summary>
+    /// A path relative to the working directory, unless that is the root. A terminal also gets the full path of a file
+    /// outside the working directory.
+    /// </summary>
+    internal static string Shown(string path, Terminal terminal)
+    {
+        string relative = Path.GetRelativePath(".", path);
+        return Directory.GetParent(Directory.GetCurrentDirectory()) is null ? path
+            : terminal.DrawsTables && relative.StartsWith("..", StringComparison.Ordinal) ? Path.GetFullPath(path)
+            : relative;
+    }
 
     private static Command Init(CommandContext context)
     {
@@ -110,7 +118,7 @@ internal static class NodeCommands
             using X509Certificate2 certificate = X509CertificateLoader.LoadCertificateFromFile(tls.NodeCertificate);
             Tell(context, parse, certificate, $"""
                 {node} speaks TLS from the next start of its services on, and with trusted nodes alone.
-                  certificate  {Shown(tls.NodeCertificate)}
+                  certificate  {Shown(tls.NodeCertificate, context.Terminal)}
                   SHA-256      {TlsFolder.Fingerprint(certificate)}
                 Copy that file to each other node, and say there: {CommandLine.InvokedAs} node trust FILE
                 """);

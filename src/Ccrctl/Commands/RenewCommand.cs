@@ -36,7 +36,7 @@ internal static class RenewCommand
         using X509Certificate2 next = X509CertificateLoader.LoadCertificateFromFile(file);
         NodeCommands.Tell(context, parse, next, $"""
             The next certificate of {TlsFolder.SubjectOf(next)} is made; the one before it is shown until you say so.
-              certificate  {NodeCommands.Shown(file)}
+              certificate  {NodeCommands.Shown(file, context.Terminal)}
               SHA-256      {TlsFolder.Fingerprint(next)}
             Copy that file to each other node, and say there: {CommandLine.InvokedAs} node trust FILE
             When all of them trust it, say here: {CommandLine.InvokedAs} node renew --show

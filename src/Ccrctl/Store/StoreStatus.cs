@@ -65,6 +65,26 @@ internal static class StoreStatus
             }),
             "The store has no slots.",
             details: ["owner", "epoch"]);
+        if (request.Terminal.DrawsTables)
+        {
+            Explain(request.Terminal, seen);
+        }
+    }
+
+    /// <summary>Without these remarks, the table looks healthy after a replica's death.</summary>
+    private static void Explain(Terminal terminal, (StoredSlot Slot, string Liveness)[] seen)
+    {
+        foreach (IGrouping<string, string> owned in seen.Where(one => one.Liveness == Alive)
+            .GroupBy(one => one.Slot.Row.Owner, one => one.Slot.Row.Node).Where(slots => slots.Count() > 1))
+        {
+            terminal.Line($"One replica owns {string.Join(" and ", owned)}, because it has taken over from another.");
+        }
+
+        if (seen.Any(one => one.Liveness != Alive && one.Slot.Row.Status != SlotRow.Free))
+        {
+            terminal.Line("The counts include only transactions with a record in the log. A replica that is not alive "
+                + $"may have left more prepared branches. To list them, run: {CommandLine.InvokedAs} orphans");
+        }
     }
 
     private static JsonObject JsonOf(StoredSlot slot, string liveness) => new()

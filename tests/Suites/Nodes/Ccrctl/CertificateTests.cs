@@ -34,6 +34,19 @@ public sealed class CertificateTests : IDisposable
         Assert.Equal(ExitCodes.Refused, await _shell.RunAsync("--data", Tokyo, "node", "distrust", "osaka"));
     }
 
+    [Theory]
+    [InlineData("init tokyo", "tls/node.crt")]
+    [InlineData("renew", "tls/next/node.crt")]
+    public async Task A_terminal_gets_the_full_path_of_a_certificate_elsewhere(string command, string file)
+    {
+        await (command == "renew" ? RunAsync(Tokyo, "node", "init", "tokyo") : Task.CompletedTask);
+
+        await _shell.AnswerAsync("", ["--data", Tokyo, "node", .. command.Split(' ')]);
+
+        Assert.Contains(
+            $"certificate  {Path.GetFullPath(file, Tokyo)}", _shell.Output.ToString(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_certificate_that_others_trust_is_not_replaced()
     {

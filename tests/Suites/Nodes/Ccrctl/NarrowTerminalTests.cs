@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
+using Ccr.Ccrctl.Commands;
 using Ccr.Protocol.Machine;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Ccrctl.Tests;
 
@@ -57,6 +59,20 @@ public sealed partial class NarrowTerminalTests : IDisposable
         Assert.All(codes, code => Assert.Matches("^[a-z ,-]+$", StateWords.Of(code, Screen())));
         Assert.Equal("Ready (prepared, disconnected)", StateWords.Of("Ready/DU", Screen()));
         Assert.Equal("Ready/DU", StateWords.Of("Ready/DU", pipe));
+    }
+
+    [Theory]
+    [InlineData(true, "warning: takeover-failed web-r1")]
+    [InlineData(false, "warning: takeover-failed web-r1 at web-r1")]
+    public void A_terminal_gets_the_name_of_a_slot_once(bool isTerminal, string heading)
+    {
+        HealthProblem problem = new(ProblemKinds.TakeoverFailed, HealthLevel.Warning, "web-r1", "It is gone.", "");
+
+        CheckCommand.Print(
+            new Terminal(_screen, _screen, TextReader.Null, isTerminal),
+            new NodeHealth(0, "orders", [problem with { Node = "web-r1" }], []), wantsJson: false);
+
+        Assert.Contains(heading, _screen.ToString().Split(Environment.NewLine));
     }
 
     [GeneratedRegex(@"\e\[[0-9;]*m")]

@@ -60,6 +60,20 @@ public sealed class StoreReadingTests(Servers servers, ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task A_terminal_is_told_that_the_counts_leave_out_the_branches_of_a_killed_replica()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        (_variables["CCR_STORE"], _variables["ConnectionStrings__stock"]) = (orders.Text, stock.Text);
+        await KillAsync([.. SettingsOf(orders, stock), InLog], BeforeDecision, orders, stock);
+
+        Task<(string Output, string Error)> shown = RunAsync(0, ["status"], isTerminal: true),
+            piped = RunAsync(0, ["status"]);
+
+        Assert.Contains("ccrctl orphans", (await shown).Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("orphans", $"{await piped}", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Damage_is_shown_with_its_time_and_forgotten_from_outside()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
@@ -173,6 +187,9 @@ public sealed class StoreReadingTests(Servers servers, ITestOutputHelper output)
         await Until.TrueAsync(
             async () => await orders.AskAsync("SELECT status FROM ccr.slots WHERE node = 'shop-r5'") == "taken",
             "it is adopted", 60_000);
+        Assert.Contains(
+            "One replica owns shop-r1 and shop-r5", (await RunAsync(0, ["status", .. store], isTerminal: true)).Output,
+            StringComparison.Ordinal);
 
         await RunAsync(0, ["resolve", $"{action}", "--rollback", .. store, .. Sure]);
 
@@ -219,14 +236,14 @@ public sealed class StoreReadingTests(Servers servers, ITestOutputHelper output)
         }
     }
 
-    private async Task<(string Output, string Error)> RunAsync(int code, string[] arguments)
+    private async Task<(string Output, string Error)> RunAsync(int code, string[] arguments, bool isTerminal = false)
     {
         using StringWriter printed = new(), error = new();
-        Terminal pipe = new(printed, error, TextReader.Null, interactive: false)
+        Terminal terminal = new(printed, error, TextReader.Null, isTerminal)
         {
             Variable = _variables.GetValueOrDefault,
         };
-        int actual = await CommandLine.RunAsync(arguments, pipe, CancellationToken.None);
+        int actual = await CommandLine.RunAsync(arguments, terminal, CancellationToken.None);
         Assert.True(actual == code, $"ccrctl {string.Join(' ', arguments)}: {actual}\n{printed}{error}");
         return (printed.ToString(), error.ToString());
     }
