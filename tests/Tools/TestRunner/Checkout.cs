@@ -71,6 +71,11 @@ internal sealed record Checkout(string Root, string Artifacts)
             .EnumerateFiles(Path.Combine(SuitesDirectory, group), "*Tests.cs", SearchOption.AllDirectories).Any();
     }
 
+    /// <summary>The current commit, with "-dirty" if a tracked file is changed. Empty without a history.</summary>
+    public async Task<string> CommitAsync() => Path.Exists(PathOf(".git"))
+        ? (await RunAsync("git", "describe", "--always", "--abbrev=8", "--exclude=*", "--dirty")).Output.Trim()
+        : "";
+
     /// <summary>Runs a command in the root. Its standard error is this program's.</summary>
     public async Task<(bool Succeeded, string Output)> RunAsync(params string[] command)
     {

@@ -7,6 +7,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
     private readonly Areas _areas = new(File.ReadLines(checkout.PathOf(Areas.File)));
     private readonly Preparation _preparation = new(checkout);
     private Rotation? _afterPass;
+    private string _commit = "";
 
     private static string Cache => Path.Combine(
         Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } set
@@ -20,7 +21,6 @@ internal sealed class TestRun(Checkout checkout, Options options)
         : options.Tiers.Contains(Tier.Long) || options.Slices.Count > 0 ? "test-long"
         : "test");
 
-    /// <summary>The classes that have passed, one in each line. --resume reads it.</summary>
     private string PassedFile => Path.Combine(Results, "passed");
 
     /// <summary>Returns the exit code.</summary>
@@ -31,6 +31,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
         Console.Write(options.Seed == 0 ? "" : $"Repeat this run with --seed {options.Seed}.\n");
         string[] suites =
             [.. options.Groups.Count > 0 ? options.Groups.Select(g => g.Split('/')[0]).Distinct() : checkout.Suites];
+        _commit = await checkout.CommitAsync();
         if (!await _preparation.BuildAsync(suites))
         {
             Console.WriteLine("The build failed.\n0 passed, 1 failed");
@@ -114,10 +115,9 @@ internal sealed class TestRun(Checkout checkout, Options options)
             return selected;
         }
 
-        HashSet<string> passed = [.. File.ReadLines(PassedFile)];
-        List<Cost> left = selected.FindAll(row => !passed.Contains(row.Class.Key));
-        Console.WriteLine($"{selected.Count - left.Count} of {selected.Count} classes have passed before.");
-        return left;
+        PassedClasses passed = new(File.ReadLines(PassedFile));
+        Console.WriteLine(passed.Describe(selected));
+        return selected.FindAll(row => !passed.Has(row.Class));
     }
 
     private async Task ExecuteAsync(List<Cost> selected, Report report)
@@ -159,7 +159,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
     {
         report.Add(result);
         report.Problems.AddRange(_preparation.Unlisted(result));
-        await File.AppendAllLinesAsync(PassedFile, result.PassedClasses.Select(row => row.Class.Key));
+        await File.AppendAllLinesAsync(
+            PassedFile, result.PassedClasses.Select(row => PassedClasses.LineOf(row.Class, _commit)));
         if (options.Records)
         {
             result.PassedClasses.ForEach(_table.Record);

@@ -92,6 +92,21 @@ public sealed class SelectionTests : IDisposable
         Assert.Equal(other, await Rotation.ReadAsync(Clone(other), cache));
     }
 
+    [Fact]
+    public void A_resumed_run_names_the_commits_of_the_earlier_passes()
+    {
+        PassedClasses passed = new(
+        [
+            PassedClasses.LineOf(s_classes[0].Class, "aaaa"), PassedClasses.LineOf(s_classes[2].Class, "aaaa"),
+            PassedClasses.LineOf(s_classes[3].Class, "bbbb-dirty"), s_classes[4].Class.Key,
+        ]);
+
+        Assert.Equal("Integration", NamesOf(s_classes.Where(row => !passed.Has(row.Class))));
+        Assert.Equal(
+            "4 of 5 classes have passed before, 2 on aaaa, 1 on bbbb-dirty, 1 on an unknown commit.",
+            passed.Describe(s_classes));
+    }
+
     /// <summary>A class that takes this many minutes of a run, and whose file is in no area.</summary>
     private static Cost Row(string name, Tier tier, string area, int slice, double minutes) =>
         new(new TestClass("Core", name, tier) { Files = [$"docs/{name}.cs"] }, area, slice, 1, minutes * 120);
