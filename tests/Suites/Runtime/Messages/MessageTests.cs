@@ -42,6 +42,24 @@ public sealed class PostgreSqlMessageTests(Servers servers, ITestOutputHelper ou
         await Broker.HasAsync("2");
     }
 
+    [Fact]
+    public async Task A_database_that_publishes_all_tables_gets_the_message_tables_only_from_the_script()
+    {
+        Db orders = await NewAsync("orders");
+        await orders.AskAsync($"CREATE PUBLICATION everything FOR ALL TABLES; CREATE USER {orders.Own}");
+        await using CcrRuntime ccr = await StartAloneAsync(Broker, orders);
+
+        Exception refused = await Assert.ThrowsAsync<InvalidOperationException>(() => CommitAsync(ccr, "refused"));
+        Assert.Matches("publishes all its tables.*ccrctl sql --messages", refused.Message);
+        Assert.Equal("0", await orders.AskAsync("SELECT count(*) FROM pg_tables WHERE tablename = 'outbox'"));
+
+        await SetupScript.RunAsync(orders, orders.Own, "--messages");
+        await CommitAsync(ccr, "sent");
+
+        await HasRowsAsync(orders, "outbox", 0);
+        Assert.Equal(["sent"], Broker.Bodies);
+    }
+
     protected override Task<Db> NewAsync(string name) => DatabaseAsync(name);
 
     protected override async Task CopyAsync(Db original, Db clone)

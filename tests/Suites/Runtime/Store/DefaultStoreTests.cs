@@ -100,6 +100,7 @@ public sealed class DefaultStoreTests(Servers servers, ITestOutputHelper output)
 
         await AssertEndedAsync(1, isThere: true, denied, other, published);
         Assert.Matches("directory .* a: .*GRANT.* b: .*ccr_slots.* c: It would publish", Seen.Lines(Kept)[0]);
+        Assert.Matches(" a: .*ccrctl sql.* b: .*ccrctl sql.* c: ", Seen.Lines(Kept)[0]);
         Assert.Equal("the database stock", Stores[1]);
         Assert.False(await HasStoreAsync(published));
     }
