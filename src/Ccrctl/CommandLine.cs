@@ -34,8 +34,7 @@ public static class CommandLine
         {
             foreach (ParseError error in parse.Errors)
             {
-                terminal.Error.Write($"ccrctl: {MessageOf(error, args)}");
-                terminal.Error.WriteLine();
+                terminal.ErrorSentences($"ccrctl: {MessageOf(error, args)}");
             }
 
             terminal.Error.WriteLine($"See {InvokedAs} {PathOf(parse.CommandResult.Command)}--help.");

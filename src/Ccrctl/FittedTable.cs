@@ -29,7 +29,7 @@ internal static class FittedTable
             widths[widest] -= excess;
             if (widths[widest] < Math.Max(WrappedMin, LongestWord(cells[widest])))
             {
-                return new Rows(rows.Select(row => Block(columns, row)));
+                return new Rows(rows.Select(row => Block(columns, row, width)));
             }
         }
 
@@ -47,15 +47,22 @@ internal static class FittedTable
     private static Text Bold(string text) => new(text, new Style(decoration: Decoration.Bold));
 
     /// <summary>It has no frame, which leaves room for a SHA-256 fingerprint.</summary>
-    private static Table Block(string[] columns, string[] row)
+    private static Rows Block(string[] columns, string[] row, int width)
     {
-        Table block = new Table().Border(TableBorder.None).HideHeaders()
-            .AddColumn(new TableColumn("").Width(columns.Max(name => name.Length)).NoWrap()).AddColumn("");
-        foreach ((string name, string value) in columns.Zip(row).Where(field => field.Second.Length > 0))
-        {
-            block.AddRow(Bold(name), new Text(value));
-        }
+        int nameWidth = columns.Max(name => name.Length);
+        return new Rows(columns.Zip(row).Where(field => field.Second.Length > 0)
+            .Select(field => Field(field.First, field.Second)).Append(new Text(" ")));
 
-        return block.AddEmptyRow();
+        IRenderable Field(string name, string value) => nameWidth + 1 + LongestWord([value]) > width
+            ? new Rows(Bold(name), new Unfolded(WordWrap.Of(value, width)))
+            : new Table().Border(TableBorder.None).HideHeaders()
+                .AddColumn(new TableColumn("").Width(nameWidth).NoWrap()).AddColumn("")
+                .AddRow(Bold(name), new Text(value));
+    }
+
+    /// <summary>Spectre's Text breaks a word at the right edge. A user could not copy it in one piece.</summary>
+    private sealed class Unfolded(string text) : Renderable
+    {
+        protected override IEnumerable<Segment> Render(RenderOptions options, int maxWidth) => [new Segment(text)];
     }
 }

@@ -38,6 +38,10 @@ internal sealed class PrintableWriter(TextWriter terminal) : TextWriter(terminal
         ? Printable.Lines(value ?? "")
         : WordWrap.Of(string.Join('\t', (value ?? "").Split('\t').Select(Printable.Of)), Columns()));
 
+    /// <summary>Keeps the line breaks of the text, and breaks its long sentences.</summary>
+    public void WriteLines(string text) => terminal.WriteLine(
+        string.Join('\n', Printable.Lines(text).Split('\n').Select(line => WordWrap.Of(line, Columns()))));
+
     /// <inheritdoc/>
     public override void Flush() => terminal.Flush();
 }

@@ -104,7 +104,13 @@ public sealed class Terminal
     /// <summary>Prints one JSON value.</summary>
     public void Json(JsonNode value) => Data(value.ToJsonString(JsonOptions));
 
-    /// <summary>Prints text of several lines.</summary>
+    /// <summary>Prints sentences on several lines.</summary>
+    internal void Sentences(string text) => PrintableOutput.WriteLines(text);
+
+    /// <summary>Prints an error of several lines.</summary>
+    internal void ErrorSentences(string text) => PrintableError.WriteLines(text);
+
+    /// <summary>Prints preformatted lines, and never wraps them.</summary>
     internal void Lines(string text) => PrintableOutput.Raw.WriteLine(Printable.Lines(text));
 
     /// <summary>Prints a file's content or JSON: a pipe gets it unchanged.</summary>

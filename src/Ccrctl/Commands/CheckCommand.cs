@@ -15,7 +15,8 @@ internal static class CheckCommand
           0  no problem
           1  warning
           2  critical
-          3  unknown: the node cannot be reached, a check could not run, or the command line is wrong
+          3  unknown: the node cannot be reached, a check could not run,
+             or the command line is wrong
 
         """;
 

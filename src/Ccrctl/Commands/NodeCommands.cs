@@ -50,7 +50,7 @@ internal static class NodeCommands
         }
         else
         {
-            context.Terminal.Lines(words);
+            context.Terminal.Sentences(words);
         }
     }
 

@@ -40,17 +40,21 @@ public sealed record FileStep(
 {
     /// <summary>How a step is written, for --help and for errors.</summary>
     public const string Grammar = """
-        Each STEP is one quoted argument, SERVER:PATH VERB; all are done in their order, in one atomic action:
+        Each STEP is one quoted argument, SERVER:PATH VERB; all are done in their order,
+        in one atomic action:
           read                  print the content
           write TEXT            TEXT becomes the content; a missing file is made
           append TEXT           TEXT becomes the last line of a file that is there
           delete                the file goes
-          add N [min LEAST]     add N (may be negative) to the number in the file, refuse to go below LEAST
+          add N [min LEAST]     add N (may be negative) to the number in the file,
+                                refuse to go below LEAST
           expect TEXT           go on only if this is the content
           missing               go on only if there is no such file
         A name with a space stands in quotes: 'tokyo.files:"my notes.txt" read'.
-        TEXT is the rest of the step, and a line break is put behind it; @FILE takes a local file as it is.
-        When a step is refused, everything is rolled back. A deadlock is tried again as a new action.
+        TEXT is the rest of the step, and a line break is put behind it;
+        @FILE takes a local file as it is.
+        When a step is refused, everything is rolled back.
+        A deadlock is tried again as a new action.
 
         """;
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Ccr.Ccrctl.Commands;
+using Ccr.Ccrctl.FileSteps;
 using Ccr.Protocol.Machine;
 using Ccr.Protocol.Messages;
 
@@ -12,6 +13,8 @@ public sealed partial class NarrowTerminalTests : IDisposable
         ["slot", "status", "owner", "liveness", "epoch", "unfinished", "in doubt", "databases", "note"];
 
     private readonly StringWriter _screen = new();
+
+    private string[] Shown => Escape().Replace(_screen.ToString(), "").ReplaceLineEndings("\n").Split('\n');
 
     public void Dispose() => _screen.Dispose();
 
@@ -31,6 +34,48 @@ public sealed partial class NarrowTerminalTests : IDisposable
         Assert.All(
             $"{slot} liveness unfinished stopped {databases} {note}".Split(' '), word => Assert.Contains(word, shown));
     }
+
+    [Theory]
+    [InlineData(70)]
+    [InlineData(120)]
+    public void A_branch_name_that_is_too_long_for_its_column_gets_a_line_of_its_own(int length)
+    {
+        string name = new('n', length);
+
+        Screen().Table(["database", "name", "the log says"], [["orders", name, "no commit record"]], "");
+
+        Assert.Equal(
+            ["database     orders", "name", name, "the log says no commit record"],
+            Shown.Select(line => line.TrimEnd()).Where(line => line.Length > 0));
+    }
+
+    [Theory]
+    [InlineData("node init tokyo")]
+    [InlineData("node init tokyo", "node renew")]
+    [InlineData("node init tokyo", "node renew", "node renew --show")]
+    [InlineData("node init tokyo --a-mistyped-option-with-a-name-of-some-length --and-another-mistyped-one")]
+    [InlineData("sql a-database-engine-that-nobody-knows --user shop")]
+    public async Task The_text_of_a_command_fits(params string[] commands)
+    {
+        DirectoryInfo data = Directory.CreateTempSubdirectory("ccrctl-");
+        foreach (string command in commands)
+        {
+            _screen.GetStringBuilder().Clear();
+            await CommandLine.RunAsync(["--data", data.FullName, .. command.Split(' ')], Screen(), default);
+        }
+
+        data.Delete(recursive: true);
+        Assert.NotEmpty(Shown[0]);
+        Assert.All(
+            Shown.Where(line => !line.Contains(data.Name, StringComparison.Ordinal)),
+            line => Assert.True(line.Length <= 80, line));
+    }
+
+    [Fact]
+    public void The_text_after_the_help_fits() => Assert.All(
+        string.Concat(FileStep.Grammar, ExitCodes.Help, CheckCommand.ExitCodeHelp, ArtemisUpCommand.ExitCodeHelp)
+            .Split(['\r', '\n']),
+        line => Assert.True(line.Length <= 80, line));
 
     [Fact]
     public void A_sentence_is_broken_between_words_and_a_command_is_not()
