@@ -184,8 +184,11 @@ public sealed partial class CcrRuntime : ICcrRunner, IAsyncDisposable, IDisposab
         }
     }
 
-    /// <summary>The first caller starts it: the host, or code that runs before the host, such as a migration.</summary>
-    internal Task<RunningParts> PartsAsync(CancellationToken cancellation) => _stopped is null
+    /// <summary>
+    /// The first caller starts it: the host, or code that runs before the host, such as a migration. After the stop has
+    /// begun, the parts stay usable while the service finishes its open branches.
+    /// </summary>
+    internal Task<RunningParts> PartsAsync(CancellationToken cancellation) => _stopped is null || _parts.IsServing
         ? _started.Value.WaitAsync(cancellation)
         : throw new ObjectDisposedException(
             GetType().FullName,

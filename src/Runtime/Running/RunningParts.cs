@@ -20,6 +20,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     private readonly Stack<IAsyncDisposable> _started = new();
     private readonly Lock _lock = new();
     private SnapshotReads? _snapshots;
+    private volatile IAsyncDisposable? _service;
 
     /// <summary>Null where a node's manager is used.</summary>
     public ManagerHost? Manager { get; private set; }
@@ -45,8 +46,11 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     /// <summary>Null unless the program has an inbox or an outbox.</summary>
     public MessagingParts? Messages { get; private set; }
 
-    /// <summary>Null where the program serves nobody.</summary>
-    public IAsyncDisposable? Service { get; private set; }
+    /// <summary>Null where the program serves nobody, and after the service has ended.</summary>
+    public IAsyncDisposable? Service => _service;
+
+    /// <summary>True while the service can run the application's handlers. No other part has stopped then.</summary>
+    public bool IsServing => _service is not null;
 
     /// <summary>It is created by the first reader, so that other programs do not load it.</summary>
     public SnapshotReads Snapshots
@@ -131,6 +135,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         setup.Network?.IsUnavailable = static () => true;
         try
         {
+            await EndServiceAsync().ConfigureAwait(false);
             await (_snapshots?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
             while (_started.TryPop(out IAsyncDisposable? part))
             {
@@ -166,6 +171,18 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
                     await database.Source.DisposeAsync().ConfigureAwait(false);
                 }
             }
+        }
+    }
+
+    private async Task EndServiceAsync()
+    {
+        try
+        {
+            await (_service?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
+        }
+        finally
+        {
+            _service = null;
         }
     }
 
@@ -275,7 +292,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             name, Layout.Root, setup.Network,
             options => setup.Configuration.GetSection(IHttpSupport.Section).Bind(options), setup.Loggers, cancellation)
             .ConfigureAwait(false);
-        Service = Keep(service);
+        _service = service;
         // If the manager does not take it now, it says why and tries on.
         TimeSpan timeout = Replica?.WhyUnavailable is null ? DatabaseLimits.Patience : default;
         await registered.WaitAsync(timeout, Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -32,37 +32,42 @@ public sealed class RedeploymentTests(World world, ITestOutputHelper output) : R
         }
     }
 
+    /// <summary>The transaction is not retried, because a retry would succeed at the other replica.</summary>
     [Fact]
-    [Trait("Category", "Long")]
     public async Task A_replica_that_stops_finishes_its_open_branches_through_the_others()
     {
         LoadBalancer nginx = Keep(await LoadBalancer.StartAsync(2));
         List<WebApplication> replicas = [.. await Task.WhenAll(nginx.Ports.Select(port => StartServiceAsync(port)))];
         WebApplication caller = await StartCallerAsync(nginx.Address);
-        Task stopping = Task.CompletedTask;
+        await SellAsync(caller, nginx.Address, requests: 4); // loads the code, so that the 5 s of the stop suffice
+        int row = NewRow();
+        CcrRuntime stopped;
+        Task stopping;
 
-        (int row, _) = await CommitAsync(caller, async row =>
+        using (TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled))
         {
+            await InsertAsync(CcrOf(caller), row);
             string owner = await AddAsync(caller, nginx.Address, row);
-            if (replicas.Count == 2)
+            WebApplication leaving = replicas.Single(one => one.Urls.Contains(owner));
+            replicas.Remove(leaving);
+            stopped = CcrOf(leaving);
+            using (new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled))
             {
-                WebApplication leaving = replicas.Single(one => one.Urls.Contains(owner));
-                replicas.Remove(leaving);
-                using TransactionScope outside = new(
-                    TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
                 stopping = StopAsync(leaving);
                 using HttpClient plain = new();
                 await Until.TrueAsync(
                     async () => await Record.ExceptionAsync(() => plain.GetAsync(new Uri(owner))) is not null,
                     "its port is closed", 60_000);
+                await Until.PassedAsync(TimeSpan.FromMilliseconds(200)); // Ccr's stop follows that of the web server
             }
 
             Assert.Equal(owner, await AddAsync(caller, nginx.Address, row));
-            return row;
-        });
+            scope.Complete();
+        }
 
         await stopping;
         await ExpectAsync(row, 1, 2);
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => stopped.RunAsync(_ => Task.CompletedTask));
         Assert.Equal(replicas[0].Urls, await SellAsync(caller, nginx.Address));
     }
 
