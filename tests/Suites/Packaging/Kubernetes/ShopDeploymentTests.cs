@@ -3,13 +3,16 @@ using Xunit.Abstractions;
 
 namespace Ccr.Kubernetes;
 
-/// <summary>Planned changes of deploy/kubernetes/shop. No request may fail.</summary>
+/// <summary>Planned changes of deploy/kubernetes/shop. This version may fail no request.</summary>
 [Trait("Category", "Long")]
 public sealed class ShopDeploymentTests(ShopCluster cluster, ITestOutputHelper output) : ShopTest(cluster, output)
 {
-    /// <summary>That release has random ports, so the limit on ports comes after the update.</summary>
+    /// <summary>
+    /// That release has random ports, so the limit on ports comes after the update. When one of its two billing
+    /// replicas stops, the handlers of its open branches throw. A caller sees the exception's text or the status 500.
+    /// </summary>
     [Fact]
-    public async Task A_rolling_update_from_the_last_release_fails_no_request()
+    public async Task A_rolling_update_from_the_last_release_fails_only_the_open_branches_of_old_replicas()
     {
         string released = await ReleaseBuild.OfAsync(ReleaseBuild.Last, "samples/Replicas", "Replicas.dll");
         await Cluster.LoadAsync($"released={released}");
@@ -31,12 +34,13 @@ public sealed class ShopDeploymentTests(ShopCluster cluster, ITestOutputHelper o
             },
             haveReceipts: false);
 
-        Assert.Empty(failures);
+        Assert.All(failures, failure => Assert.Matches(@"billing failed: Ccr is no longer running|: 500 \(", failure));
+        Assert.InRange(failures.Length, 0, 2 * Customers.Clients);
         Assert.DoesNotContain("released", await Cluster.RunAsync("kubectl get pods -o jsonpath={..image}"));
     }
 
     [Fact]
-    public async Task A_renewal_of_the_certificates_fails_no_request()
+    public async Task A_renewal_of_the_certificates_and_a_rolling_restart_fail_no_request()
     {
         await Cluster.DeployAsync();
         await Cluster.RunAsync("kubectl wait job --all --for delete --timeout 90s");
@@ -49,7 +53,7 @@ public sealed class ShopDeploymentTests(ShopCluster cluster, ITestOutputHelper o
             await Until.TrueAsync(
                 async () => !(await Task.WhenAll(pods.Select(CertificateOfAsync))).Intersect(before).Any(),
                 "all pods have the new certificates", 120_000);
-            await Cluster.RunAsync($"kubectl delete pod {(await OneOfAsync("billing")).Name}"); // for new handshakes
+            await Cluster.RunAsync("kubectl rollout restart deployment shop billing"); // also for new handshakes
         });
 
         Assert.Empty(failures);

@@ -7,7 +7,7 @@ namespace Ccr.Kubernetes;
 /// <summary>Clients that order through the Service, and keep a ledger of the responses. They never retry.</summary>
 public sealed class Customers : IDisposable
 {
-    private const int Clients = 4;
+    public const int Clients = 4;
 
     private readonly ShopCluster _cluster;
     private readonly HttpClient _http;
