@@ -6,7 +6,10 @@ namespace Ccr.TestSupport;
 public static class ReleaseBuild
 {
     /// <summary>The latest release.</summary>
-    public const string Last = "84610335";
+    public const string Last = "3ea278a1";
+
+    /// <summary>Release 0.3.0. It lacks snapshots, message options and the write log.</summary>
+    public const string Fourth = "84610335";
 
     /// <summary>The second 0.2.0. It lacks standalone transactions, one-phase databases and direct commits.</summary>
     public const string Third = "53056bd";

@@ -13,7 +13,7 @@ public sealed class MixedRelayTests(Servers servers, ITestOutputHelper output) :
     [InlineData(true)]
     public async Task The_old_relay_sends_plain_messages_and_leaves_those_with_options_in_their_order(bool isMariaDb)
     {
-        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
+        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Fourth);
         Db orders = await DatabaseAsync("orders", isMariaDb);
         string file = Path.GetTempFileName(), outbox = Table(orders, "outbox");
         await using (CcrRuntime first = await StartAloneAsync(new Broker { IsDown = true }, orders))
