@@ -16,8 +16,7 @@ internal static partial class Folder
             SafeFileHandle folder, string name, FileAccess access, out SystemError error)
         {
             int flags = access == FileAccess.Read ? Libc.OpenReadOnly : Libc.OpenReadWrite;
-            return Libc.Open(
-                folder, name, flags | Libc.OpenNoFollow | Libc.OpenNonBlocking | Libc.OpenNoTerminal, 0, out error);
+            return Libc.OpenWithoutWaiting(folder, name, flags | Libc.OpenNoFollow | Libc.OpenNoTerminal, out error);
         }
 
         internal static SafeFileHandle? MakeFile(

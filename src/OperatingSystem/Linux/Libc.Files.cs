@@ -11,7 +11,6 @@ internal static partial class Libc
     internal const int OpenCreate = 0x40;
     internal const int OpenExclusive = 0x80;
     internal const int OpenNoTerminal = 0x100;
-    internal const int OpenNonBlocking = 0x800;
     internal const int OpenCloseOnExec = 0x80000;
 
     internal const int AtNoFollow = 0x100;
@@ -28,6 +27,9 @@ internal static partial class Libc
     internal const int FallocatePunchHole = 2;
     internal const int SeekData = 3;
     internal const int SeekHole = 4;
+
+    private const int OpenNonBlocking = 0x800;
+    private const int SetStatusFlags = 4; // F_SETFL
 
     /// <summary>AT_FDCWD: a path is taken as it is, not as one in a folder.</summary>
     internal static SafeFileHandle AtFdCwd { get; } = new(-100, ownsHandle: false);
@@ -57,6 +59,24 @@ internal static partial class Libc
         while (file < 0 && WasInterrupted);
         error = file < 0 ? SystemError.Last : default;
         return file < 0 ? null : new SafeFileHandle(file, ownsHandle: true);
+    }
+
+    /// <summary>
+    /// Opens a path that may be a FIFO, without waiting for its other end. A regular file does not keep O_NONBLOCK,
+    /// because RandomAccess of .NET 11 ignores the offset on a handle with that flag.
+    /// </summary>
+    internal static SafeFileHandle? OpenWithoutWaiting(
+        SafeFileHandle folder, string name, int flags, out SystemError error)
+    {
+        SafeFileHandle? file = Open(folder, name, flags | OpenNonBlocking, 0, out error);
+        if (file is null || !FileStat.Of(file).IsRegular || fcntl(file, SetStatusFlags, flags) == 0)
+        {
+            return file;
+        }
+
+        error = SystemError.Last;
+        file.Dispose();
+        return null;
     }
 
     /// <summary>
@@ -134,6 +154,9 @@ internal static partial class Libc
 
     [LibraryImport("libc", SetLastError = true)]
     internal static partial int fallocate(SafeFileHandle file, int mode, long offset, long length);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int fcntl(SafeFileHandle file, int command, int flags);
 }
 
 /// <summary>struct timespec[2] of futimens(3): times of use and of change.</summary>

@@ -82,7 +82,7 @@ internal static class NamedFiles
     {
         state = FileState.Behind(path).GetValueOrDefault();
         SafeFileHandle? file = state.IsPlain
-            ? Libc.Open(Libc.AtFdCwd, path, Libc.OpenReadOnly | Libc.OpenNonBlocking, 0, out _)
+            ? Libc.OpenWithoutWaiting(Libc.AtFdCwd, path, Libc.OpenReadOnly, out _)
             : null;
         state = file is null ? state : FileState.Of(file).GetValueOrDefault();
         return file;

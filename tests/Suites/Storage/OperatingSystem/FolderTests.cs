@@ -40,6 +40,30 @@ public sealed class FolderTests : IDisposable
     }
 
     [Fact]
+    public void An_opened_file_is_read_and_written_at_the_given_offset()
+    {
+        File.WriteAllText(Path.Combine(_root, "a"), "100");
+        using SafeFileHandle file = Folder.OpenFile(_folder, "a", FileAccess.ReadWrite, out _)!;
+
+        Assert.Equal(3, RandomAccess.Read(file, new byte[8], 0));
+        Assert.Equal(3, RandomAccess.Read(file, new byte[8], 0));
+        Disk.WriteAt(file, 0, "101"u8, "a");
+
+        Assert.Equal("101", File.ReadAllText(Path.Combine(_root, "a")));
+    }
+
+    [Fact]
+    public async Task Opening_a_FIFO_does_not_wait_for_a_writer()
+    {
+        await new TestCommand("mkfifo", Path.Combine(_root, "pipe")).RunAsync();
+
+        using SafeFileHandle? pipe =
+            await Task.Run(() => Folder.OpenFile(_folder, "pipe", FileAccess.Read, out _)).WaitAsync(Wait.Limit);
+
+        Assert.False(FileStat.Of(pipe!).IsRegular);
+    }
+
+    [Fact]
     public void A_folder_in_it_is_entered_and_removed_when_it_is_empty()
     {
         Assert.Equal(Problem.None, Folder.MakeFolder(_folder, "in", All).Problem);
