@@ -26,7 +26,9 @@ public sealed class CcrRolledBackException : CcrException
     public override bool IsTransient => Outcome.Damages.Count == 0 && CcrRetry.IsPassing(Outcome.Refusal!);
 }
 
-/// <summary>A request was rejected, and had no effect. <see cref="Refusal"/> has the error code.</summary>
+/// <summary>
+/// A request was rejected. It had no effect, unless the code of <see cref="Refusal"/> is EffectOutside.
+/// </summary>
 public sealed class CcrRefusedException(Refusal refusal, Exception? inner = null) : CcrException(refusal.Text, inner)
 {
     /// <summary>The error code and the message.</summary>

@@ -194,7 +194,9 @@ public sealed class RabbitMqConsumer : IHostedService, IHealthCheck, IAsyncDispo
             (message, error) = (message with { Id = "" }, e);
         }
 
-        error = message.Id.Length == 0 ? error : await HandleAsync(message, over).ConfigureAwait(false);
+        HandlingFailure? failure =
+            message.Id.Length == 0 ? null : await HandleAsync(message, over).ConfigureAwait(false);
+        error ??= failure?.Error;
         if (error is null && message.Id.Length > 0)
         {
             await session.AcknowledgeAsync(delivery).ConfigureAwait(false);
@@ -203,11 +205,15 @@ public sealed class RabbitMqConsumer : IHostedService, IHealthCheck, IAsyncDispo
 
         string why = error is null ? "It has no message_id, which the inbox needs. Set that property, or IdOf."
             : $"{error.GetType().Name}: {BrokerConnection.Describe(error)}";
-        await ParkAsync(session, delivery with { Message = message }, why, error, over).ConfigureAwait(false);
+
+        // A stop must not return a message to the queue if its next attempt would repeat an effect.
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(
+            failure is { IsFinal: true } ? _aborting.Token : over, session.Ended);
+        await ParkAsync(session, delivery with { Message = message }, why, error, limit.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the error of the last attempt, or null after the commit.</summary>
-    private async Task<Exception?> HandleAsync(ReceivedMessage message, CancellationToken over)
+    /// <summary>Returns the failure of the last attempt, or null after the commit.</summary>
+    private async Task<HandlingFailure?> HandleAsync(ReceivedMessage message, CancellationToken over)
     {
         using Activity? span = AmqpMessages.StartHandling(_options.Queue, message.Headers);
         for ((int attempts, int outages) = (0, 0); ;)
@@ -224,15 +230,19 @@ public sealed class RabbitMqConsumer : IHostedService, IHealthCheck, IAsyncDispo
                 return null;
             }
 
-            over.ThrowIfCancellationRequested();
+            if (!failure.IsFinal)
+            {
+                over.ThrowIfCancellationRequested();
+            }
+
             if (failure.IsOutage)
             {
                 Wait(BrokerConnection.Describe(failure.Error), failure.Error);
             }
-            else if (++attempts >= _options.AttemptsMax)
+            else if (failure.IsFinal || ++attempts >= _options.AttemptsMax)
             {
                 span?.SetStatus(ActivityStatusCode.Error, failure.Error.Message);
-                return failure.Error;
+                return failure;
             }
             else if (attempts == 1)
             {

@@ -12,6 +12,7 @@ internal sealed class ActionState(AtomicActionId id)
     private Stage _stage;
     private int _requests;
     private Refusal? _rollbackOnly;
+    private volatile Refusal? _effectOutside;
     private CcrOutcome? _outcome;
     private CancellationTokenSource? _undone;
 
@@ -69,6 +70,9 @@ internal sealed class ActionState(AtomicActionId id)
         }
     }
 
+    /// <summary>Set if a request may have taken effect outside the transaction. It outranks other reasons.</summary>
+    public Refusal? EffectOutside => _effectOutside;
+
     /// <summary>Cancelled when the action is rolled back: nobody needs an answer of its Servers any more.</summary>
     public CancellationToken Undone
     {
@@ -119,7 +123,7 @@ internal sealed class ActionState(AtomicActionId id)
         lock (Lock)
         {
             _requests--;
-            _rollbackOnly ??= unknown;
+            CanOnlyRollBack(unknown);
         }
     }
 
@@ -129,6 +133,7 @@ internal sealed class ActionState(AtomicActionId id)
         lock (Lock)
         {
             _rollbackOnly ??= why;
+            NoteEffectOutside(why);
         }
     }
 
@@ -221,19 +226,22 @@ internal sealed class ActionState(AtomicActionId id)
     }
 
     /// <summary>The user is told the outcome.</summary>
-    public void End(CcrOutcome outcome)
+    public CcrOutcome End(CcrOutcome outcome)
     {
         Refusal? earlier;
         lock (Lock)
         {
             earlier = _outcome?.Refusal ?? _rollbackOnly;
             _outcome = outcome;
+            NoteEffectOutside(outcome.Refusal);
+            outcome = _outcome;
             _stage = Stage.Ended;
             TellUndone(outcome);
         }
 
         FailureReason? failure = Watch?.End(outcome, earlier);
         Telemetry?.End(outcome, failure);
+        return outcome;
     }
 
     /// <summary>The manager rolled it back unasked; the user learns it from the next call.</summary>
@@ -244,6 +252,7 @@ internal sealed class ActionState(AtomicActionId id)
             if (_stage != Stage.Ended)
             {
                 _outcome ??= outcome;
+                NoteEffectOutside(outcome.Refusal);
                 TellUndone(outcome);
             }
         }
@@ -257,8 +266,20 @@ internal sealed class ActionState(AtomicActionId id)
             if (_stage == Stage.Open)
             {
                 _outcome ??= outcome;
+                NoteEffectOutside(outcome.Refusal);
                 TellUndone(outcome);
             }
+        }
+    }
+
+    /// <summary>A transient reason must not hide an effect outside the transaction. Call it under the lock.</summary>
+    private void NoteEffectOutside(Refusal? why)
+    {
+        _effectOutside ??= why is { Code: RefusalCode.EffectOutside } ? why : null;
+        if (_effectOutside is { } outside && _outcome is not { IsCommitted: true })
+        {
+            _rollbackOnly = outside;
+            _outcome = _outcome is null ? null : CcrOutcome.RolledBack(outside, _outcome.Damages, _outcome.WasAskedFor);
         }
     }
 

@@ -108,12 +108,13 @@ public static class CcrRetry
         }
         catch (CcrRefusedException e)
         {
-            return CcrOutcome.RolledBack(e.Refusal, action?.State.Outcome?.Damages);
+            return CcrOutcome.RolledBack(action?.State.EffectOutside ?? e.Refusal, action?.State.Outcome?.Damages);
         }
         catch (CcrManagerLostException e) when (retries < options.RetriesMax)
         {
             return CcrOutcome.RolledBack(
-                new Refusal(RefusalCode.AssociationLost, e.Message), action?.State.Outcome?.Damages);
+                action?.State.EffectOutside ?? new Refusal(RefusalCode.AssociationLost, e.Message),
+                action?.State.Outcome?.Damages);
         }
     }
 }

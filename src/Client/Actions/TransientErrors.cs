@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Runtime.CompilerServices;
 using System.Transactions;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
@@ -37,9 +38,14 @@ internal static class TransientErrors
         static cause => cause is CcrRolledBackException or DbException { SqlState: "25P02" or "XAE07" });
 
     /// <summary>True if something may have committed, or a retry would use wrong state. Nothing overrides it.</summary>
-    public static bool ForbidsRetry(Exception error) => Has(error, ErrorKind.InDoubt) || CausesOf(error).Any(
-        static cause => cause is CcrOutcomeUnknownException or TransactionInDoubtException
+    public static bool ForbidsRetry(Exception error) => Has(error, ErrorKind.InDoubt) || HasEffectOutside(error)
+        || CausesOf(error).Any(static cause => cause is CcrOutcomeUnknownException or TransactionInDoubtException
             or CcrRolledBackException { Outcome.Damages.Count: > 0 } or StaleStateException);
+
+    /// <summary>True if a request to a service may have taken effect outside the transaction.</summary>
+    public static bool HasEffectOutside(Exception error) => CausesOf(error).Any(
+        static cause => cause is CcrRefusedException { Refusal.Code: RefusalCode.EffectOutside }
+            or CcrRolledBackException { Outcome.Refusal.Code: RefusalCode.EffectOutside });
 
     /// <summary>True if a retry would add to an overload.</summary>
     public static bool IsOverload(Exception error) => CausesOf(error).OfType<PoolTimeoutException>().Any();

@@ -87,7 +87,7 @@ internal sealed class EnlistedPhases(AtomicAction action)
     /// <summary>The user is told the outcome.</summary>
     public CcrOutcome End(CcrOutcome outcome)
     {
-        action.State.End(outcome);
+        outcome = action.State.End(outcome);
         if (!_goesOn)
         {
             action.AtManager.Leave();

@@ -56,8 +56,20 @@ public sealed class BranchContext
     /// Rolls the branch back on the Server's initiative, for example after a deadlock. The resource's RollbackAsync is
     /// called, and then the manager is notified. Returns false, without effect, if the branch is prepared.
     /// </summary>
-    public bool Refuse(Refusal refusal) => _owner.Refuse(
-        this, refusal.Code == RefusalCode.Resource && _transientCause is { } code ? new(code, refusal.Text) : refusal);
+    public bool Refuse(Refusal refusal)
+    {
+        if (refusal.Code == RefusalCode.EffectOutside)
+        {
+            EffectOutside ??= refusal;
+        }
+
+        return _owner.Refuse(this, refusal.Code == RefusalCode.Resource && _transientCause is { } code
+            ? new(code, refusal.Text)
+            : refusal);
+    }
+
+    /// <inheritdoc cref="ActionState.EffectOutside"/>
+    internal Refusal? EffectOutside { get; private set; }
 
     /// <summary>After a conflict or a lost connection, the failure of a request lets the caller retry.</summary>
     internal void NoteError(Exception error)

@@ -218,6 +218,7 @@ internal sealed class BranchOrders(
         if (slot.Stage == BranchStage.Begun)
         {
             await UndoAsync(slot).ConfigureAwait(false);
+            refusal = slot.Context.EffectOutside ?? refusal;
             Answer(session, new BranchRefused(options.Name, slot.Context.Action, slot.Context.Branch, refusal));
         }
     }

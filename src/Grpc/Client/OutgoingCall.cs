@@ -194,11 +194,10 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     {
         if (Sent.GetTrailers().Get(CallEnd.Trailer) is null)
         {
-            Refusal outside = new(RefusalCode.ProtocolError,
-                $"{_request.Server} answered a call without joining its atomic action, so its work cannot be undone: "
-                + "call AddGrpc().AddCcrInterceptor() there.");
-            _request.End(outside);
-            throw new CcrRefusedException(outside);
+            throw new CcrRefusedException(_request.SucceededOutside(
+                "OK",
+                "Every replica of the service needs ServeAs and AddGrpc().AddCcrInterceptor(), and gateways must pass "
+                + $"on the metadata {ServiceRequest.GrpcHeader} and the trailer {CallEnd.Trailer}."));
         }
 
         _request.Answered();

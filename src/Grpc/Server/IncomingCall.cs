@@ -58,11 +58,20 @@ internal sealed class IncomingCall<TResponse>(
         {
             throw CallEnd.Of(service.RolledBack(branch));
         }
+        catch (Exception) when (branch.EffectOutside is not null)
+        {
+            // The handler's error may look transient, so the refusal below replaces it.
+        }
         catch (Exception e)
         {
             branch.NoteError(e);
             GiveUp(branch, service.Failed(e));
             throw;
+        }
+
+        if (branch.EffectOutside is { } outside)
+        {
+            throw CallEnd.Of(outside);
         }
 
         if (CallEnd.IsAnswer(call.Status.StatusCode))

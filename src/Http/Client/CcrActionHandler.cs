@@ -41,7 +41,7 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
         try
         {
             RequestContext context = await underWay.ContextAsync(cancellationToken).ConfigureAwait(false);
-            attempts = new RequestAttempts(request, context.ToText(), underWay.ServiceMarks, CountsAttempts);
+            attempts = new RequestAttempts(request, context.ToText(), underWay, CountsAttempts);
             attempts.Begin();
             (HttpResponseMessage response, Refusal? refused) = await underWay.WaitAsync(
                 stop => AnswerAsync(request, attempts, stop), cancellationToken).ConfigureAwait(false);
@@ -138,7 +138,7 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
             byte[] octets = new byte[TextOctetsMax]; // no more of it than that, whoever sent it
             int count = await body.ReadAtLeastAsync(octets, octets.Length, throwOnEndOfStream: false, cancellation)
                 .ConfigureAwait(false);
-            return new Refusal((RefusalCode)code,
+            return EffectOutsideHeader.Read(response) ?? new Refusal((RefusalCode)code,
                 count == 0 ? $"{server} rejected the request." : Encoding.UTF8.GetString(octets, 0, count));
         }
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Http;
@@ -9,9 +10,9 @@ namespace Ccr.Http;
 /// </summary>
 /// <param name="request">The request as the caller sent it.</param>
 /// <param name="context">The value of its header ccr-action.</param>
-/// <param name="serviceMarks">The service marks its responses.</param>
+/// <param name="call">The request in its transaction.</param>
 /// <param name="areCounted">Each attempt passes a <see cref="Counter"/>.</param>
-internal sealed class RequestAttempts(HttpRequestMessage request, string context, bool serviceMarks, bool areCounted)
+internal sealed class RequestAttempts(HttpRequestMessage request, string context, ServiceRequest call, bool areCounted)
 {
     private static readonly AsyncLocal<RequestAttempts?> Current = new();
 
@@ -23,6 +24,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     private int _final;
     private bool _hasSucceeded;
     private bool _isOver;
+    private volatile Refusal? _effectOutside;
 
     /// <summary>True when the message is an attempt of the request that the calling async method sends.</summary>
     public static bool IsOfCurrent(HttpRequestMessage message) => Current.Value?.IsAttempt(message) == true;
@@ -34,15 +36,42 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
         Current.Value = this;
     }
 
-    /// <summary>Asks the service about a response whose mark a gateway may have removed.</summary>
-    public Task ConfirmAsync(
+    /// <summary>
+    /// Asks the service about a response whose mark a gateway may have removed. A success that stays unconfirmed ends
+    /// all retries, even if a hedging handler then discards that response.
+    /// </summary>
+    public async Task ConfirmAsync(
         HttpRequestMessage sent, HttpResponseMessage response, int attempt, HttpMessageHandler handler,
-        CancellationToken cancellation) =>
-        serviceMarks && !response.Headers.Contains(ResponseMarks.Header)
-        && !response.Headers.Contains(CcrActionMiddleware.RefusedHeader)
-        && ResponseMarks.KindOfUnmarked((int)response.StatusCode) != ResponseKind.Unknown
-            ? ResponseQuery.RestoreMarkAsync(sent, response, context, attempt, handler, cancellation)
-            : Task.CompletedTask;
+        CancellationToken cancellation)
+    {
+        if (EffectOutsideHeader.Read(response) is { } below)
+        {
+            call.ForbidRetry(_effectOutside = below);
+        }
+
+        if (!call.ServiceMarks || response.Headers.Contains(ResponseMarks.Header)
+            || response.Headers.Contains(CcrActionMiddleware.RefusedHeader)
+            || ResponseMarks.KindOfUnmarked((int)response.StatusCode) == ResponseKind.Unknown)
+        {
+            return;
+        }
+
+        try
+        {
+            await ResponseQuery.RestoreMarkAsync(sent, response, context, attempt, handler, cancellation)
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            if (response.IsSuccessStatusCode && !response.Headers.Contains(ResponseMarks.Header))
+            {
+                _effectOutside = call.SucceededOutside(
+                    $"{(int)response.StatusCode}",
+                    "Every replica of the service needs ServeAs, and gateways must pass on the headers "
+                    + $"{RequestContext.Header} and {ResponseMarks.Header}.");
+            }
+        }
+    }
 
     /// <summary>Ends the request. True when the caller, given this response, knows what the service did.</summary>
     public bool IsKnownFrom(HttpResponseMessage response)
@@ -79,7 +108,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     private ResponseKind KindOf(HttpResponseMessage response)
     {
         int status = (int)response.StatusCode;
-        if (serviceMarks)
+        if (call.ServiceMarks)
         {
             return ResponseMarks.KindOf(response.Headers.TryGetValues(ResponseMarks.Header, out var values)
                 ? values.FirstOrDefault()
@@ -110,6 +139,11 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
 
     private int Next()
     {
+        if (_effectOutside is { } why)
+        {
+            throw new CcrRefusedException(why);
+        }
+
         lock (_lock)
         {
             return _isOver

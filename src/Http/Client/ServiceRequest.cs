@@ -72,8 +72,29 @@ internal abstract class ServiceRequest(string server)
             Watch?.Note(FailureReason.Of(why, server));
         }
 
-        End(why.Code == RefusalCode.AssociationLost || !isByService ? why : null);
+        End(why.Code is RefusalCode.AssociationLost or RefusalCode.EffectOutside || !isByService ? why : null);
         return new CcrRefusedException(why);
+    }
+
+    /// <summary>The request has succeeded without joining the transaction. A retry would repeat its effect.</summary>
+    /// <param name="status">The status of the response.</param>
+    /// <param name="advice">What to correct.</param>
+    public Refusal SucceededOutside(string status, string advice)
+    {
+        Refusal why = new(RefusalCode.EffectOutside,
+            $"A request to {server} was answered with {status}, but the service has not confirmed that it joined the "
+            + "transaction. The request may have taken effect on its own, so check the service's data. The "
+            + $"transaction is rolled back, and is not retried. {advice}");
+        Warn(why.Text);
+        ForbidRetry(why);
+        return why;
+    }
+
+    /// <summary>Records an effect outside the transaction, also after the request has ended.</summary>
+    public void ForbidRetry(Refusal outside)
+    {
+        RollBack(outside);
+        End(outside);
     }
 
     /// <summary>No word of the service came.</summary>
@@ -104,6 +125,8 @@ internal abstract class ServiceRequest(string server)
 
     protected abstract void RollBack(Refusal why);
 
+    protected abstract void Warn(string line);
+
     private Refusal Unknown(string instead) => new(RefusalCode.AssociationLost,
         $"A request to {server} {instead}, so its effect is unknown: retry as a new transaction.");
 
@@ -123,6 +146,8 @@ internal abstract class ServiceRequest(string server)
         }
 
         protected override void RollBack(Refusal why) => action.State.CanOnlyRollBack(why);
+
+        protected override void Warn(string line) => action.Client.Log($"{action.Id}: {line}");
 
         protected override void Ended(Refusal? unknown)
         {
@@ -156,6 +181,8 @@ internal abstract class ServiceRequest(string server)
         }
 
         protected override void RollBack(Refusal why) => branch.Refuse(why);
+
+        protected override void Warn(string line) => branch.ServerOptions.Log?.Invoke($"{branch.Action}: {line}");
 
         protected override void Ended(Refusal? unknown)
         {

@@ -54,13 +54,14 @@ public sealed class CcrActionMiddleware(RequestDelegate next, CcrService service
     {
         CancellationToken aborted = http.RequestAborted;
         AnswerRecorder recorder = new(http);
-        ResponseMarker.Of(http, context, service).Recorder = recorder;
-        BranchContext? entered = null;
+        ResponseMarker marker = ResponseMarker.Of(http, context, service);
+        marker.Recorder = recorder;
         try
         {
-            return await service.TryRunAsync(context, HandleAsync, recorder, aborted).ConfigureAwait(false);
+            return await service.TryRunAsync(context, HandleAsync, recorder, aborted).ConfigureAwait(false)
+                ?? (http.Response.HasStarted ? null : marker.Branch?.EffectOutside);
         }
-        catch (OperationCanceledException) when (entered is { Stopped.IsCancellationRequested: true }
+        catch (OperationCanceledException) when (marker.Branch is { Stopped.IsCancellationRequested: true } entered
             && !aborted.IsCancellationRequested && !http.Response.HasStarted)
         {
             return service.RolledBack(entered);
@@ -72,7 +73,7 @@ public sealed class CcrActionMiddleware(RequestDelegate next, CcrService service
 
         async Task HandleAsync(BranchContext branch, CancellationToken either)
         {
-            entered = branch;
+            marker.Branch = branch;
             using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
                 context.Request is null ? either : branch.Stopped);
             using CancellationTokenRegistration cut = recorder.StopWhenCut(stop, aborted);

@@ -240,6 +240,6 @@ public sealed partial class CcrService
         ? refused.Refusal
         : new Refusal(RefusalCode.Resource, $"A request to {Name} failed: {e.Message}");
 
-    internal Refusal RolledBack(BranchContext branch) => new(RefusalCode.NotBegun,
+    internal Refusal RolledBack(BranchContext branch) => branch.EffectOutside ?? new(RefusalCode.NotBegun,
         $"The branch of {branch.Action} at {Name} was rolled back while the request was running or waiting.");
 }

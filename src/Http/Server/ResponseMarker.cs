@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -10,6 +11,9 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
 {
     /// <summary>Set when the request reaches <see cref="CcrActionMiddleware"/>.</summary>
     public AnswerRecorder? Recorder { get; set; }
+
+    /// <summary>Set when the handler begins.</summary>
+    public BranchContext? Branch { get; set; }
 
     /// <summary>The one marker of this request.</summary>
     public static ResponseMarker Of(HttpContext http, RequestContext context, CcrService service)
@@ -87,6 +91,11 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
 
     private Task MarkAsync()
     {
+        if (Branch?.EffectOutside is { } outside)
+        {
+            EffectOutsideHeader.Write(http.Response, outside);
+        }
+
         ResponseKind kind = Kind();
         if (!http.Response.Headers.ContainsKey(CcrActionMiddleware.RefusedHeader))
         {

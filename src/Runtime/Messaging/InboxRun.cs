@@ -10,7 +10,11 @@ namespace Ccr.Messaging;
 /// <summary>Why a received message was not handled.</summary>
 /// <param name="Error">What was thrown.</param>
 /// <param name="IsOutage">True if a database or Ccr is at fault, so that it is no attempt of the message.</param>
-internal sealed record HandlingFailure(Exception Error, bool IsOutage);
+internal sealed record HandlingFailure(Exception Error, bool IsOutage)
+{
+    /// <summary>True if another attempt would repeat an effect outside the transaction.</summary>
+    public bool IsFinal { get; init; }
+}
 
 /// <summary>Runs the handler of a received message in a transaction with the inbox, for any broker.</summary>
 internal sealed class InboxRun
@@ -56,6 +60,10 @@ internal sealed class InboxRun
                 },
                 _options, cancellation).ConfigureAwait(false);
             return null;
+        }
+        catch (Exception e) when (TransientErrors.HasEffectOutside(e))
+        {
+            return new(e, IsOutage: false) { IsFinal = true };
         }
         catch (Exception e)
         {

@@ -166,8 +166,15 @@ internal sealed class TransactionRun(
             _wasVictim |= scope is { Action.IsVictim: true };
             await WaitForServiceReasonAsync(e, scope?.Action).ConfigureAwait(false);
             bool isTransient = IsTransient(e, scope?.Action); // the rollback replaces the action's reason
-            return (scope is null || await IsRolledBackAsync(transaction, scope).ConfigureAwait(false))
-                && !TransientErrors.ForbidsRetry(e) && retries < options.RetriesMax && HasTimeLeft
+            bool isRolledBack = scope is null || await IsRolledBackAsync(transaction, scope).ConfigureAwait(false);
+            if (scope?.Action.State.EffectOutside is { } outside && !TransientErrors.HasEffectOutside(e))
+            {
+                attempt.Failure = new CcrRefusedException(outside, e);
+            }
+
+            bool isSafe = isRolledBack && !TransientErrors.ForbidsRetry(attempt.Failure);
+            bool isWithinLimits = retries < options.RetriesMax && HasTimeLeft;
+            return isSafe && isWithinLimits
                 && IsWanted(e, isTransient && AbruptEnd.WhyAborted(clone) is not TimeoutException);
         }
         finally

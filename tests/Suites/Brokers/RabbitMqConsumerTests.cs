@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
+using Ccr.Client;
 using Ccr.Demo.Messages;
 using Ccr.Messaging;
+using Ccr.Protocol.Messages;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -61,6 +63,19 @@ public sealed class RabbitMqConsumerTests(SharedBroker shared) : Shop, IAsyncLif
         Assert.Equal(
             "FormatException: Nö.", Encoding.UTF8.GetString((byte[])kept.BasicProperties.Headers!["ccr-error"]!));
         Assert.Equal(("0 0", 2), (await RowsAsync(1), _calls.Count(one => one.Id == "bad")));
+    }
+
+    [Fact]
+    public async Task A_message_whose_request_has_succeeded_outside_the_transaction_is_parked_at_once()
+    {
+        _afterWork = _ => throw new CcrRefusedException(
+            new Refusal(RefusalCode.EffectOutside, "Check the data."), new CcrManagerLostException("An outage."));
+        await PublishAsync("1", "1");
+
+        await UntilAsync(
+            async () => await HealthAsync() == $"Degraded The error queue {_queue}.error has messages: 1.");
+
+        Assert.Equal(("0 0", 1), (await RowsAsync(1), _calls.Count));
     }
 
     [Fact]

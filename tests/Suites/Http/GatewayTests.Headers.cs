@@ -55,7 +55,8 @@ public abstract partial class GatewayTests
 
         await PostAsync();
 
-        await RollsBackAsync("CcrService:RequireResponseHeader=false");
+        await RollsBackAsync(
+            fault == "another status" ? "CcrService:RequireResponseHeader=false" : "may have taken effect");
     }
 
     private static async Task StripAsync(Gateways.Attempt attempt, Uri? to = null)

@@ -71,7 +71,7 @@ public abstract partial class GatewayTests(World world, bool byAddCcr) : IAsyncL
     {
         _gateways.Handle = attempt => attempt.ReplaceAsync(status);
         Assert.Equal(status, (await PostAsync()).Status);
-        Assert.True(CcrRetry.IsPassing(await RollsBackAsync($"{status}")));
+        Assert.Equal(status != 200, CcrRetry.IsPassing(await RollsBackAsync($"{status}")));
     }
 
     [Theory]

@@ -76,6 +76,9 @@ public enum RefusalCode
 
     /// <summary>The node is stopping.</summary>
     Stopping = 23,
+
+    /// <summary>A request to a service may have taken effect outside the transaction. Do not retry the work.</summary>
+    EffectOutside = 24,
 }
 
 /// <summary>The outcome of a transaction, as the manager knows it.</summary>

@@ -193,7 +193,7 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
         await AskAsync(database, "SELECT count(*) FROM pg_prepared_xacts WHERE database = current_database()"),
         CultureInfo.InvariantCulture);
 
-    private async Task<WebApplication> StartAsync(
+    protected async Task<WebApplication> StartAsync(
         string[] settings, Action<WebApplicationBuilder>? add, Action<WebApplication>? map)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(settings);
