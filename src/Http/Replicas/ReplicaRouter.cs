@@ -69,9 +69,21 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
             ? (branch.Initiator.Node, epoch)
             : null;
 
+    /// <summary>A replica that started before its database may first have to reach the store.</summary>
+    private async ValueTask<(string Address, string Key)?> FindAsync(
+        NodeName node, uint epoch, CancellationToken cancellation)
+    {
+        if (service.Server?.Manager is null)
+        {
+            await network.IntroduceAsync(isUrgent: true, cancellation).ConfigureAwait(false);
+        }
+
+        return await network.FindAsync(node, epoch, cancellation).ConfigureAwait(false);
+    }
+
     private async Task ForwardAsync(HttpContext http, NodeName node, uint epoch, RequestDelegate next)
     {
-        if (await network.FindAsync(node, epoch, http.RequestAborted).ConfigureAwait(false) is not var (address, key))
+        if (await FindAsync(node, epoch, http.RequestAborted).ConfigureAwait(false) is not var (address, key))
         {
             await next(http).ConfigureAwait(false); // that replica is gone, and the request is rejected here
         }

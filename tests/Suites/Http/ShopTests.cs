@@ -25,8 +25,9 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
     public async Task The_same_applications_on_one_node_and_on_two(bool two)
     {
         await using Shop shop = NewShop(parts.Tokyo, two ? parts.Osaka : parts.Tokyo);
-        await shop.StartAsync("never", "never");
-        await UntilFoundAsync(shop, orders: 1);
+        await StartAsync(shop, "never", "never");
+        Assert.Equal(200, (await shop.OrderAsync("alice", 10)).Status);
+        Assert.Equal(1, await shop.SettledAsync(10));
         Assert.Equal(409, (await shop.OrderAsync("alice", 1_000)).Status); // more than she has
         (int status, string text) = await shop.OrderAsync("alice", 10);
         Assert.True(status == 200, text);
@@ -44,19 +45,11 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
         string ordersDies, string billingDies, int orders)
     {
         await using Shop shop = NewShop(parts.Tokyo, parts.Osaka);
-        await shop.StartAsync(ordersDies, billingDies);
+        await StartAsync(shop, ordersDies, billingDies);
         Child dies = ordersDies == "never" ? shop.Billing : shop.Orders;
-        while (!dies.HasExited)
-        {
-            (int status, string text) = await shop.OrderAsync("alice", 10);
-            Assert.True(status != 200 || dies.HasExited || billingDies == "after:COMMIT PREPARED"
-                || billingDies == "before:COMMIT PREPARED", text);
-            if (status == 200)
-            {
-                break;
-            }
-        }
+        (int status, string text) = await shop.OrderAsync("alice", 10);
 
+        Assert.True(status != 200 || orders == 1, text);
         await dies.ExitedAsync();
         Assert.Equal(orders, await shop.SettledAsync(10));
     }
@@ -77,16 +70,11 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
             $"kobe{orders}", parts.Tokyo.Node.Address, failpoint);
         await using Shop shop = new(
             parts.Tokyo.Node.Layout.Root, kobe.Folder, NewName(), parts.Tokyo.Cluster, parts.Osaka.Cluster);
-        await shop.StartAsync("never", "never");
-        (int Status, string Text) last = default;
-        bool killed = false;
-        Task ordering = Until.TrueAsync(
-            async () => (last = await shop.OrderAsync("alice", 10)).Status == 200 || Volatile.Read(ref killed),
-            "the order ends", 60_000);
+        await StartAsync(shop, "never", "never");
+        Task<(int Status, string Text)> ordering = shop.OrderAsync("alice", 10);
         await kobe.KilledAsync();
-        Volatile.Write(ref killed, true);
         await kobe.StartAgainAsync();
-        await ordering;
+        (int Status, string Text) last = await ordering;
         Assert.True(orders == 0 || last.Status == 200, last.Text); // the decision stands, and is carried out
         Assert.Equal(orders, await shop.SettledAsync(10));
     }
@@ -97,11 +85,10 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
         orders.Node.Layout.Root, billing.Node.Layout.Root, NewName(), orders.Cluster, billing.Cluster);
 
     /// <summary>Billing becomes known to the Location Servers soon after it is started.</summary>
-    private static async Task UntilFoundAsync(Shop shop, int orders)
+    private async Task StartAsync(Shop shop, string ordersDies, string billingDies)
     {
-        await Until.TrueAsync(
-            async () => (await shop.OrderAsync("alice", 10)).Status == 200, "billing is found, and the order taken");
-        Assert.Equal(orders, await shop.SettledAsync(10));
+        await shop.StartAsync(ordersDies, billingDies);
+        await parts.Tokyo.Node.FindsAsync(shop.BillingServer);
     }
 
     /// <summary>A node and the cluster that belongs to it.</summary>

@@ -19,7 +19,7 @@ public sealed class ShellWordTests
         Assert.DoesNotContain(word, char.IsControl);
         if (OperatingSystem.IsWindows())
         {
-            return; // no bash
+            throw new MissingPrerequisiteException("bash", "run the tests on Linux");
         }
 
         Assert.Equal(text + "|", (await TestProcess.RunAsync("bash", "-c", $"printf '%s|' {word}")).Output);

@@ -76,7 +76,7 @@ public sealed class WireTests
         if (!OperatingSystem.IsLinux() || RuntimeInformation.ProcessArchitecture != Architecture.X64)
         {
             Assert.False(File.Exists(Path.Combine(AppContext.BaseDirectory, "jacket", "libjacket.so")));
-            return; // the jacket is not built here
+            throw new MissingPrerequisiteException("the jacket", "run the tests on Linux x86-64");
         }
 
         string[] expected = [.. Expected()];

@@ -67,7 +67,7 @@ public sealed class OrdinaryUserTests
     {
         if (Environment.UserName != "root" || OperatingSystem.IsWindows())
         {
-            return; // nobody else's group can be made
+            throw new MissingPrerequisiteException("root", "sudo ./ccr test");
         }
 
         using Work work = new();

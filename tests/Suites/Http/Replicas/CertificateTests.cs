@@ -14,7 +14,7 @@ namespace Ccr.Http.Tests;
 public sealed class CertificateTests(World world, ITestOutputHelper output)
     : ReplicaServiceTest(world, output), IDisposable
 {
-    private const string Authority = "authority";
+    private const string Authority = "authority", Untrusted = "is not trusted by ca.crt";
 
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("ccr-certificates-");
     private readonly X509Certificate2 _authority = Make(null, Authority);
@@ -36,10 +36,12 @@ public sealed class CertificateTests(World world, ITestOutputHelper output)
 
         using X509Certificate2 next = Make(null, Authority);
         Mount("depot", next, "depot");
-        await RejectedAsync(caller, nginx.Address, "is not trusted by ca.crt");
+        await Until.TrueAsync(
+            () => Log.Messages.Any(line => line.Contains(Untrusted, StringComparison.Ordinal)), "the links are closed");
+        await RejectedAsync(caller, nginx.Address, Untrusted);
 
         Mount("shop", next, "shop");
-        await SellAsync(caller, nginx.Address, requests: 2);
+        await SellAfterAsync(caller, nginx.Address, Untrusted, requests: 2);
     }
 
     [Fact]

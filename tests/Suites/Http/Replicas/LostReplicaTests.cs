@@ -160,15 +160,13 @@ public sealed class LostReplicaTests(World world, ITestOutputHelper output) : Re
         return child;
     }
 
-    /// <summary>Returns the row of the transaction in which the caller has died.</summary>
+    /// <summary>Returns the row of the caller's first transaction, in which it must die.</summary>
     private async Task<int> SellUntilDeadAsync(Child caller)
     {
         using HttpClient client = new() { BaseAddress = new Uri(await caller.LineAsync()) };
-        int row = 0;
-        await Until.TrueAsync(
-            async () => await Record.ExceptionAsync(
-                () => client.PostAsync(new Uri($"sell/{row = NewRow()}", UriKind.Relative), null)) is not null,
-            "the caller dies", 90_000);
+        int row = NewRow();
+        await Assert.ThrowsAsync<HttpRequestException>(
+            () => client.PostAsync(new Uri($"sell/{row}", UriKind.Relative), null));
         await caller.ExitedAsync();
         return row;
     }

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using System.Globalization;
-using System.Net.Sockets;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Databases.Testing;
@@ -117,34 +116,26 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
         await app.DisposeAsync();
     }
 
-    /// <summary>Commits a new row in the shop, and whatever the work does. Transient errors are retried.</summary>
+    /// <summary>
+    /// Commits a new row in the shop, and whatever the work does, in one attempt. A failure must leave no row.
+    /// </summary>
     protected async Task<(int Row, T Result)> CommitAsync<T>(WebApplication caller, Func<int, Task<T>> work)
     {
-        (int Row, T Result) done = default;
-        Exception? last = null;
-        await Until.TrueAsync(
-            async () =>
-            {
-                try
-                {
-                    using TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled);
-                    done.Row = NewRow();
-                    await InsertAsync(CcrOf(caller), done.Row);
-                    done.Result = await work(done.Row);
-                    scope.Complete();
-                }
-                catch (Exception e)
-                    when (e is CcrException or TransactionException or HttpRequestException or DbException
-                        or SocketException or global::Grpc.Core.RpcException)
-                {
-                    output.WriteLine($"retry after {(last = e).Message}");
-                    return false;
-                }
-
-                return true;
-            },
-            () => $"a transaction commits ({last})", TimeSpan.FromSeconds(90));
-        return done;
+        int row = NewRow();
+        try
+        {
+            using TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled);
+            await InsertAsync(CcrOf(caller), row);
+            T result = await work(row);
+            scope.Complete();
+            return (row, result);
+        }
+        catch (Exception e)
+        {
+            output.WriteLine($"The transaction of row {row} has failed: {e.Message}");
+            await ExpectAsync(row, 0, 0);
+            throw;
+        }
     }
 
     /// <summary>One transaction with concurrent requests; returns the replicas that have executed them.</summary>
@@ -162,31 +153,50 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
     }
 
-    /// <summary>Waits until a transaction is rejected with these words.</summary>
-    protected async Task RejectedAsync(WebApplication caller, Uri service, string words)
+    /// <summary>Sells as soon as the rejections with these words have ended. Any other error fails the test.</summary>
+    protected async Task<string[]> SellAfterAsync(WebApplication caller, Uri service, string words, int requests = 1)
     {
-        Exception? last = null;
+        string[] replicas = [];
         await Until.TrueAsync(
             async () =>
             {
-                using TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled);
-                last = await Record.ExceptionAsync(async () =>
+                try
                 {
-                    await InsertAsync(CcrOf(caller), NewRow());
-                    await AddAsync(caller, service, NewRow());
-                });
-                return last is CcrRefusedException && last.Message.Contains(words, StringComparison.Ordinal);
+                    replicas = await SellAsync(caller, service, requests);
+                    return true;
+                }
+                catch (CcrRefusedException e) when (e.Message.Contains(words, StringComparison.Ordinal))
+                {
+                    return false;
+                }
             },
-            () => $"it is rejected with '{words}' ({last?.Message})", TimeSpan.FromSeconds(90));
+            $"the rejections with '{words}' end", 90_000);
+        return replicas;
     }
+
+    /// <summary>One transaction is rejected with these words, and leaves no row.</summary>
+    protected async Task RejectedAsync(WebApplication caller, Uri service, string words)
+    {
+        int row = NewRow();
+        using (new TransactionScope(TransactionScopeAsyncFlowOption.Enabled))
+        {
+            await InsertAsync(CcrOf(caller), row);
+            Assert.Contains(
+                words, (await Assert.ThrowsAsync<CcrRefusedException>(() => AddAsync(caller, service, row))).Message);
+        }
+
+        Assert.Equal((0, 0), (await CountAsync(Shop, row), await CountAsync(Depot, row)));
+    }
+
+    protected async Task<int> CountAsync(string database, int row) =>
+        int.Parse(await AskAsync(database, $"SELECT count(*) FROM t WHERE id = {row}"), CultureInfo.InvariantCulture);
 
     /// <summary>Nothing is prepared, and the databases have the row so often.</summary>
     protected async Task ExpectAsync(int row, int inShop, int inDepot)
     {
         await Until.TrueAsync(
             async () => await PreparedAsync(Shop) + await PreparedAsync(Depot) == 0, "nothing is prepared", 120_000);
-        string count = $"SELECT count(*) FROM t WHERE id = {row}";
-        Assert.Equal(($"{inShop}", $"{inDepot}"), (await AskAsync(Shop, count), await AskAsync(Depot, count)));
+        Assert.Equal((inShop, inDepot), (await CountAsync(Shop, row), await CountAsync(Depot, row)));
     }
 
     protected async Task<int> PreparedAsync(string database) => int.Parse(

@@ -33,6 +33,8 @@ internal sealed class Shop : IAsyncDisposable
 
     public Child Orders => _orders;
 
+    public string BillingServer => _billingServer;
+
     public Child Billing => _billing;
 
     /// <summary>Starts both; each dies at a statement: "before:COMMIT PREPARED", "never".</summary>

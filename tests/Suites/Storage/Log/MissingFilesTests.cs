@@ -161,7 +161,7 @@ public sealed class MissingFilesTests : IDisposable
         const string memory = "/dev/shm";
         if (!Directory.Exists(memory) || Disk.WhyVolatile(memory) is null)
         {
-            return; // no such file system here
+            throw new MissingPrerequisiteException("a file system in memory", $"mount -t tmpfs tmpfs {memory}");
         }
 
         string directory = Path.Combine(memory, Guid.NewGuid().ToString("n"));

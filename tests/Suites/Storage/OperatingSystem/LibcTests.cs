@@ -18,7 +18,7 @@ public sealed class LibcTests
     {
         if (!OperatingSystem.IsLinux())
         {
-            return; // names are text there
+            throw new MissingPrerequisiteException("file names that are bytes", "run the tests on Linux");
         }
 
         byte[] octets = [.. "a-"u8, 0xFF, 0xC3, .. "-\u00e4-\U0001F600"u8];
