@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Reflection;
+using Ccr.Client;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
@@ -19,12 +20,13 @@ internal sealed class StorageConnection<TOptions>(IServiceProvider services) : I
     {
         Type type = typeof(TOptions);
         if (type.Assembly.GetName().Name?.StartsWith("DotNetCore.CAP.", StringComparison.Ordinal) != true
-            || type.BaseType?.Name != "EFOptions" || type.GetProperty("ConnectionString") is not { } text)
+            || !MessagingNames.StorageOptions.IsNameOf(type.BaseType)
+            || MessagingNames.StorageString.In(type) is not PropertyInfo text)
         {
             return;
         }
 
-        PropertyInfo? source = type.GetProperty("DataSource");
+        PropertyInfo? source = MessagingNames.StorageSource.In(type) as PropertyInfo;
         if (text.GetValue(options) is null or "" && source?.GetValue(options) is null)
         {
             DbDataSource own = services.GetRequiredService<CcrRuntime>()

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 
@@ -30,12 +31,13 @@ internal class CastGuard : DispatchProxy
         {
             return targetMethod!.Invoke(_application, BindingFlags.DoNotWrapExceptions, null, args, null);
         }
-        catch (InvalidCastException) when (args is [ConnectionCreatedEventData created, JoiningConnection joining])
+        catch (InvalidCastException) when (args is [ConnectionCreatedEventData created, JoiningConnection joining]
+            && EfCoreNames.Definition.ValueOf(created) is EventDefinitionBase definition)
         {
             return _context.CallWithDriver(joining, driver => _application.ConnectionCreated(With(driver), driver));
 
             ConnectionCreatedEventData With(DbConnection driver) => new(
-                EfCorePrivateApi.DefinitionOf(created), (_, _) => created.ToString(), driver, created.Context,
+                definition, (_, _) => created.ToString(), driver, created.Context,
                 created.ConnectionId, created.StartTime, created.Duration);
         }
     }

@@ -35,8 +35,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
 
     private ILogger Logger => context.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.EntityFrameworkCore");
 
-    public static DbDataSource? SourceIn(RelationalOptionsExtension provider) =>
-        DriverTraits.Property(provider, "DataSource") as DbDataSource;
+    public static DbDataSource? SourceIn(RelationalOptionsExtension provider) => EfCorePrivateApi.SourceIn(provider);
 
     /// <summary>Sets up the connection service that the provider has just made.</summary>
     public IRelationalConnection Attach(IRelationalConnection connection)
@@ -45,7 +44,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         if (_ccr.IsFirst(nameof(EfCorePrivateApi)))
         {
             LineLog log = new(null, context.GetRequiredService<ILoggerFactory>(), "Ccr.EntityFrameworkCore");
-            PrivateUse.Report(EfCorePrivateApi.Table, log.Warn, log.InformOnce);
+            NameTable.Report(EfCoreNames.Rows, log.Warn, log.InformOnce);
         }
 
         if (DatabaseHost.Of(Home.Database)?.Databases.Contains(Home.Database) != true)
@@ -94,7 +93,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
                 ? Home.Find(supplied.ConnectionString)?.FullString
                 : null;
         }
-        else if ((HasLaterChoice || DriverTraits.Property(_connection, "DbDataSource") is not null)
+        else if ((HasLaterChoice || EfCoreNames.ConnectionSource.ValueOf(_connection) is not null)
             && chosen != _withOtherUser)
         {
             chosen = Home.Find(chosen)?.FullString;

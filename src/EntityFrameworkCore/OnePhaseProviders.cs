@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -11,8 +12,8 @@ internal static class OnePhaseProviders
     /// <summary>SQLite's provider throws in a TransactionScope, and warns of a connection of another class.</summary>
     public static void IgnoreWarnings(DbContextOptionsBuilder options, RelationalOptionsExtension provider)
     {
-        EventId[] own = provider.GetType().Assembly.GetType("Microsoft.EntityFrameworkCore.Diagnostics.SqliteEventId")
-            ?.GetField("UnexpectedConnectionTypeWarning")?.GetValue(null) is EventId id ? [id] : [];
+        Type? events = EfCoreNames.ConnectionWarning.TypeIn(provider.GetType().Assembly);
+        EventId[] own = EfCoreNames.ConnectionWarning.StaticValueIn(events) is EventId id ? [id] : [];
         options.ConfigureWarnings(warnings => warnings.Ignore([RelationalEventId.AmbientTransactionWarning, .. own]));
     }
 }

@@ -1,5 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 
@@ -15,17 +17,27 @@ internal static class ProviderDataSource
 
     public static void Check(RelationalOptionsExtension provider, JoiningDataSource source)
     {
-        if (DriverTraits.Property(provider, "DataSourceBuilderAction") is not Delegate configure
+        if (EfCoreNames.ConfigureSource.ValueOf(provider) is not Delegate configure
             || (Accepted.TryGetValue(configure, out JoiningDataSource? known) && known == source))
         {
             return;
         }
 
-        object builder = Activator.CreateInstance(configure.GetType().GenericTypeArguments[0], source.FullString)!;
-        configure.GetType().GetMethod(nameof(Action.Invoke))!
-            .Invoke(configure, BindingFlags.DoNotWrapExceptions, null, [builder], null);
-        if (source.Find((string?)DriverTraits.Property(builder, "ConnectionString")) != source
-            || (DriverInternals.HasInitializer(builder) && !DriverInternals.HasInitializer(source.Database.Source)))
+        Type kind = configure.GetType().GenericTypeArguments[0];
+        NpgsqlNames.Initializers.Require(kind.Assembly);
+        object builder = ((ConstructorInfo)NpgsqlNames.NewBuilder.In(kind)!).Invoke([source.FullString]);
+        try
+        {
+            configure.DynamicInvoke(builder);
+        }
+        catch (TargetInvocationException e)
+        {
+            ExceptionDispatchInfo.Throw(e.InnerException!);
+        }
+
+        if (source.Find((string?)NpgsqlNames.BuilderString.ValueOf(builder)) != source
+            || (NpgsqlNames.BuilderInitializer.ValueOf(NpgsqlNames.InnerBuilder.ValueOf(builder)) is not null
+                && !DriverInternals.HasInitializer(source.Database.Source)))
         {
             throw new InvalidOperationException(
                 "ConfigureDataSource changes the server, database, user or session settings, but UseCcr takes its "

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Ccr.Resources.Databases;
 using MySqlConnector;
 using Npgsql;
@@ -20,10 +19,6 @@ public sealed partial class CcrBuilder
     /// answer. It runs outside any transaction, also while Ccr starts, so it must not use Ccr's connections.
     /// </param>
     /// <param name="configure">Sets up each data source, as for <see cref="AddPostgreSql"/>.</param>
-    [DynamicDependency(ByName, typeof(NpgsqlFactory))]
-    [DynamicDependency(ByName, typeof(NpgsqlConnection))]
-    [DynamicDependency(ByName, typeof(NpgsqlBatch))]
-    [DynamicDependency(ByName, typeof(PostgresException))]
     public CcrBuilder AddPostgreSqlTenants(
         Func<string, CancellationToken, Task<string?>> find, Action<NpgsqlDataSourceBuilder>? configure = null) =>
         AddTenants(find, PostgreSqlDatabase("", null, configure));

@@ -17,10 +17,6 @@ namespace Ccr;
 /// </summary>
 public sealed partial class CcrBuilder
 {
-    /// <summary>What Ccr finds by name in a driver. A trimmed program keeps it for the drivers that it adds.</summary>
-    private const DynamicallyAccessedMemberTypes ByName =
-        DynamicallyAccessedMemberTypes.PublicFields | DynamicallyAccessedMemberTypes.PublicProperties;
-
     internal CcrBuilder()
     {
     }
@@ -56,10 +52,6 @@ public sealed partial class CcrBuilder
     /// Sets up the data source: type mappings, a password provider or certificates, for example. It is called again for
     /// the connections of an embedded manager.
     /// </param>
-    [DynamicDependency(ByName, typeof(NpgsqlFactory))]
-    [DynamicDependency(ByName, typeof(NpgsqlConnection))]
-    [DynamicDependency(ByName, typeof(NpgsqlBatch))]
-    [DynamicDependency(ByName, typeof(PostgresException))]
     public CcrBuilder AddPostgreSql(
         string name, string? connectionString = null, Action<NpgsqlDataSourceBuilder>? configure = null) =>
         Add(PostgreSqlDatabase(name, connectionString, configure));
@@ -224,9 +216,6 @@ public sealed partial class CcrBuilder
             }),
         };
 
-    [DynamicDependency(ByName, typeof(MySqlConnectorFactory))]
-    [DynamicDependency(ByName, typeof(MySqlConnection))]
-    [DynamicDependency(ByName, typeof(MySqlException))]
     private static NamedDatabase MySqlDatabase(
         string name, string? connectionString, Action<MySqlDataSourceBuilder>? configure) => configure is null
         ? new(name, UsualDriver.MySqlConnector, connectionString)

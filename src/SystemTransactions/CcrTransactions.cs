@@ -39,6 +39,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         foreach (XaDatabase database in databases)
         {
             SourceCheck.DoesNotEnlist(database);
+            SourceCheck.WarnOfOtherDriver(database, Lines);
             database.Related = _databases.Values;
             if (!_databases.TryAdd(database.Name, database))
             {
@@ -211,6 +212,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         Transaction transaction = Transaction.Current ?? throw new InvalidOperationException(ErrorMessages.NoScope);
         XaDatabase[] known = [.. databases.Select(Of)];
         Array.ForEach(known, SourceCheck.IsAssistable);
+        PrivateMembers.RequireForAssistedMode();
         ScopeAction scope = await ScopeAsync(transaction, cancellation, isAssisted: true).ConfigureAwait(false);
         scope.Action.ExcludeOnePhase(new(
             known[0].Name, "In assisted mode the driver names the branch. Open it through Ccr, without Assist."));
@@ -257,6 +259,7 @@ public sealed class CcrTransactions : IAsyncDisposable
     private async ValueTask<ScopeAction> BegunAsync(
         Transaction transaction, bool isRun, CancellationToken cancellation, bool isAssisted = false)
     {
+        PrivateMembers.RequireForScopes();
         if (transaction is SubordinateTransaction)
         {
             throw new InvalidOperationException(ErrorMessages.Subordinate);

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using JasperFx.CodeGeneration;
 using JasperFx.CodeGeneration.Frames;
 using JasperFx.CodeGeneration.Model;
@@ -85,8 +86,9 @@ internal sealed class SaveFrame(HandlerPlan plan) : HandlerFrame
                 // One of them publishes a scoped list, whatever context it gets.
                 writer.Write($"BLOCK:foreach (var ccrScraper in {_scrapers.Usage})");
                 writer.Write("BLOCK:if (ccrContext == ccrContexts[0] "
-                    + "|| ccrScraper is not global::Wolverine.EntityFrameworkCore.OutgoingDomainEventsScraper)");
-                writer.Write($"await ccrScraper.ScrapeEvents(ccrContext, {Context}).ConfigureAwait(false);");
+                    + $"|| ccrScraper is not global::{MessagingNames.ListScraper.TypeName})");
+                writer.Write(
+                    $"await ccrScraper.{MessagingNames.Scrape.Name}(ccrContext, {Context}).ConfigureAwait(false);");
                 writer.FinishBlock();
                 writer.FinishBlock();
             }
@@ -97,7 +99,7 @@ internal sealed class SaveFrame(HandlerPlan plan) : HandlerFrame
         // [Idempotent] would add the inbox row that the transaction has, on another connection.
         Frame? next = Next;
         while (!plan.HasOwnTransaction
-            && next is MethodCall { Method.Name: nameof(MessageContext.PersistHandledAsync) })
+            && next is MethodCall call && call.Method.Name == MessagingNames.PersistHandled.Name)
         {
             next = next.Next;
         }

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Reflection;
+using Ccr.Client;
 using JasperFx;
 using JasperFx.CodeGeneration.Frames;
 using Microsoft.EntityFrameworkCore;
@@ -22,14 +23,7 @@ namespace Ccr.Messaging;
 internal sealed class HandlerPlan(
     HandlerChain chain, IServiceContainer container, WolverineOptions options, ILogger logger)
 {
-    private const string EfCoreTag = "uses_efcore_transaction", EfCore = "Wolverine.EntityFrameworkCore";
-
-    /// <summary>The frames of Wolverine's transaction on a single DbContext.</summary>
-    private static readonly string[] EfCoreFrames =
-    [
-        "EnrollDbContextInTransaction", "EnlistDbContextInOutbox", "CommitEfCoreEnvelopeTransaction",
-        "CommitTransactionOpenedByTheOutbox", "FlushOutboxAfterCommit", "ScrapeDomainEvents",
-    ];
+    private const string EfCoreTag = "uses_efcore_transaction";
 
     private Type? _contextOfActions;
     private bool _hasWarned, _hasContextWithoutCcr;
@@ -52,19 +46,19 @@ internal sealed class HandlerPlan(
         .Concat(_contextOfActions is null ? [] : [_contextOfActions]).Distinct();
 
     /// <summary>True if the handler uses a message store or a context of a tenant, or an ancillary store.</summary>
-    public bool HasOtherStore => chain.AncillaryStoreType is not null || Has(nameof(StorageAttribute))
+    public bool HasOtherStore => chain.AncillaryStoreType is not null || Attributes.OfType<StorageAttribute>().Any()
         || container.Services.GetServices<IMessageStore>().Any(store => store is MultiTenantedMessageStore)
         || container.Services.GetServices<AncillaryMessageStore>().Any(store => Contexts.Contains(store.MarkerType))
-        || (EfCoreType("Internals.IDbContextBuilder`1") is { } builder && Dependencies.Any(
+        || (MessagingNames.ContextBuilder.LoadType() is { } builder && Dependencies.Any(
             type => IsContext(type) && container.HasRegistrationFor(builder.MakeGenericType(type))));
 
     /// <summary>The type of the services that publish domain events, if there are any.</summary>
-    public Type? Scrapers => EfCoreType("IDomainEventScraper") is { } type && container.HasRegistrationFor(type)
+    public Type? Scrapers => MessagingNames.EventScraper.LoadType() is { } type && container.HasRegistrationFor(type)
         ? typeof(IEnumerable<>).MakeGenericType(type)
         : null;
 
     /// <summary>The scoped list of domain events, if the handler uses it.</summary>
-    public Type? EventList => Dependencies.FirstOrDefault(type => type == EfCoreType("OutgoingDomainEvents"));
+    public Type? EventList => Dependencies.FirstOrDefault(type => type == MessagingNames.EventList.LoadType());
 
     /// <summary>Certain only when the code is generated: attributes and other policies are applied later.</summary>
     public bool HasOwnTransaction => chain.IsTransactional || chain.Postprocessors.OfType<FlushOutgoingMessages>().Any()
@@ -80,18 +74,24 @@ internal sealed class HandlerPlan(
     /// <summary>The feature by which the program has asked for Wolverine's transaction, or null.</summary>
     private string? OwnFeature => chain is SagaChain ? "its saga"
         : Attributes.OfType<TransactionalAttribute>().Any() ? "[Transactional]"
-        : chain.IsTransactional && options.Policies.Any(one => one.GetType().Name == "AutoApplyTransactions")
+        : chain.IsTransactional && options.Policies.Any(MessagingNames.AutoTransactions.IsTypeOf)
         ? "AutoApplyTransactions"
         : null;
 
-    public bool Has(string attribute) => Attributes.Any(one => one.GetType().Name == attribute);
+    public bool Has(NamedMember attribute) => Attributes.Any(attribute.IsTypeOf);
 
     /// <summary>A returned storage action brings Wolverine's transaction with it. Ccr's takes its place.</summary>
     public void TakeOverStorageActions()
     {
         MethodCall? save = chain.Postprocessors.OfType<MethodCall>().FirstOrDefault(
-            call => IsContext(call.HandlerType) && call.Method.Name == nameof(DbContext.SaveChangesAsync));
-        if (!IsTransactional || OwnFeature is not null || save is null || !chain.Middleware.Exists(IsOfEfCore))
+            call => IsContext(call.HandlerType) && call.Method.Name == MessagingNames.SaveChanges.Name);
+        if (!IsTransactional || OwnFeature is not null || save is null)
+        {
+            return;
+        }
+
+        MessagingNames.StorageActions.Require(WolverinePrivateApi.EfCorePackage);
+        if (!chain.Middleware.Exists(IsOfEfCore))
         {
             return;
         }
@@ -104,7 +104,7 @@ internal sealed class HandlerPlan(
             chain.Postprocessors.RemoveAll(frame => frame == save || IsOfEfCore(frame));
         }
 
-        static bool IsOfEfCore(Frame frame) => EfCoreFrames.Contains(frame.GetType().Name);
+        static bool IsOfEfCore(Frame frame) => MessagingNames.TransactionFrames.Any(one => one.IsTypeOf(frame));
     }
 
     /// <summary>Returns true if the handler keeps Wolverine's transaction. It is logged once.</summary>
@@ -122,8 +122,6 @@ internal sealed class HandlerPlan(
 
         return feature is not null;
     }
-
-    private static Type? EfCoreType(string name) => Type.GetType($"{EfCore}.{name}, {EfCore}");
 
     private static bool IsContext(Type type) => type.IsAssignableTo(typeof(DbContext));
 

@@ -25,7 +25,7 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
     {
         _ = container.Services.GetRequiredService<CcrRuntime>().Database(database); // a wrong name fails the start
         ILogger logger = container.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.Wolverine");
-        PrivateUse.Report(WolverinePrivateApi.Table, Warn, Warn);
+        WolverinePrivateApi.Check(Warn);
         rules.ReferenceAssembly(typeof(HandlerPolicy).Assembly);
         HandlerGraph graph = container.Services.GetRequiredService<HandlerGraph>();
         foreach (HandlerChain chain in chains.Where(one => !IsOfWolverine(one.MessageType)))
@@ -79,7 +79,7 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
 
     private static void WarnOfLimits(HandlerPlan plan, ILogger logger)
     {
-        if (plan.Chain.Deduplication is not null || plan.Has("DeduplicatedAttribute"))
+        if (plan.Chain.Deduplication is not null || plan.Has(MessagingNames.Deduplicated))
         {
             WolverineLog.FeatureIsLimited(
                 logger, plan.Name, "[Deduplicated]",

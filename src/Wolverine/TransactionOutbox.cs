@@ -1,4 +1,5 @@
 using System.Transactions;
+using Ccr.Client;
 using Microsoft.EntityFrameworkCore;
 using Wolverine;
 using Wolverine.Persistence.Durability;
@@ -30,7 +31,7 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
     /// The context of an IDbContextOutbox, which sends directly after it has saved. The public property is found by
     /// name, because a reference to its package would give every application EF Core's design tools.
     /// </summary>
-    private DbContext? Saving => _previous?.GetType().GetProperty(nameof(DbContext))?.GetValue(_previous) as DbContext;
+    private DbContext? Saving => MessagingNames.OutboxContext.ValueOf(_previous) as DbContext;
 
     public static void Attach(MessageBus bus, string database, object transaction, Envelope first)
     {

@@ -103,8 +103,7 @@ internal sealed class AttemptFence(
                 return null;
             }
 
-            bool isOfWork = CurrentScope.IsKnown
-                && (key is null || key == _scope || _innerScopes?.Contains(key) == true || isAborted);
+            bool isOfWork = key is null || key == _scope || _innerScopes?.Contains(key) == true || isAborted;
             if (isOfWork && _stage == Stage.Committing)
             {
                 commit = (_outcome ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;

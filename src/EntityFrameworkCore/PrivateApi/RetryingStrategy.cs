@@ -18,7 +18,6 @@ namespace Ccr.EntityFrameworkCore;
 internal static class RetryingStrategy
 {
     private const string AssemblyName = "Ccr.EntityFrameworkCore.Generated";
-    private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
     private static readonly ConcurrentDictionary<Type, Lazy<(Type Type, FieldInfo[] Fields)>> Subclasses = new();
 
@@ -64,18 +63,20 @@ internal static class RetryingStrategy
         return (IExecutionStrategy)adapter;
     }
 
-    private static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
-        type?.GetFields(Instance | BindingFlags.DeclaredOnly).Concat(FieldsOf(type.BaseType)) ?? [];
+    private static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? []
+        : EfCoreNames.StrategyFields.AllIn(type).Cast<FieldInfo>().Where(one => !one.IsStatic)
+            .Concat(FieldsOf(type.BaseType));
 
     private static Type Derive(Type parent)
     {
+        EfCoreNames.Retries.Require(typeof(ExecutionStrategy).Assembly);
         TypeBuilder type = AssemblyBuilder
             .DefineDynamicAssembly(new AssemblyName(AssemblyName), AssemblyBuilderAccess.Run)
             .DefineDynamicModule(AssemblyName).DefineType(parent.Name, TypeAttributes.Sealed, parent);
         type.DefineConstructor(MethodAttributes.Private, CallingConventions.HasThis, [])
             .GetILGenerator().ThrowException(typeof(NotSupportedException)); // instances are copies
 
-        ILGenerator code = Override(nameof(ShouldRetryOn), out MethodInfo inherited);
+        ILGenerator code = Override(EfCoreNames.ShouldRetryOn, out MethodInfo inherited);
         code.Emit(OpCodes.Ldarg_0);
         code.Emit(OpCodes.Ldarg_1);
         code.Emit(OpCodes.Call, inherited);
@@ -83,13 +84,13 @@ internal static class RetryingStrategy
         code.Emit(OpCodes.Call, new Func<bool, Exception?, bool>(ShouldRetryOn).Method);
         code.Emit(OpCodes.Ret);
 
-        code = Override($"get_{nameof(RetriesOnFailure)}", out inherited);
+        code = Override(EfCoreNames.RetriesOnFailure, out inherited);
         code.Emit(OpCodes.Ldarg_0);
         code.Emit(OpCodes.Call, inherited);
         code.Emit(OpCodes.Call, new Func<bool, bool>(RetriesOnFailure).Method);
         code.Emit(OpCodes.Ret);
 
-        code = Override("OnFirstExecution", out inherited);
+        code = Override(EfCoreNames.OnFirstExecution, out inherited);
         Label end = code.DefineLabel();
         code.Emit(OpCodes.Call, new Func<bool>(ChecksTransaction).Method);
         code.Emit(OpCodes.Brfalse, end);
@@ -99,11 +100,11 @@ internal static class RetryingStrategy
         code.Emit(OpCodes.Ret);
         return type.CreateType();
 
-        ILGenerator Override(string name, out MethodInfo method)
+        ILGenerator Override(NamedMember member, out MethodInfo method)
         {
-            method = parent.GetMethod(name, Instance)!;
+            method = member.MethodIn(parent)!;
             MethodBuilder own = type.DefineMethod(
-                name, MethodAttributes.Public | MethodAttributes.Virtual | MethodAttributes.HideBySig,
+                method.Name, MethodAttributes.Public | MethodAttributes.Virtual | MethodAttributes.HideBySig,
                 method.ReturnType, [.. method.GetParameters().Select(parameter => parameter.ParameterType)]);
             return own.GetILGenerator();
         }

@@ -15,6 +15,9 @@ public abstract partial class XaDialect
     /// <summary>True if the server sends nothing unasked, except before it closes the session.</summary>
     internal virtual bool IsSilentWhileIdle => false;
 
+    /// <summary>True if only a notice shows that a commit has not reached the standbys.</summary>
+    internal virtual bool NeedsNotices => false;
+
     /// <summary>
     /// True where nobody can end a prepared branch as long as the connection that prepared it is open.
     /// </summary>

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Npgsql;
 
 namespace Ccr;
@@ -11,12 +12,11 @@ internal static class NpgsqlTracing
         Func<object, bool> none = static _ => false;
         Action<object> filter = tracing =>
         {
-            Type? options = Type.GetType("Npgsql.NpgsqlTracingOptionsBuilder, Npgsql");
-            options?.GetMethod("ConfigureCommandFilter")?.Invoke(tracing, [none]);
-            options?.GetMethod("ConfigureBatchFilter")?.Invoke(tracing, [none]);
-            options?.GetMethod("EnablePhysicalOpenTracing")?.Invoke(tracing, [false]);
+            NpgsqlNames.CommandFilter.InvokerFor(tracing)?.Invoke(tracing, none);
+            NpgsqlNames.BatchFilter.InvokerFor(tracing)?.Invoke(tracing, none);
+            NpgsqlNames.TraceOpening.InvokerFor(tracing)?.Invoke(tracing, false);
         };
-        typeof(NpgsqlDataSourceBuilder).GetMethod("ConfigureTracing")?.Invoke(source, [filter]);
+        NpgsqlNames.ConfigureTracing.InvokerFor(source)?.Invoke(source, filter);
         return source;
     }
 }

@@ -33,7 +33,7 @@ internal static class AbruptEnd
         }
 
         StackTrace stack = new(fNeedFileInfo: false);
-        return stack.GetFrames().Any(f => f.GetMethod() is { Name: nameof(TransactionScope.Dispose) } method
+        return stack.GetFrames().Any(f => f.GetMethod() is { } method && method.Name == DotNetNames.DisposeScope.Name
             && method.DeclaringType == typeof(TransactionScope));
     }
 

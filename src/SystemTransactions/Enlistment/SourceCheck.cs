@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -19,6 +20,22 @@ internal static class SourceCheck
             throw new ArgumentException(
                 $"The source of '{database.Name}' enlists by itself: set {setting}=false in its connection string. (In "
                 + "assisted mode the application's own connections keep it on.)");
+        }
+    }
+
+    /// <summary>Another driver, or a wrapper around Npgsql, hides the notices of PostgreSQL.</summary>
+    public static void WarnOfOtherDriver(XaDatabase database, LineLog log)
+    {
+        if (database.TwoPhase is { NeedsNotices: true } && DriverOf(database.Source) != NpgsqlNames.Notices.Library)
+        {
+            using DbConnection connection = database.Source.CreateConnection();
+            if (NpgsqlNames.NoticeEvent.In(connection.GetType()) is null)
+            {
+                log.WarnOnce(
+                    $"The connections of '{database.Name}' are not Npgsql's, so Ccr cannot see that a wait for a "
+                    + "synchronous standby was cancelled. A failover can then split a transaction. If the server has "
+                    + "such standbys, use a data source of Npgsql.");
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using System.Transactions;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -62,7 +63,7 @@ internal sealed partial class StockScopes(CcrTransactions owner)
 
     /// <summary>EF Core's providers for MySQL enlist the connection themselves, also with AutoEnlist=false.</summary>
     private static bool OptsOut(StockCommand command) => NoEnlistment().IsMatch(command.Connection.ConnectionString)
-        && !(command.Connection.GetType().Name == "MySqlConnection"
+        && !(MySqlNames.ConnectionType.IsNameOf(command.Connection.GetType())
             && EnlistedDrivers.Count(command.Scope!) is { All: > 0 });
 
     [GeneratedRegex(@"(^|;)\s*(Auto ?)?Enlist\s*=\s*(false|no)\b", RegexOptions.IgnoreCase)]

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
+using System.Data.Common;
 using System.Net.Sockets;
-using System.Reflection;
 using System.Transactions;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -16,11 +17,10 @@ internal readonly record struct DriverCount(int Npgsql, IReadOnlyList<string> Ot
 
 /// <summary>
 /// Looks into a transaction for those who enlisted volatile: the runtime has no public way to ask. Whether this runtime
-/// is built as expected is tried once; where it is not, <see cref="Count"/> gives null and the stricter rule holds.
+/// is built as expected is tried once; where it is not, <see cref="PrivateMembers.RequireForScopes"/> throws.
 /// </summary>
 internal static class EnlistedDrivers
 {
-    private const BindingFlags Fields = BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public;
     private static readonly string[] OtherDrivers =
     [
         "MySqlConnector", "MySql.Data", "Microsoft.Data.SqlClient", "System.Data.SqlClient",
@@ -76,11 +76,11 @@ internal static class EnlistedDrivers
     /// <summary>The database and the pool's size of each enlisted Npgsql connection.</summary>
     public static IEnumerable<(string Database, int Size)> PoolSizes(Transaction transaction) =>
         from session in NpgsqlSessions(transaction)
-        let settings = session?.GetType().GetProperty("Settings", Fields)?.GetValue(session)
+        let settings = NpgsqlNames.ConnectorSettings.ValueOf(session)
         where settings is not null
-        select (PlaceOf(session).Database, DriverTraits.Property(settings, "Pooling") is false
+        select (PlaceOf(session).Database, NpgsqlNames.Pooling.ValueOf(settings) is false
             ? int.MaxValue
-            : DriverTraits.Property(settings, "MaxPoolSize") as int? ?? 0);
+            : NpgsqlNames.MaxPoolSize.ValueOf(settings) as int? ?? 0);
 
     /// <summary>The database of an enlisted Npgsql connection, by Ccr's name if it has one. Null if unknown.</summary>
     public static string? NameOfDatabase(Transaction transaction, IEnumerable<XaDatabase> databases) =>
@@ -134,10 +134,9 @@ internal static class EnlistedDrivers
             object? session = driver is not null && DriverOf(driver) == "Npgsql" ? SessionOf(driver) : null;
             try
             {
-                if (session?.GetType().GetProperty("Connection", Fields)?.GetValue(session) is not null)
+                if (NpgsqlNames.ConnectorOwner.ValueOf(session) is not null)
                 {
-                    (session.GetType().GetField("_socket", Fields)?.GetValue(session) as Socket)
-                        ?.Shutdown(SocketShutdown.Send);
+                    (NpgsqlNames.Socket.ValueOf(session) as Socket)?.Shutdown(SocketShutdown.Send);
                 }
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
@@ -190,22 +189,21 @@ internal static class EnlistedDrivers
 
     private static (string Host, string Port, string Database) PlaceOf(object owner)
     {
-        object? settings = owner.GetType().GetProperty("Settings", Fields)?.GetValue(owner);
-        return (Of("Host"), Of("Port"), Of("Database"));
+        object? settings = (owner is DbDataSource ? NpgsqlNames.Settings : NpgsqlNames.ConnectorSettings)
+            .ValueOf(owner);
+        return (Of(NpgsqlNames.Host), Of(NpgsqlNames.Port), Of(NpgsqlNames.Database));
 
-        string Of(string name) => $"{DriverTraits.Property(settings, name)}";
+        string Of(NamedMember setting) => $"{setting.ValueOf(settings)}";
     }
 
     private static string DriverOf(object notification) => Assemblies.GetOrAdd(
         notification.GetType(), static type => type.Assembly.GetName().Name ?? "");
 
-    private static object? SessionOf(object driver) =>
-        driver.GetType().GetField("_connector", Fields)?.GetValue(driver);
+    private static object? SessionOf(object driver) => NpgsqlNames.EnlistedConnector.ValueOf(driver);
 
     private static bool IsIdle(object driver)
     {
         object? session = SessionOf(driver);
-        return session?.GetType().GetProperty("IsReady", Fields)?.GetValue(session) is true
-            || session?.GetType().GetProperty("IsBroken", Fields)?.GetValue(session) is true;
+        return NpgsqlNames.IsReady.ValueOf(session) is true || NpgsqlNames.IsBroken.ValueOf(session) is true;
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Reflection;
 using System.Transactions;
+using Ccr.Client;
 
 namespace Ccr.SystemTransactions;
 
@@ -12,45 +13,28 @@ internal sealed record DriverEntry(IEnlistmentNotification Driver, Action<IEnlis
 /// <summary>The runtime's private fields for volatile enlistments; tried before it is used.</summary>
 internal sealed class RuntimeEnlistments
 {
-    private const BindingFlags Fields = BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public;
-    private const string Waiting = "VolatileEnlistmentPreparingAborting";
-
     /// <summary>The runtime whose order of calls, and whose locking, the tests of stand-ins have seen.</summary>
     private const int RuntimeTested = 10;
 
     private static readonly object[] None = [];
 
-    private readonly FieldInfo _internal = Field(typeof(Transaction), "_internalTransaction");
-    private readonly FieldInfo _volatiles;
-    private readonly FieldInfo _enlistments;
-    private readonly FieldInfo _count;
-    private readonly FieldInfo _notification;
-    private readonly FieldInfo? _phaseZero;
-    private readonly FieldInfo? _state;
-    private readonly FieldInfo? _reason;
-    private readonly FieldInfo? _isAsync;
-    private readonly PropertyInfo? _vote;
+    private readonly FieldInfo _internal = Required(DotNetNames.InternalTransaction);
+    private readonly FieldInfo _volatiles = Required(DotNetNames.PhaseOne);
+    private readonly FieldInfo _enlistments = Required(DotNetNames.Enlistments);
+    private readonly FieldInfo _count = Required(DotNetNames.EnlistmentCount);
+    private readonly FieldInfo _notification = Required(DotNetNames.Notification);
+    private readonly FieldInfo? _phaseZero = Field(DotNetNames.PhaseZero);
+    private readonly FieldInfo? _state = Field(DotNetNames.EnlistmentState);
+    private readonly FieldInfo? _reason = Field(DotNetNames.AbortReason);
+    private readonly FieldInfo? _isAsync = Field(DotNetNames.IsAsyncCommit);
+    private readonly NamedMember _vote = DotNetNames.Vote;
 
     private RuntimeEnlistments()
     {
-        _volatiles = Field(_internal.FieldType, "_phase1Volatiles");
-        _enlistments = Field(_volatiles.FieldType, "_volatileEnlistments");
-        _count = Field(_volatiles.FieldType, "_volatileEnlistmentCount");
-        Type one = _enlistments.FieldType.GetElementType()!;
-        _notification = Field(one, "_twoPhaseNotifications");
-        _phaseZero = _internal.FieldType.GetField("_phase0Volatiles", Fields);
-        _state = one.GetField("_twoPhaseState", Fields);
-        _reason = _internal.FieldType.GetField("_innerException", Fields);
-        _isAsync = _internal.FieldType.GetField("_asyncCommit", Fields);
-        _vote = one.GetProperty("PreparingEnlistment", Fields);
     }
 
     /// <summary>True when the runtime calls the one to whom a seat was given.</summary>
     public bool CanReplace { get; private set; }
-
-    /// <summary>True when <see cref="IsWaitedFor"/> and <see cref="VoteOf"/> have their members.</summary>
-    public bool CanVote => _state is not null && _vote is not null
-        && typeof(Transaction).Assembly.GetType($"System.Transactions.{Waiting}") is not null;
 
     /// <summary>Tries the fields on a transaction of its own; null where this runtime is built otherwise.</summary>
     public static RuntimeEnlistments? TryMake(int tested = RuntimeTested)
@@ -118,13 +102,14 @@ internal sealed class RuntimeEnlistments
     public object? NotificationOf(object enlistment) => _notification.GetValue(enlistment);
 
     /// <summary>It was asked for its vote, has not answered, and the transaction is rolled back.</summary>
-    public bool IsWaitedFor(object enlistment) =>
-        _state?.GetValue(enlistment)?.GetType().Name == Waiting;
+    public bool IsWaitedFor(object enlistment) => DotNetNames.WaitingState.IsTypeOf(_state?.GetValue(enlistment));
 
-    public PreparingEnlistment? VoteOf(object enlistment) => (PreparingEnlistment?)_vote?.GetValue(enlistment);
+    public PreparingEnlistment? VoteOf(object enlistment) => (PreparingEnlistment?)_vote.ValueOf(enlistment);
 
-    private static FieldInfo Field(Type type, string name) =>
-        type.GetField(name, Fields) ?? throw new MissingFieldException(type.FullName, name);
+    private static FieldInfo? Field(NamedMember member) => member.In(typeof(Transaction).Assembly) as FieldInfo;
+
+    private static FieldInfo Required(NamedMember member) =>
+        Field(member) ?? throw new MissingFieldException(member.TypeName, member.Name);
 
     private sealed class Probe : IEnlistmentNotification
     {

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Transactions;
 using Ccr.Client;
 
@@ -10,17 +9,12 @@ namespace Ccr.SystemTransactions;
 /// </summary>
 internal static class SuspendedScopes
 {
-    private const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
-
-    private static readonly FieldInfo? OuterScope = typeof(TransactionScope).GetField("_savedCurrentScope", Private);
-    private static readonly FieldInfo? OuterTransaction = typeof(TransactionScope).GetField("_savedCurrent", Private);
-
     public static IEnumerable<Transaction> Find()
     {
         (TransactionScope? innermost, Transaction? current) = CurrentScope.Find();
-        for (object? scope = innermost; scope is TransactionScope; scope = OuterScope?.GetValue(scope))
+        for (object? scope = innermost; scope is TransactionScope; scope = DotNetNames.OuterScope.ValueOf(scope))
         {
-            if (OuterTransaction?.GetValue(scope) is Transaction outer && !outer.Equals(current))
+            if (DotNetNames.OuterTransaction.ValueOf(scope) is Transaction outer && !outer.Equals(current))
             {
                 yield return outer;
             }

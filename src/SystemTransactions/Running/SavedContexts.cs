@@ -29,8 +29,8 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
     public void OnNext(KeyValuePair<string, object?> value)
     {
         if (value.Key == Saving && RunAttempt.Current is { } attempt && JoinedBranch.IsWithinTransaction
-            && DriverTraits.Property(value.Value, "Context") is { } context
-            && DriverTraits.Property(context, "ContextId") is { } id)
+            && ContextOf(value.Value!) is { } context
+            && EfCoreNames.ContextId.ValueOf(context) is { } id)
         {
             attempt.Saved[id] = attempt.SavedEarlier(id) is { } earlier
                 ? throw earlier.StaleState($"The {context.GetType().Name}")
@@ -44,5 +44,11 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
 
     public void OnError(Exception error)
     {
+    }
+
+    private static object? ContextOf(object data)
+    {
+        EfCoreNames.Saves.Require(data.GetType().Assembly);
+        return EfCoreNames.Context.ValueOf(data);
     }
 }

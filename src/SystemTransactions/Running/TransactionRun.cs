@@ -201,7 +201,7 @@ internal sealed class TransactionRun(
     {
         if (action is { AtManager.IsExtended: true, RolledBackBecause: null }
             && TransientErrors.CausesOf(error).Any(static cause =>
-                $"{DriverTraits.Property(cause, "StatusCode")}" is "InternalServerError" or "Unknown")) // HTTP, gRPC
+                $"{ServiceNames.StatusCode.ValueOf(cause)}" is "InternalServerError" or "Unknown")) // HTTP, gRPC
         {
             await Task.Delay(ClientLimits.AnswerPatience, action.Client.Time, action.State.Undone)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

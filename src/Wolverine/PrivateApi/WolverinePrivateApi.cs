@@ -9,26 +9,25 @@ namespace Ccr.Messaging;
 /// <summary>The private members of Wolverine that Ccr uses.</summary>
 internal static class WolverinePrivateApi
 {
-    private const BindingFlags Any = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+    /// <summary>Null if the program does not have Wolverine's package for EF Core.</summary>
+    public static Assembly? EfCorePackage =>
+        MessagingNames.Contexts.Members.Select(one => one.LoadType()).OfType<Type>().FirstOrDefault()?.Assembly;
 
-    private static readonly PropertyInfo? Batch = typeof(Envelope).GetProperty("Batch", Any);
-    private static readonly FieldInfo? Channel = typeof(MessageContext).GetField("_channel", Any);
-
-    public static PrivateUse[] Table =>
-    [
-        new("Wolverine", "Finds the members of a batch.", "A batch can take effect twice after a crash.",
-            "Wolverine.Envelope Batch"),
-        new("Wolverine", "Delays `ReScheduleCurrentAsync` until the commit.",
-            "A handler that reschedules its message waits until its timeout.",
-            "Wolverine.Runtime.MessageContext _channel"),
-    ];
+    /// <summary>Throws if a guarantee would be lost, and logs all other missing members.</summary>
+    public static void Check(Action<string> warn)
+    {
+        MessagingNames.Batches.Require(typeof(Envelope).Assembly);
+        MessagingNames.Contexts.Require(EfCorePackage);
+        NameTable.Report(MessagingNames.Rows, warn, warn);
+    }
 
     /// <summary>Null unless the envelope stands for a batch.</summary>
-    public static Envelope[]? MembersOf(Envelope envelope) => Batch?.GetValue(envelope) as Envelope[];
+    public static Envelope[]? MembersOf(Envelope envelope) => MessagingNames.Batch.ValueOf(envelope) as Envelope[];
 
     /// <summary>What completes or reschedules the context's message.</summary>
-    public static IChannelCallback? ChannelOf(MessageContext context) => Channel?.GetValue(context) as IChannelCallback;
+    public static IChannelCallback? ChannelOf(MessageContext context) =>
+        MessagingNames.Channel.ValueOf(context) as IChannelCallback;
 
     public static void SetChannel(MessageContext context, IChannelCallback channel) =>
-        Channel?.SetValue(context, channel);
+        MessagingNames.Channel.SetValue(context, channel);
 }

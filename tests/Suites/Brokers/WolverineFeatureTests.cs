@@ -1,4 +1,5 @@
 using Ccr.Brokers.Tests.Features;
+using Ccr.Client;
 using Ccr.Messaging;
 using Microsoft.Extensions.DependencyInjection;
 using Wolverine;
@@ -117,15 +118,9 @@ public sealed class WolverineFeatureTests(FeatureShop ccr, OwnTransactionShop ow
         WarningShop.WarningsOf(ccr));
 
     [Fact]
-    public void Wolverine_has_the_private_members_that_the_manual_names()
-    {
-        string manual = File.ReadAllText(ThisBuild.RepositoryRoot + "src/Wolverine/notes/message-libraries.md");
-
-        Assert.Empty(WolverinePrivateApi.Table.SelectMany(use => use.MissingIn(typeof(Envelope).Assembly)));
-        Assert.All(
-            WolverinePrivateApi.Table,
-            use => Assert.Contains($"| {use.Purpose} | {use.Without} |", manual, StringComparison.Ordinal));
-    }
+    public void The_libraries_have_the_members_of_the_name_table() => Assert.All(
+        MessagingNames.Rows.Except([MessagingNames.CapMySqlStorage]),
+        use => Assert.Null(use.ProblemIn(System.Reflection.Assembly.Load(use.Library))));
 
     private IWolverineRuntime Runtime => ccr.Application.Services.GetRequiredService<IWolverineRuntime>();
 

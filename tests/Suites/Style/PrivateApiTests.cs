@@ -14,5 +14,5 @@ public sealed class PrivateApiTests
         where file.IsIn("src") && file.Path != Warmup && !file.Path.Contains("/PrivateApi/", StringComparison.Ordinal)
         from line in Enumerable.Range(0, file.Lines.Length)
         where Means.Any(text => file.Lines[line].Contains(text, StringComparison.Ordinal))
-        select $"{file.At(line)}: move this to the project's directory PrivateApi, and add it to the table there");
+        select $"{file.At(line)}: add the member to src/Client/PrivateApi/Table, and use that");
 }

@@ -183,7 +183,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options)
     /// <summary>False where the driver knows no such word.</summary>
     private static bool TrySet(DbConnectionStringBuilder builder, string word, object value)
     {
-        if (builder.GetType().FullName == "Npgsql.NpgsqlConnectionStringBuilder" && !builder.ContainsKey(word))
+        if (NpgsqlNames.KeywordsType.IsTypeOf(builder) && !builder.ContainsKey(word))
         {
             return false; // it has all its words, so this needs no exception
         }

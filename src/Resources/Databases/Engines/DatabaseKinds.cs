@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
@@ -9,8 +8,6 @@ namespace Ccr.Resources.Databases;
 /// <summary>The one list of the kinds of databases, and of what each can do.</summary>
 internal sealed class DatabaseKinds
 {
-    private const DynamicallyAccessedMemberTypes Fields = DynamicallyAccessedMemberTypes.PublicFields;
-
     private readonly List<Entry> _all =
     [
         TwoPhase(UsualDriver.Npgsql, kind => kind with
@@ -42,9 +39,7 @@ internal sealed class DatabaseKinds
     public List<UsualDriver> ServedDrivers() =>
         [.. _all.Where(one => one.Served is not null).Select(one => one.Driver).OfType<UsualDriver>()];
 
-    /// <summary>Loads them for nodes and ccrctl. The attributes keep them in native builds.</summary>
-    [DynamicDependency(Fields, "Npgsql.NpgsqlFactory", "Npgsql")]
-    [DynamicDependency(Fields, "MySqlConnector.MySqlConnectorFactory", "MySqlConnector")]
+    /// <summary>Loads them for nodes and ccrctl.</summary>
     public void LoadDrivers(Dictionary<string, DbProviderFactory> byKind) =>
         ServedDrivers().ForEach(driver => byKind[driver.Kind] = driver.Load());
 

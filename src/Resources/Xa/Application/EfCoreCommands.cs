@@ -58,7 +58,8 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     public void OnNext(KeyValuePair<string, object?> value)
     {
         if (value.Key != Executing
-            || DriverTraits.Property(value.Value, "Connection") is not (DbConnection connection and not IStatementOwner)
+            || EfCoreNames.CommandConnection.ValueOf(value.Value)
+                is not (DbConnection connection and not IStatementOwner)
             || !TryGetScope(out Transaction? scope))
         {
             return;
@@ -74,7 +75,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         }
         else if (scope is not null || JoinedBranch.IsWithinAction)
         {
-            string context = DriverTraits.Property(value.Value, "Context")?.GetType().Name ?? "DbContext";
+            string context = EfCoreNames.Context.ValueOf(value.Value)?.GetType().Name ?? "DbContext";
             s_inScope?.Invoke(new StockCommand(connection, scope, context, Writes(value.Value)));
         }
     }
@@ -121,8 +122,9 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         }
     }
 
-    private static bool Writes(object? command) => DriverTraits.Property(command, "CommandSource")?.ToString()
-        is not ("LinqQuery" or "FromSqlQuery" or "ValueGenerator" or "Migrations");
+    private static bool Writes(object? command) => $"{EfCoreNames.CommandSource.ValueOf(command)}" is var source
+        && source != EfCoreNames.LinqQuery.Name && source != EfCoreNames.SqlQuery.Name
+        && source != EfCoreNames.ValueGenerator.Name && source != EfCoreNames.Migrations.Name;
 
     /// <summary>True for <see cref="XaConnection.Inner"/> and its lent copies.</summary>
     private static bool IsBranchSession(XaDatabase database, DbConnection connection) =>

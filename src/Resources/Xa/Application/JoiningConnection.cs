@@ -96,7 +96,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     public static JoiningConnection To(XaDatabase database, string? shownString = null)
     {
         DbConnection alone = database.Source.CreateConnection();
-        return alone.GetType().Name == nameof(NpgsqlConnection)
+        return NpgsqlNames.ConnectionType.IsNameOf(alone.GetType())
             ? new NpgsqlConnection(database, alone, shownString)
             : new JoiningConnection(database, alone, shownString);
     }

@@ -1,8 +1,7 @@
 using System.Data;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
 using System.Text.RegularExpressions;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -40,7 +39,6 @@ internal sealed partial class OwnSession(DbConnection connection, bool keepsSett
     }
 
     /// <summary>EF Core does this after a migration, but only on a connection of Npgsql's own class.</summary>
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "EF Core's provider keeps the method.")]
     public void ReloadNewTypes()
     {
         if (!_hasNewTypes || connection.State != ConnectionState.Open)
@@ -50,8 +48,7 @@ internal sealed partial class OwnSession(DbConnection connection, bool keepsSett
 
         try
         {
-            connection.GetType().GetMethod("ReloadTypes", Type.EmptyTypes)
-                ?.Invoke(connection, BindingFlags.DoNotWrapExceptions, null, null, null);
+            NpgsqlNames.ReloadTypes.InvokerFor(connection)?.Invoke(connection);
             _hasNewTypes = false;
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))

@@ -5,6 +5,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Transactions;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 using IsolationLevel = System.Data.IsolationLevel;
 
@@ -246,7 +247,7 @@ public class XaConnection : DbConnection, IStatementOwner
     /// <summary>Not from Npgsql's cache of commands, which only one thread may use.</summary>
     internal static DbCommand CreateCommandOn(DbConnection session)
     {
-        if (session.GetType().FullName != "Npgsql.NpgsqlConnection")
+        if (!NpgsqlNames.ConnectionType.IsTypeOf(session))
         {
             return session.CreateCommand();
         }
@@ -272,7 +273,7 @@ public class XaConnection : DbConnection, IStatementOwner
         ?? string.Create(CultureInfo.InvariantCulture, $"ccr_part_{Interlocked.Increment(ref _parts)}");
 
     internal static XaConnection Of(XaBranch branch, DbConnection inner, TimeProvider time) =>
-        inner.GetType().Name == nameof(NpgsqlConnection)
+        NpgsqlNames.ConnectionType.IsNameOf(inner.GetType())
             ? new NpgsqlConnection(branch, inner, time)
             : new XaConnection(branch, inner, time);
 

@@ -205,6 +205,7 @@ public sealed partial class XaBranch
         }
 
         isClean &= OnePhase is not { } local || await local.EndAsync().ConfigureAwait(false);
+        isClean &= NpgsqlNames.Readers.ProblemOf(Inner) is null; // an old reader would show the next user's rows
         await Ticket.ReturnAsync(Inner, isClean).ConfigureAwait(false);
     }
 }

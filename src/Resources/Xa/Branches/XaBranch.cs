@@ -102,6 +102,7 @@ public sealed partial class XaBranch
             await pool.OpenAsync(action ?? context ?? new object(), cancellation).ConfigureAwait(false);
         try
         {
+            DriverTraits.RequireMembers(inner);
             IManagerHost? host = action?.AtManager.Standalone is null ? database.Host : null;
             await (host?.BeforeUseAsync(database.Name, action, cancellation) ?? Task.CompletedTask)
                 .ConfigureAwait(false);

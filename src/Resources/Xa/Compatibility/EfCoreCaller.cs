@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -22,7 +23,8 @@ internal static class EfCoreCaller
     public static void ThrowIfAdministering(string database)
     {
         if (new StackTrace(fNeedFileInfo: false).GetFrames().Select(DiagnosticMethodInfo.Create).Any(method =>
-            method is { Name: "CreateAdminConnection" or "CreateMasterConnection", DeclaringTypeName: { } type }
+            method is { DeclaringTypeName: { } type }
+            && (method.Name == EfCoreNames.AdminConnection.Name || method.Name == EfCoreNames.MasterConnection.Name)
             && type.Contains(".EntityFrameworkCore.", StringComparison.Ordinal)))
         {
             throw new InvalidOperationException(

@@ -120,7 +120,8 @@ public static class DecisionTable
             object? committed = await Sql.ScalarAsync(
                 connection, $"SELECT committed FROM ccr.decisions WHERE action = '{action}'", cancel)
                 .ConfigureAwait(false);
-            return (written != 1, committed is true);
+            return (written != 1, committed as bool?
+                ?? throw new InvalidOperationException("ccr.decisions shows neither a decision nor an abort marker."));
         }, cancel).ConfigureAwait(false);
         if (isFound)
         {

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Runtime.ExceptionServices;
+using Ccr.Client;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -30,6 +31,7 @@ internal sealed class CommitWait
         using IDisposable? used = statement;
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         cancel.ThrowIfCancellationRequested();
+        await StandbyWarnings.RequireAsync(connection, cancel).ConfigureAwait(false);
         CommitWait wait = new(connection);
         StandbyWarnings? warnings = StandbyWarnings.Listen(connection);
         bool isUnreplicated;
@@ -69,7 +71,7 @@ internal sealed class CommitWait
         if (error is not null)
         {
             ExceptionDispatchInfo.Throw(error.InnerException is TimeoutException
-                ? Late(DriverTraits.Property(connection, "CommandTimeout") as int? ?? 0)
+                ? Late(NpgsqlNames.CommandTimeout.ValueOf(connection) as int? ?? 0)
                 : error);
         }
 

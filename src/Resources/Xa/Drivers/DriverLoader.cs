@@ -20,7 +20,7 @@ public sealed class DriverException(string message, Exception? inner = null) : C
 public static class DriverLoader
 {
     private const string WholeDrivers =
-        "A program in native code loads none, and keeps the whole assembly of the one that it ships.";
+        "The name table keeps the factories of the known drivers. A missing factory is an error.";
 
     /// <summary>The driver's factory.</summary>
     /// <param name="provider">"TYPE, ASSEMBLY"; the type derives from <see cref="DbProviderFactory"/>.</param>

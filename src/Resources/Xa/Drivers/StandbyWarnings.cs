@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
 
@@ -24,6 +25,12 @@ internal sealed class StandbyWarnings(MethodInvoker add, MethodInvoker remove, D
         return warnings;
     }
 
+    /// <summary>Rejects a server with synchronous standbys if this version of Npgsql would hide the warning.</summary>
+    public static Task RequireAsync(DbConnection connection, CancellationToken cancel) =>
+        NpgsqlNames.Notices.ProblemOf(connection) is { } problem
+            ? RejectStandbysAsync(connection, problem, cancel)
+            : Task.CompletedTask;
+
     /// <summary>Stops listening, and returns true if the warning has come.</summary>
     public bool Stop(DbConnection connection)
     {
@@ -33,9 +40,17 @@ internal sealed class StandbyWarnings(MethodInvoker add, MethodInvoker remove, D
 
     private void Start(DbConnection connection) => add.Invoke(connection, handler);
 
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "The driver's assembly is kept whole.")]
+    private static async Task RejectStandbysAsync(DbConnection connection, string problem, CancellationToken cancel)
+    {
+        if (await PostgreSqlStandbys.HasAnyAsync(connection, cancel).ConfigureAwait(false))
+        {
+            throw new ExplainedException(RefusalCode.Resource, problem);
+        }
+    }
+
     private static StandbyWarnings? Find(Type type) =>
-        type.GetEvent("Notice") is { EventHandlerType: { } kind, AddMethod: { } adds, RemoveMethod: { } removes }
+        NpgsqlNames.NoticeEvent.In(type)
+            is EventInfo { EventHandlerType: { } kind, AddMethod: { } adds, RemoveMethod: { } removes }
         && Delegate.CreateDelegate(kind, ((Action<object, EventArgs>)OnNotice).Method, false) is { } listener
             ? new StandbyWarnings(MethodInvoker.Create(adds), MethodInvoker.Create(removes), listener)
             : null;

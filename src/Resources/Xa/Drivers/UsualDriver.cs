@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Client.Settings;
 
 namespace Ccr.Resources.Xa;
@@ -10,17 +11,19 @@ namespace Ccr.Resources.Xa;
 /// <param name="Local">The dialect of any other engine.</param>
 internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPhase, DecisionDialect? Local = null)
 {
-    public static UsualDriver Npgsql { get; } = new("postgresql", "Npgsql", PostgreSqlDialect.Instance);
+    public static UsualDriver Npgsql { get; } =
+        new("postgresql", "Npgsql", PostgreSqlDialect.Instance) { Factory = NpgsqlNames.Factory };
 
-    public static UsualDriver MySqlConnector { get; } = new("mysql", "MySqlConnector", MySqlDialect.Instance);
+    public static UsualDriver MySqlConnector { get; } =
+        new("mysql", "MySqlConnector", MySqlDialect.Instance) { Factory = MySqlNames.Factory };
 
     public static UsualDriver Sqlite { get; } =
-        new("sqlite", "Microsoft.Data.Sqlite", null, new SqliteDialect()) { Factory = "SqliteFactory" };
+        new("sqlite", "Microsoft.Data.Sqlite", null, new SqliteDialect()) { Factory = SqliteNames.Factory };
 
     public static UsualDriver SqlClient { get; } =
         new("sqlserver", "Microsoft.Data.SqlClient", null, new SqlServerDialect())
         {
-            Factory = "SqlClientFactory",
+            Factory = SqlClientNames.Factory,
             IsPreview = true,
         };
 
@@ -29,14 +32,14 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPh
     /// <summary>The configuration alone cannot add it, because the code must accept the preview.</summary>
     public bool IsPreview { get; init; }
 
-    /// <summary>The class of its DbProviderFactory.</summary>
-    public string Factory { get; init; } = $"{Package}Factory";
+    /// <summary>Its DbProviderFactory. Null if the application supplies the data source.</summary>
+    public NamedMember? Factory { get; init; }
 
     /// <summary>A name of the kind that only those managers know which ask its table of decisions.</summary>
     public string DecidingKind => TwoPhase is { CanDecide: true } ? Kind : $"{Kind}-deciding";
 
     /// <summary>"TYPE, ASSEMBLY".</summary>
-    public string Provider => $"{Package}.{Factory}, {Package}";
+    public string Provider => $"{Factory?.TypeName}, {Package}";
 
     /// <summary>A database that registers itself, with a source that does not enlist.</summary>
     public XaDatabase Make(

@@ -1,19 +1,13 @@
 using System.Data;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
 /// <summary>The connection pool of a database's driver: its limits, its errors, and connections outside it.</summary>
-[UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Optional)]
-[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = Optional)]
-[UnconditionalSuppressMessage("Trimming", "IL2080", Justification = Optional)]
 internal sealed class DriverPool
 {
-    private const string Optional = "Each member that is found by name has a fallback.";
-
     private const int ClearIntervalMs = 10_000, BackendExitMs = 200;
 
     private static readonly TimeSpan EndSessionTimeout = TimeSpan.FromSeconds(1);
@@ -65,7 +59,7 @@ internal sealed class DriverPool
 
     /// <summary>True if an unpooled connection has the application's type mappings and session settings.</summary>
     public bool CanBypass => (CreateUnpooled is not null && !IsWriteLock)
-        || _database.Source.GetType().FullName == "MySqlConnector.MySqlDataSource"; // its clones keep the callbacks
+        || MySqlNames.SourceType.IsTypeOf(_database.Source); // its clones keep the callbacks
 
     public ValueTask<DbConnection> OpenAsync(CancellationToken cancellation)
     {
@@ -179,11 +173,11 @@ internal sealed class DriverPool
         {
             DriverInternals.Clear(source);
         }
-        else
+        else if (NpgsqlNames.ClearPool.AllIn(connection.GetType()).Cast<MethodInfo>().FirstOrDefault(one =>
+            one.IsStatic && one.GetParameters() is [var only] && only.ParameterType.IsInstanceOfType(connection))
+            is { } clear)
         {
-            connection.GetType()
-                .GetMethod("ClearPool", BindingFlags.Public | BindingFlags.Static, [connection.GetType()])
-                ?.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [connection], null);
+            clear.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [connection], null); // most drivers have it
         }
     }
 
@@ -191,14 +185,14 @@ internal sealed class DriverPool
     private DbConnection Clone()
     {
         DbConnection pooled = _database.Source.CreateConnection();
-        if (pooled.GetType().GetMethod("CloneWith", [typeof(string)]) is not { } clone)
+        if (MySqlNames.CloneWith.InvokerFor(pooled) is not { } clone)
         {
             return pooled;
         }
 
         using (pooled)
         {
-            return (DbConnection)clone.Invoke(pooled, [$"{pooled.ConnectionString};Pooling=false"])!;
+            return (DbConnection)clone.Invoke(pooled, $"{pooled.ConnectionString};Pooling=false")!;
         }
     }
 }

@@ -31,6 +31,8 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
 
     internal override bool NamesAtPrepare => true;
 
+    internal override bool NeedsNotices => true;
+
     /// <inheritdoc/>
     public override Task<DbTransaction?> BeginAsync(
         DbConnection connection, string branch, IsolationLevel isolation = IsolationLevel.Unspecified,
@@ -110,7 +112,7 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
             }
 
             bool over = (IsAnswer(e, connection) && await IsClearedAsync(connection).ConfigureAwait(false))
-                || (mode == BranchMode.ReadOnly && exchange.IsNumberKnown); // there was nothing to commit
+                || (mode == BranchMode.ReadOnly && exchange is { IsNumberKnown: true, Note.Xid: 0 }); // no write
             return new OnePhaseResult(
                 over ? OnePhaseOutcome.RolledBack : OnePhaseOutcome.Unknown, exchange.Note, Translate(e), e)
             {
@@ -127,6 +129,7 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
     private async ValueTask<DbTransaction?> BeginOwnAsync(
         DbConnection connection, IsolationLevel isolation, BranchMode mode, CancellationToken cancel)
     {
+        await StandbyWarnings.RequireAsync(connection, cancel).ConfigureAwait(false);
         if (mode == BranchMode.ReadWrite)
         {
             // Npgsql sends it with the first statement, and with READ COMMITTED where no level is given.
@@ -134,7 +137,7 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
                 ? await DefaultLevelAsync(connection, cancel).ConfigureAwait(false)
                 : isolation;
             DbTransaction own = await connection.BeginTransactionAsync(level, cancel).ConfigureAwait(false);
-            if (level == IsolationLevel.Serializable && IsHotStandby(connection))
+            if (level == IsolationLevel.Serializable && DriverTraits.MayBeHotStandby(connection))
             {
                 // A standby rejects that BEGIN, and still runs the statement that was sent with it. After a promotion
                 // between the two, that statement would commit by itself. So it must not be the application's.
@@ -239,9 +242,4 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
         _ => throw new ArgumentOutOfRangeException(
             nameof(isolation), isolation, "PostgreSQL has no such isolation level."),
     };
-
-    /// <summary>PostgreSQL 14 and later report it without being asked.</summary>
-    private static bool IsHotStandby(DbConnection connection) =>
-        DriverTraits.Property(connection, "PostgresParameters") is IReadOnlyDictionary<string, string> reported
-        && reported.GetValueOrDefault("in_hot_standby") == "on";
 }

@@ -33,11 +33,14 @@ internal static class PostgreSqlStandbys
         SAVEPOINT ccr; SELECT pg_catalog.pg_logical_emit_message(true, 'ccr', ''); ROLLBACK TO ccr; COMMIT
         """;
 
+    public static async Task<bool> HasAnyAsync(DbConnection connection, CancellationToken cancel) =>
+        await Sql.ScalarAsync(connection, $"SELECT {Names} <> '' AND NOT pg_catalog.pg_is_in_recovery()", cancel)
+            .ConfigureAwait(false) is true;
+
     /// <summary>Returns at once where there are none. The connection has no transaction.</summary>
     public static async Task AwaitIfAnyAsync(DbConnection connection, CancellationToken cancel)
     {
-        if (await Sql.ScalarAsync(connection, $"SELECT {Names} <> '' AND NOT pg_catalog.pg_is_in_recovery()", cancel)
-            .ConfigureAwait(false) is true)
+        if (await HasAnyAsync(connection, cancel).ConfigureAwait(false))
         {
             await AwaitAsync(connection, cancel).ConfigureAwait(false);
         }

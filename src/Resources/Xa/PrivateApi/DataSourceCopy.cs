@@ -1,6 +1,6 @@
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -8,18 +8,11 @@ namespace Ccr.Resources.Xa;
 /// Copies a data source that the application has built, with another connection string. The copy has the same type
 /// mappings, password provider, certificates and initializers. Neither driver has a public way to do that.
 /// </summary>
-[UnconditionalSuppressMessage("Trimming", "IL2070", Justification = Checked)]
-[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = Checked)]
 internal static class DataSourceCopy
 {
-    private const string Checked = "A missing member is an error that names the alternative.";
-    private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
-
-    private static readonly string[] Telemetry = ["LoggingConfiguration", "TracingOptions"];
-
     /// <summary>Npgsql's own property leaves the password out.</summary>
     public static string ConnectionStringOf(DbDataSource source) =>
-        ValueOf(source, "Settings") is DbConnectionStringBuilder settings
+        NpgsqlNames.Settings.ValueOf(source) is DbConnectionStringBuilder settings
             ? settings.ConnectionString
             : source.ConnectionString;
 
@@ -31,50 +24,56 @@ internal static class DataSourceCopy
     {
         using (plain)
         {
-            string[] ofPlain = isQuiet ? Telemetry : [];
-            object? copy = ValueOf(plain, "Settings") is { } settings
-                ? CopyNpgsql(original, plain, settings, ofPlain)
-                : CopyMySql(original, plain, [nameof(plain.ConnectionString), .. ofPlain]);
-            return copy as DbDataSource ?? throw new DriverException(
+            string? problem = NpgsqlNames.Copies.ProblemOf(plain) ?? MySqlNames.Copies.ProblemOf(plain);
+            DbDataSource? copy = problem is not null ? null
+                : NpgsqlNames.Settings.ValueOf(plain) is { } settings ? CopyNpgsql(original, plain, settings, isQuiet)
+                : CopyMySql(original, plain, isQuiet);
+            return copy ?? throw new DriverException(
                 $"Ccr cannot copy a data source of {plain.GetType().Assembly.FullName}. Pass the connection string "
-                + "instead, and set the data source up in the argument 'configure'.");
+                + $"instead, and set the data source up in the argument 'configure'. {problem}".TrimEnd());
         }
     }
 
-    private static object? CopyNpgsql(DbDataSource original, DbDataSource plain, object settings, string[] ofPlain)
+    /// <summary>Returns what makes a source of Npgsql from its settings. Null if the constructor differs.</summary>
+    public static Func<object, DbDataSource>? MakerOf(MemberInfo? constructor, object configuration) =>
+        constructor is ConstructorInfo create && create.GetParameters() is [_, var second, .. var rest]
+        && second.ParameterType == configuration.GetType() && Array.TrueForAll(rest, one => one.HasDefaultValue)
+            ? settings => Invoke(create, [settings, configuration, .. rest.Select(one => one.DefaultValue)])
+            : null;
+
+    private static DbDataSource? CopyNpgsql(DbDataSource original, DbDataSource plain, object settings, bool isQuiet)
     {
-        if (ValueOf(original, "Configuration") is not { } own || ValueOf(plain, "Configuration") is not { } usual
-            || own.GetType().GetMethod("<Clone>$")?.Invoke(own, null) is not { } configuration)
+        object own = NpgsqlNames.Configuration.ValueOf(original)!, usual = NpgsqlNames.Configuration.ValueOf(plain)!;
+        object configuration = NpgsqlNames.CloneConfiguration.InvokerFor(own)!.Invoke(own)!;
+        if (isQuiet)
         {
-            return null;
+            NpgsqlNames.LoggingOptions.SetValue(configuration, NpgsqlNames.LoggingOptions.ValueOf(usual));
+            NpgsqlNames.TracingOptions.SetValue(configuration, NpgsqlNames.TracingOptions.ValueOf(usual));
         }
 
-        foreach (FieldInfo field in ofPlain.Select(name => FieldOf(own.GetType(), name)).OfType<FieldInfo>())
-        {
-            field.SetValue(configuration, field.GetValue(usual));
-        }
-
-        return plain.GetType().GetConstructor(Members, [settings.GetType(), own.GetType()])
-            ?.Invoke(BindingFlags.DoNotWrapExceptions, null, [settings, configuration], null);
+        return MakerOf(NpgsqlNames.NewPooled.In(plain.GetType()), configuration)?.Invoke(settings);
     }
 
     /// <summary>MySqlConnector keeps each argument of its longest constructor in a field of the same name.</summary>
-    private static object? CopyMySql(DbDataSource original, DbDataSource plain, string[] ofPlain)
+    private static DbDataSource? CopyMySql(DbDataSource original, DbDataSource plain, bool isQuiet)
     {
-        ConstructorInfo create = plain.GetType().GetConstructors(Members).MaxBy(one => one.GetParameters().Length)!;
-        string[] names = Array.ConvertAll(create.GetParameters(), one => one.Name!);
-        return names.Length > 1 && Array.TrueForAll(names, name => FieldOf(plain.GetType(), name) is not null)
-            ? create.Invoke(BindingFlags.DoNotWrapExceptions, null, Array.ConvertAll(names, ArgumentOf), null)
+        Type type = plain.GetType();
+        ConstructorInfo create =
+            MySqlNames.NewSource.AllIn(type).Cast<ConstructorInfo>().MaxBy(one => one.GetParameters().Length)!;
+        FieldInfo?[] fields = Array.ConvertAll(create.GetParameters(), FieldOf);
+        return fields.Length > 1 && !fields.Contains(null)
+            ? Invoke(create, Array.ConvertAll(fields, one => one!.GetValue(IsOfPlain(one) ? plain : original)))
             : null;
 
-        object? ArgumentOf(string name) =>
-            ValueOf(ofPlain.Contains(name, StringComparer.OrdinalIgnoreCase) ? plain : original, name);
+        FieldInfo? FieldOf(ParameterInfo parameter) => (FieldInfo?)Array.Find(
+            MySqlNames.SourceFields.AllIn(type),
+            one => one.Name.Equals($"m_{parameter.Name}", StringComparison.OrdinalIgnoreCase)
+                || one.Name.Equals($"<{parameter.Name}>k__BackingField", StringComparison.OrdinalIgnoreCase));
+
+        bool IsOfPlain(FieldInfo one) => one == MySqlNames.ConnectionString.In(type)
+            || (isQuiet && (one == MySqlNames.Logging.In(type) || one == MySqlNames.Tracing.In(type)));
     }
 
-    private static object? ValueOf(object owner, string name) => FieldOf(owner.GetType(), name)?.GetValue(owner);
-
-    private static FieldInfo? FieldOf(Type? type, string name) => type is null ? null
-        : type.GetField($"m_{name}", Members | BindingFlags.IgnoreCase)
-        ?? type.GetField($"<{name}>k__BackingField", Members | BindingFlags.IgnoreCase)
-        ?? FieldOf(type.BaseType, name);
+    private static DbDataSource Invoke(ConstructorInfo create, object?[] arguments) =>
+        (DbDataSource)create.Invoke(BindingFlags.DoNotWrapExceptions, null, arguments, null);
 }

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -13,11 +14,12 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = NeededMembers)]
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = NeededMembers)]
+[UnconditionalSuppressMessage("Trimming", "IL2072", Justification = NeededMembers)]
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = NeededMembers)]
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = NeededMembers)]
 internal sealed class DriverSubclass(DriverSubclass.Maker command, DriverSubclass.Maker batch)
 {
-    private const string NeededMembers = "Where a member was trimmed, Ccr's own command is used.";
+    private const string NeededMembers = "NpgsqlNames.Subclasses and the attributes of Generate keep them.";
     private const string AssemblyName = "Ccr.Resources.Xa.Generated";
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
@@ -49,8 +51,10 @@ internal sealed class DriverSubclass(DriverSubclass.Maker command, DriverSubclas
     private static DriverSubclass? Generate(Type connection)
     {
         if (!RuntimeFeature.IsDynamicCodeSupported
-            || connection.Assembly.GetType("Npgsql.NpgsqlCommand") is not { IsSealed: false } command
-            || connection.Assembly.GetType("Npgsql.NpgsqlBatch") is not { IsSealed: false } batch)
+            || NpgsqlNames.NewCommand.In(connection.Assembly)
+                is not ConstructorInfo { DeclaringType.IsSealed: false } command
+            || NpgsqlNames.NewBatch.In(connection.Assembly)
+                is not ConstructorInfo { DeclaringType.IsSealed: false } batch)
         {
             return null;
         }
@@ -68,8 +72,9 @@ internal sealed class DriverSubclass(DriverSubclass.Maker command, DriverSubclas
         }
     }
 
-    private static Maker Derive(ModuleBuilder module, Type parent, Type connection)
+    private static Maker Derive(ModuleBuilder module, ConstructorInfo constructor, Type connection)
     {
+        Type parent = constructor.DeclaringType!;
         TypeBuilder type = module.DefineType(
             $"{AssemblyName}.{parent.Name}", TypeAttributes.Sealed, parent, [typeof(IDriverStatement)]);
         FieldBuilder statement = type.DefineField("_statement", typeof(ManagedStatement), FieldAttributes.Private);
@@ -92,7 +97,7 @@ internal sealed class DriverSubclass(DriverSubclass.Maker command, DriverSubclas
         code.Emit(OpCodes.Callvirt, typeof(ManagedStatement).GetMethod(nameof(ManagedStatement.MarkDisposed))!);
         code.Emit(OpCodes.Ret);
 
-        DefineMaker(type, DefineConstructor(type, parent, connection, statement));
+        DefineMaker(type, DefineConstructor(type, constructor, connection, statement));
         return type.CreateType().GetMethod("Make")!.CreateDelegate<Maker>();
     }
 
@@ -135,10 +140,8 @@ internal sealed class DriverSubclass(DriverSubclass.Maker command, DriverSubclas
 
     /// <summary>Both classes have a constructor that takes a connection and one argument that may be null.</summary>
     private static ConstructorBuilder DefineConstructor(
-        TypeBuilder type, Type parent, Type connection, FieldInfo statement)
+        TypeBuilder type, ConstructorInfo inherited, Type connection, FieldInfo statement)
     {
-        ConstructorInfo inherited = parent.GetConstructors().Single(one => one.GetParameters() is { Length: 2 } both
-            && both.Any(parameter => parameter.ParameterType == connection));
         ConstructorBuilder constructor = type.DefineConstructor(
             MethodAttributes.Public, CallingConventions.Standard, [typeof(DbConnection), typeof(ManagedStatement)]);
         ILGenerator code = constructor.GetILGenerator();

@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Transactions;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -49,26 +50,22 @@ internal sealed class LentConnection(
 
     public static void Close(DbConnection copy) => Known.GetValue(copy.GetType(), Find)!.CloseCopy(copy);
 
-    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A missing member turns this off.")]
     private static LentConnection? Find(Type type)
     {
-        const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
-        return type.FullName == "Npgsql.NpgsqlConnection"
-            && type.GetField("_closing", Private) is { } closing && closing.FieldType == typeof(int)
-            && type.GetField("_fullState", Private) is { } state && state.FieldType == typeof(ConnectionState)
-            && type.GetField("<EnlistedTransaction>k__BackingField", Private) is { } enlisted
-            && type.GetField("<CachedCommand>k__BackingField", Private) is { } command
-            && type.GetField("<CachedBatch>k__BackingField", Private) is { } batch
-                ? new LentConnection(closing, state, enlisted, [command, batch], type.GetField("_disposed", Private))
+        return NpgsqlNames.ConnectionType.TypeIn(type.Assembly) == type
+            && NpgsqlNames.Lending.Members.All(one => Field(one) is not null) && DotNetNames.Clone.In(type) is not null
+                ? new LentConnection(
+                    Field(NpgsqlNames.Closing)!, Field(NpgsqlNames.StateField)!,
+                    Field(NpgsqlNames.EnlistedTransaction)!,
+                    [Field(NpgsqlNames.CachedCommand)!, Field(NpgsqlNames.CachedBatch)!], Field(NpgsqlNames.Disposed))
                 : null;
-    }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Method)]
-    private static extern object MemberwiseClone(object original);
+        FieldInfo? Field(NamedMember member) => member.In(type) as FieldInfo;
+    }
 
     private DbConnection Copy(DbConnection original, Transaction? scope)
     {
-        DbConnection copy = (DbConnection)MemberwiseClone(original);
+        DbConnection copy = (DbConnection)DotNetNames.Clone.InvokerFor(original)!.Invoke(original)!;
         closing.SetValue(copy, Closing); // Close returns at once if the connection seems to be closing already
         enlisted.SetValue(copy, scope); // enlisting in this transaction does nothing, and in another one is rejected
         foreach (FieldInfo cache in caches)

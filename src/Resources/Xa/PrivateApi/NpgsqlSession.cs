@@ -4,6 +4,7 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Ccr.Client;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Xa;
@@ -13,14 +14,8 @@ namespace Ccr.Resources.Xa;
 /// COMMIT (docs/adr/0042). This uses private members of its versions 8 to 10. Only the connection's current user may
 /// call it.
 /// </summary>
-[UnconditionalSuppressMessage("Trimming", "IL2070", Justification = Optional)]
-[UnconditionalSuppressMessage("Trimming", "IL2072", Justification = Optional)]
-[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = Optional)]
 internal abstract class NpgsqlSession
 {
-    private const string Optional = "Where a member is missing, the statements are ordinary commands.";
-    private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
-
     private static readonly ConcurrentDictionary<Type, MethodInvoker?> Connectors = new();
     private static readonly ConditionalWeakTable<object, NpgsqlSession?> Known = [];
 
@@ -53,29 +48,27 @@ internal abstract class NpgsqlSession
     public abstract ValueTask CommitAsync(
         DbConnection connection, SimpleQueries queries, bool blocks, CancellationToken cancel);
 
-    private static MethodInfo Method(Type type, string name, params Type[] parameters) =>
-        type.GetMethod(name, Members, parameters) ?? throw new MissingMethodException(type.FullName, name);
+    private static T Bind<T>(NamedMember method, object owner)
+        where T : Delegate => method.MethodIn(owner.GetType())!.CreateDelegate<T>(owner);
 
     private static MethodInvoker? FindConnector(Type type) =>
-        RuntimeFeature.IsDynamicCodeSupported && type.FullName == "Npgsql.NpgsqlConnection"
-        && type.GetMethod("get_Connector", Members, []) is { } getter
+        RuntimeFeature.IsDynamicCodeSupported && type.Assembly.GetName().Name == NpgsqlNames.Direct.Library
+        && NpgsqlNames.Direct.ProblemIn(type.Assembly) is null && NpgsqlNames.Connector.MethodIn(type) is { } getter
             ? MethodInvoker.Create(getter)
             : null;
 
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Native code finds no connector.")]
-    [UnconditionalSuppressMessage("Trimming", "IL2055", Justification = Optional)]
+    [UnconditionalSuppressMessage("Trimming", "IL2055", Justification = "The type parameters need no members.")]
     private static NpgsqlSession? Bind(object connector)
     {
         try
         {
-            MethodInfo start = Method(connector.GetType(), "StartUserAction", typeof(CancellationToken), typeof(bool));
-            MethodInfo read = connector.GetType().GetMethod("ReadMessage", Members)
-                ?? throw new MissingMethodException();
+            MethodInfo start = NpgsqlNames.StartUserAction.MethodIn(connector.GetType())!;
+            MethodInfo read = NpgsqlNames.ReadMessage.MethodIn(connector.GetType())!;
             Type bound = typeof(Bound<,>).MakeGenericType([start.ReturnType, .. read.ReturnType.GenericTypeArguments]);
             return (NpgsqlSession?)Activator.CreateInstance(bound, connector, start, read);
         }
-        catch (Exception e) when (e is MissingMethodException or ArgumentException or AmbiguousMatchException
-            or TargetInvocationException)
+        catch (Exception e) when (e is ArgumentException or TargetInvocationException)
         {
             return null;
         }
@@ -96,21 +89,17 @@ internal abstract class NpgsqlSession
             read.CreateDelegate<Func<bool, int, ValueTask<TMessage>>>(connector);
 
         private readonly Func<byte[], bool, CancellationToken, Task> _write =
-            Method(connector.GetType(), "WritePregenerated", typeof(byte[]), typeof(bool), typeof(CancellationToken))
-                .CreateDelegate<Func<byte[], bool, CancellationToken, Task>>(connector);
+            Bind<Func<byte[], bool, CancellationToken, Task>>(NpgsqlNames.Write, connector);
 
         private readonly Func<bool, CancellationToken, Task> _flush =
-            Method(connector.GetType(), "Flush", typeof(bool), typeof(CancellationToken))
-                .CreateDelegate<Func<bool, CancellationToken, Task>>(connector);
+            Bind<Func<bool, CancellationToken, Task>>(NpgsqlNames.Flush, connector);
 
-        private readonly Func<byte> _status =
-            Method(connector.GetType(), "get_TransactionStatus").CreateDelegate<Func<byte>>(connector);
+        private readonly Func<byte> _status = Bind<Func<byte>>(NpgsqlNames.Status, connector);
 
         private readonly Func<TMessage, byte> _code =
-            Method(typeof(TMessage), "get_Code").CreateDelegate<Func<TMessage, byte>>();
+            NpgsqlNames.MessageCode.MethodIn(typeof(TMessage))!.CreateDelegate<Func<TMessage, byte>>();
 
-        private readonly ILogger _commands =
-            Method(connector.GetType(), "get_CommandLogger").CreateDelegate<Func<ILogger>>(connector)();
+        private readonly ILogger _commands = Bind<Func<ILogger>>(NpgsqlNames.CommandLogger, connector)();
 
         private readonly RowReader _rows = new(connector);
 
@@ -174,7 +163,7 @@ internal abstract class NpgsqlSession
 
         public RowReader(object connector)
         {
-            _current = Method(connector.GetType(), "get_ReadBuffer").CreateDelegate<Func<object>>(connector);
+            _current = Bind<Func<object>>(NpgsqlNames.ReadBuffer, connector);
             Use(_current());
         }
 
@@ -195,9 +184,9 @@ internal abstract class NpgsqlSession
         private void Use(object buffer)
         {
             _buffer = buffer;
-            _int16 = Method(buffer.GetType(), "ReadInt16").CreateDelegate<Func<short>>(buffer);
-            _int32 = Method(buffer.GetType(), "ReadInt32").CreateDelegate<Func<int>>(buffer);
-            _text = Method(buffer.GetType(), "ReadString", typeof(int)).CreateDelegate<Func<int, string>>(buffer);
+            _int16 = Bind<Func<short>>(NpgsqlNames.ReadInt16, buffer);
+            _int32 = Bind<Func<int>>(NpgsqlNames.ReadInt32, buffer);
+            _text = Bind<Func<int, string>>(NpgsqlNames.ReadString, buffer);
         }
     }
 }

@@ -1,5 +1,4 @@
-using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -28,18 +27,18 @@ internal sealed class ThreadLimits
         int newMin = Math.Clamp(_application.Min + replacements, required, newMax);
 
         // The minimum must never exceed the maximum.
-        if (newMax > max && (ThreadPool.SetMaxThreads(newMax, maxPorts) || SetFixed("_maxThreads", newMax)))
+        if (newMax > max && (ThreadPool.SetMaxThreads(newMax, maxPorts) || SetFixed(DotNetNames.MaxThreads, newMax)))
         {
             max = newMax;
         }
 
         newMin = Math.Min(newMin, max);
-        if (newMin != min && (ThreadPool.SetMinThreads(newMin, minPorts) || SetFixed("_minThreads", newMin)))
+        if (newMin != min && (ThreadPool.SetMinThreads(newMin, minPorts) || SetFixed(DotNetNames.MinThreads, newMin)))
         {
             min = newMin;
         }
 
-        if (newMax < max && (ThreadPool.SetMaxThreads(newMax, maxPorts) || SetFixed("_maxThreads", newMax)))
+        if (newMax < max && (ThreadPool.SetMaxThreads(newMax, maxPorts) || SetFixed(DotNetNames.MaxThreads, newMax)))
         {
             max = newMax;
         }
@@ -48,25 +47,21 @@ internal sealed class ThreadLimits
     }
 
     /// <summary>No public method changes a limit from runtimeconfig.json or from the environment.</summary>
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A missing member turns this off.")]
-    private static bool SetFixed(string name, int value)
+    private static bool SetFixed(NamedMember limit, int value)
     {
         s_areFixed = true;
-        if (RuntimePool.Instance?.GetType().GetField(name, BindingFlags.Instance | BindingFlags.NonPublic)
-            is not { } limit || limit.FieldType != typeof(short))
+        if (RuntimePool.Instance is not { } pool || limit.In(pool.GetType()) is null)
         {
             return false;
         }
 
-        limit.SetValue(RuntimePool.Instance, (short)value);
+        limit.SetValue(pool, (short)value);
 
         // The pool reads the field again only when it hears of a blocked thread. A driver's socket tells it nothing.
-        const BindingFlags Method = BindingFlags.Instance | BindingFlags.Public;
-        Type pool = RuntimePool.Instance.GetType();
-        if (pool.GetMethod("NotifyThreadUnblocked", Method, []) is { } unblocked
-            && pool.GetMethod("NotifyThreadBlocked", Method, [])?.Invoke(RuntimePool.Instance, null) is true)
+        if (DotNetNames.ThreadUnblocked.InvokerFor(pool) is { } unblocked
+            && DotNetNames.ThreadBlocked.InvokerFor(pool)?.Invoke(pool) is true)
         {
-            unblocked.Invoke(RuntimePool.Instance, null);
+            unblocked.Invoke(pool);
         }
 
         return true;
@@ -78,6 +73,6 @@ internal sealed class ThreadLimits
         public static readonly object? Instance =
             AppContext.TryGetSwitch("System.Threading.ThreadPool.UseWindowsThreadPool", out bool isOn) && isOn
                 ? null
-                : Type.GetType("System.Threading.PortableThreadPool")?.GetField("ThreadPoolInstance")?.GetValue(null);
+                : DotNetNames.PoolInstance.StaticValueIn(DotNetNames.PoolInstance.LoadType());
     }
 }

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
+using Ccr.Client;
 using static System.FormattableString;
 
 namespace Ccr.Resources.Xa;
@@ -14,7 +13,7 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
     private const int UseNotSupported = 40508;
 
     /// <summary>Records whether the server reported a commit or a rollback. SqlTransaction drops it then.</summary>
-    private readonly object? _driverState = DriverTraits.Member(transaction, "InternalTransaction");
+    private readonly object? _driverState = SqlClientNames.TransactionState.ValueOf(transaction);
 
     /// <summary>A MARS batch may not leave a transaction open, so such a session begins only once.</summary>
     private readonly int _depth = dialect.AllowsOpenReaders(connection) ? 1 : 2;
@@ -32,8 +31,9 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
     private bool _isGuarded, _isCommitSent, _isCommitted;
 
     public override LocalState Ended =>
-        DriverTraits.Member(_driverState, "IsAborted") is true ? LocalState.RolledBack
-        : DriverTraits.Member(_driverState, "IsCommitted") is true ? LocalState.Unknown
+        SqlClientNames.IsAborted.ValueOf(_driverState) is true ? LocalState.RolledBack
+        : SqlClientNames.IsCommitted.ValueOf(_driverState) is true
+            || SqlClientNames.Outcomes.ProblemOf(Transaction) is not null ? LocalState.Unknown
         : base.Ended;
 
     /// <summary>The second BEGIN makes one unmatched COMMIT of the application harmless.</summary>
@@ -55,7 +55,7 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
     }
 
     public override string? WhyNotShared(DbException error) =>
-        DriverTraits.NumberOf(error) == UseNotSupported
+        SqlClientNames.Number.ValueOf(error) is UseNotSupported
             ? "Azure SQL Database has no session for two databases. Declare one of them read-only, or merge them."
             : null;
 
@@ -122,8 +122,8 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
     {
         // A SqlBatch runs a private command, which has the configured default.
         using DbCommand? plain = statement is DbBatch ? Connection.CreateCommand() : null;
-        if (DriverTraits.Property(plain ?? (statement as XaCommand)?.Inner, "RetryLogicProvider") is { } provider
-            && DriverTraits.Property(DriverTraits.Property(provider, "RetryLogic"), "NumberOfTries") is not 1)
+        if (SqlClientNames.RetryProvider.ValueOf(plain ?? (statement as XaCommand)?.Inner) is { } provider
+            && SqlClientNames.Tries.ValueOf(SqlClientNames.RetryLogic.ValueOf(provider)) is not 1)
         {
             throw new InvalidOperationException(
                 "SqlClient would retry this command outside its transaction, so nothing was executed. Remove "

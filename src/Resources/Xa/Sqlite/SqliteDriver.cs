@@ -1,18 +1,15 @@
 using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Runtime.InteropServices;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
 /// <summary>Members of Microsoft.Data.Sqlite and SQLitePCLRaw, which Ccr does not reference.</summary>
-[UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Checked)]
-[UnconditionalSuppressMessage("Trimming", "IL2070", Justification = Checked)]
-[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = Checked)]
 internal sealed class SqliteDriver
 {
-    private const string Checked = "A missing member gives an error that names the assemblies to keep.";
     private const int InstructionsPerCheck = 10_000, Busy = 5, Locked = 6;
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(25);
 
@@ -20,35 +17,34 @@ internal sealed class SqliteDriver
 
     private readonly MethodInvoker _begin, _handle, _autocommit, _commitHook, _progress;
     private readonly MethodInvoker _execute, _throw;
-    private readonly MethodInfo _status;
+    private readonly Lazy<SqliteWriteLock?> _writeLock;
     private readonly Delegate _callHook, _callProgress;
 
     private SqliteDriver(Type connection)
     {
-        MethodInfo handle = Required(connection.GetProperty("Handle")?.GetMethod);
-        Type? raw = handle.ReturnType.Assembly.GetType("SQLitePCL.raw");
-        MethodInfo commitHook = Required(raw?.GetMethod("sqlite3_commit_hook"));
+        Require(SqliteNames.Driver, connection.Assembly);
+        MethodInfo handle = SqliteNames.Handle.MethodIn(connection)!;
+        Assembly raw = handle.ReturnType.Assembly;
+        Require(SqliteNames.Hooks, raw);
+        MethodInfo commitHook = Find(SqliteNames.CommitHook, raw), progress = Find(SqliteNames.ProgressHook, raw);
         (_handle, _commitHook) = (MethodInvoker.Create(handle), MethodInvoker.Create(commitHook));
-        _autocommit = MethodInvoker.Create(Required(raw?.GetMethod("sqlite3_get_autocommit")));
-        _begin = MethodInvoker.Create(
-            Required(connection.GetMethod("BeginTransaction", [typeof(IsolationLevel), typeof(bool)])));
+        _autocommit = MethodInvoker.Create(Find(SqliteNames.Autocommit, raw));
+        _begin = MethodInvoker.Create(Find(SqliteNames.Begin, connection.Assembly));
         _callHook = new Func<object, int>(CallHook).Method.CreateDelegate(commitHook.GetParameters()[1].ParameterType);
-        MethodInfo progress = Required(raw?.GetMethod("sqlite3_progress_handler"));
         _progress = MethodInvoker.Create(progress);
         _callProgress = _callHook.Method.CreateDelegate(progress.GetParameters()[2].ParameterType);
-        _status = Required(raw?.GetMethod("sqlite3_db_status"));
-        _execute = MethodInvoker.Create(Required(raw?.GetMethod("sqlite3_exec", [handle.ReturnType, typeof(string)])));
-        _throw = MethodInvoker.Create(Required(
-            connection.Assembly.GetType("Microsoft.Data.Sqlite.SqliteException")?.GetMethod("ThrowExceptionForRC")));
+        _execute = MethodInvoker.Create(Find(SqliteNames.Execute, raw));
+        _throw = MethodInvoker.Create(Find(SqliteNames.Throw, connection.Assembly));
+        _writeLock = new(() => SqliteWriteLock.Load(raw));
     }
 
     /// <exception cref="DriverException">The driver lacks a member.</exception>
     public static SqliteDriver Of(DbConnection connection) =>
         Known.GetOrAdd(connection.GetType(), static type => new(type));
 
-    /// <summary>True once SQLite has rolled the transaction back by itself. Null if the driver does not say.</summary>
-    public static bool? WasRolledBack(DbTransaction transaction) =>
-        DriverTraits.Member(transaction, "ExternalRollback") as bool?;
+    /// <summary>True once SQLite has rolled the transaction back by itself.</summary>
+    public static bool WasRolledBack(DbTransaction transaction) =>
+        SqliteNames.WasRolledBack.ValueOf(transaction) is true;
 
     /// <summary>Begins a transaction that has no lock yet.</summary>
     public DbTransaction Begin(DbConnection connection) =>
@@ -58,9 +54,8 @@ internal sealed class SqliteDriver
 
     public bool IsInTransaction(object? handle) => _autocommit.Invoke(null, handle) is 0;
 
-    /// <summary>Returns when no other thread is inside SQLite on this handle. The call takes its mutex.</summary>
-    public void WaitForOtherThreads(object? handle) =>
-        _status.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [handle, 0, 0, 0, 0], null);
+    /// <summary>True only if SQLite itself says that the connection has its file's write lock.</summary>
+    public bool HoldsWriteLock(object? handle) => handle is SafeHandle open && _writeLock.Value?.IsHeldBy(open) == true;
 
     /// <summary>Executes the SQL. False if another connection's lock is in the way.</summary>
     public bool TryExecute(DbConnection connection, string sql, bool throwsIfBusy = false)
@@ -88,7 +83,7 @@ internal sealed class SqliteDriver
         }
 
         bool IsOver(TimeSpan waited) => waited > TimeSpan.Zero
-            && DriverTraits.Property(connection, "DefaultTimeout") is int seconds and > 0
+            && SqliteNames.DefaultTimeout.ValueOf(connection) is int seconds and > 0
             && waited.TotalSeconds >= seconds;
     }
 
@@ -102,7 +97,13 @@ internal sealed class SqliteDriver
 
     private static int CallHook(object hook) => ((Func<bool>)hook)() ? 0 : 1;
 
-    private static MethodInfo Required(MethodInfo? method) => method ?? throw new DriverException(
-        "AddSqlite needs Microsoft.Data.Sqlite 6 or later. A trimmed program must list it and SQLitePCLRaw.core as "
-        + "TrimmerRootAssembly.");
+    private static MethodInfo Find(NamedMember method, Assembly library) => (MethodInfo)method.In(library)!;
+
+    private static void Require(LibraryUse use, Assembly library)
+    {
+        if (use.ProblemIn(library) is { } problem)
+        {
+            throw new DriverException($"AddSqlite needs Microsoft.Data.Sqlite 6 or later. {problem}");
+        }
+    }
 }

@@ -19,7 +19,7 @@ internal sealed class SqliteSession(
     public override LocalState Ended => LocalState.RolledBack;
 
     private bool IsOpen => Connection.State == ConnectionState.Open && Transaction.Connection is not null
-        && _driver.IsInTransaction(_handle) && SqliteDriver.WasRolledBack(Transaction) != true;
+        && _driver.IsInTransaction(_handle) && !SqliteDriver.WasRolledBack(Transaction);
 
     public override async ValueTask StartAsync(CancellationToken cancel)
     {
@@ -47,22 +47,10 @@ internal sealed class SqliteSession(
     }
 
     /// <summary>
-    /// BEGIN IMMEDIATE took the lock, and SQLite keeps it until a commit or a rollback. It reports a rollback only
-    /// after it has released the lock, so a statement that is running on another thread must leave SQLite first.
+    /// An open transaction is no proof: on a read-only connection, BEGIN IMMEDIATE succeeds without the lock. After the
+    /// branch's end, the handle may belong to another transaction.
     /// </summary>
-    public override bool HoldsWriteLock()
-    {
-        try
-        {
-            _driver.WaitForOtherThreads(_handle);
-            return _driver.IsInTransaction(_handle) && SqliteDriver.WasRolledBack(Transaction) == false
-                && Transaction.Connection is not null && !isReadOnly && !_mayCommit && !_isEnding;
-        }
-        catch (ObjectDisposedException)
-        {
-            return false;
-        }
-    }
+    public override bool HoldsWriteLock() => _driver.HoldsWriteLock(_handle) && !_mayCommit && !_isEnding;
 
     /// <summary>With a rollback journal, a commit that waits for readers admits no new ones.</summary>
     public override Task<bool> BlocksCommitAsync(DriverPool pool) => pool.OpenUnpooledAsync(CancellationToken.None)

@@ -1,7 +1,5 @@
 using System.Reflection;
 using Ccr.Client;
-using Ccr.EntityFrameworkCore;
-using Ccr.Resources.Xa;
 using Ccr.TestSupport;
 using Npgsql;
 
@@ -10,53 +8,68 @@ namespace Ccr.SystemTransactions.Tests;
 /// <summary>No fallback for private members is silent.</summary>
 public sealed class PrivateMembersTests
 {
+    private const string Connection = "Npgsql.NpgsqlConnection, Npgsql";
+
     private static readonly Assembly Driver = typeof(NpgsqlConnection).Assembly;
-    private static readonly PrivateUse[] Uses =
-        [CurrentScope.Use, .. PrivateMembers.Table, .. XaPrivateApi.Table, .. EfCorePrivateApi.Table];
-
-    private static readonly RuntimeEnlistments? Tested = RuntimeEnlistments.TryMake(Environment.Version.Major);
 
     [Fact]
-    public void A_tested_runtime_and_this_driver_need_no_line() => Assert.Empty(Lines(Tested, Driver));
+    public void A_tested_runtime_needs_no_line() =>
+        Assert.Empty(Lines(RuntimeEnlistments.TryMake(Environment.Version.Major)));
 
     [Fact]
-    public void Another_runtime_is_logged() => Assert.Contains(
-        "not in parallel", Assert.Single(Lines(RuntimeEnlistments.TryMake(tested: 0), Driver)));
+    public void Another_runtime_is_logged() =>
+        Assert.Contains("not in parallel", Assert.Single(Lines(RuntimeEnlistments.TryMake(tested: 0))));
 
     [Fact]
     public void A_runtime_without_the_members_is_logged() =>
-        Assert.Contains($".NET {Environment.Version}", Assert.Single(Lines(null, Driver)));
+        Assert.Contains($".NET {Environment.Version}", Assert.Single(Lines(null)));
+
+    /// <summary>This suite does not have the other libraries.</summary>
+    [Fact]
+    public void Each_library_has_the_members_of_the_table() => Assert.All(
+        NameTable.Rows.Except(
+        [
+            .. MessagingNames.Rows, ServiceNames.Http, ServiceNames.GrpcErrors, MySqlNames.OracleDriver,
+            EfCoreNames.PomeloSources, EfCoreNames.PomeloCreation,
+        ]),
+        use => Assert.Null(use.ProblemIn(Assembly.Load(use.Library))));
 
     [Fact]
-    public void A_driver_without_the_members_is_logged() =>
-        Assert.Contains("keeps its locks", Assert.Single(Lines(Tested, typeof(PrivateMembersTests).Assembly)));
+    public void Each_row_has_one_library() => Assert.All(
+        NameTable.Rows, use => Assert.All(use.Members, member => Assert.Equal(use.Library, member.Library)));
 
     [Fact]
-    public void Each_library_has_the_members_of_the_tables() =>
-        Assert.Empty(Uses.SelectMany(use => use.MissingIn(Assembly.Load(use.Library))));
-
-    [Fact]
-    public void A_member_that_a_loaded_driver_lacks_is_logged()
+    public void A_member_with_another_name_kind_or_signature_is_logged()
     {
         List<string> warnings = [];
-        PrivateUse renamed = new(Driver.GetName().Name!, "", "It is slower.", "Npgsql.NpgsqlConnection Renamed");
+        LibraryUse changed = new(false, "", "It is slower."), absent = new(true, "", "");
+        changed.Property(Connection, "Renamed");
+        changed.Property(Connection, "Close");
+        changed.Property(Connection, "ProcessID", "Int64");
+        changed.Method(Connection, "CloneWith", "String, Boolean");
+        changed.Method(Connection, "OfLaterVersions").Since(Driver.GetName().Version!.Major + 1);
+        absent.Type("Some.Type, NotLoaded");
 
-        PrivateUse.Report([renamed, renamed with { Library = "NotLoaded" }, .. Uses], warnings.Add, Assert.Fail);
+        NameTable.Report([changed, absent, .. NameTable.Rows], warnings.Add, Assert.Fail);
 
-        Assert.EndsWith($"{Driver.FullName}. It is slower. Update Ccr.", Assert.Single(warnings));
+        Assert.EndsWith(
+            $"{Driver.FullName}: NpgsqlConnection.Renamed, NpgsqlConnection.Close, NpgsqlConnection.ProcessID, "
+            + "NpgsqlConnection.CloneWith. It is slower. Update Ccr.",
+            Assert.Single(warnings));
     }
 
     [Fact]
-    public void The_manual_has_the_tables() => Assert.Equal(
-        Uses.Select(use => $"| {use.Library} | {use.Purpose} | {use.Without} |"),
+    public void The_manual_has_the_table() => Assert.Equal(
+        NameTable.Rows.Select(use =>
+            $"| {use.Library} | {(use.IsGuarantee ? "guarantee" : "convenience")} | {use.Purpose} | {use.Without} |"),
         File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "src/Runtime/notes/hosting.md"))
-            .SkipWhile(line => line != "| Library | What Ccr does | Without the members |").Skip(2)
+            .SkipWhile(line => line != "| Library | Serves a | What Ccr does | Without the members |").Skip(2)
             .TakeWhile(line => line.Length > 0));
 
-    private static List<string> Lines(RuntimeEnlistments? runtime, Assembly driver)
+    private static List<string> Lines(RuntimeEnlistments? runtime)
     {
         List<string> lines = [];
-        PrivateMembers.Report(lines.Add, lines.Add, runtime, driver);
+        PrivateMembers.Report(lines.Add, lines.Add, runtime);
         return lines;
     }
 }

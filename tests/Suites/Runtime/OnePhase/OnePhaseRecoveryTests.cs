@@ -172,6 +172,35 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
         await AssertEndedAsync(1, isThere: false, orders, stock);
     }
 
+    [Fact]
+    public async Task A_report_on_a_read_only_connection_does_not_end_the_branch_of_a_paused_replica()
+    {
+        Ask(Cart, "PRAGMA journal_mode = WAL");
+        Db orders = await DatabaseAsync("orders");
+        using PausingProxy gate = new(PostgreSql.Port);
+        Db stock = await DatabaseAsync("stock") with { Gate = gate };
+        CcrRuntime seller = await StartWithCartAsync([orders, stock]);
+        await SaveAsync(seller, 0, "cart", "stock");
+        CcrRuntime reporter = CcrOf(await StartReplicaAsync(
+            DefaultsOf(orders, stock), ccr => ccr.AddSqlite("cart", $"{Cart};Mode=ReadOnly")));
+        gate.Pauses = true;
+        Task sale = Task.Run(() => SaveAsync(seller, 1, "cart", "stock"));
+        await PreparedAsync(stock);
+
+        await reporter.RunAsync(async cancel =>
+        {
+            await ExecuteAsync(await reporter.OpenAsync("cart", cancel), "SELECT * FROM t");
+            await Until.TrueAsync(
+                async () => Seen.Lines("cart gives no answer") is [_, ..] || !await stock.HasPreparedAsync(),
+                "the reporter's recovery has looked at the branch", 60_000);
+        });
+        gate.Resumed.SetResult();
+        await sale;
+
+        Assert.Equal("0,1", RowsOf(Cart));
+        await AssertEndedAsync(1, isThere: true, stock);
+    }
+
     /// <summary>Leaves row 1 prepared in orders, which is opened before the deciding database.</summary>
     private static async Task CrashAsync(Worker killed, bool isDecided, Db orders, Db stock)
     {
@@ -184,5 +213,23 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
         await killed.KillAsync();
         orders.Gate.Open();
         stock.Gate.Open();
+    }
+
+    /// <summary>Holds the response to a PREPARE back.</summary>
+    private sealed class PausingProxy(int port) : TcpProxy(port)
+    {
+        public bool Pauses { get; set; }
+
+        public TaskCompletionSource Resumed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        protected override async Task SendAsync(Connection connection, bool isRequest, Memory<byte> data)
+        {
+            if (Pauses && !isRequest && data.Span.IndexOf("PREPARE TRANSACTION\0"u8) >= 0)
+            {
+                await Resumed.Task.WaitAsync(Stopping);
+            }
+
+            await base.SendAsync(connection, isRequest, data);
+        }
     }
 }

@@ -139,6 +139,22 @@ public sealed class SqliteLockTests(Servers servers, ITestOutputHelper output) :
         Assert.Equal((2, 2, 2), (basket.Id, basket.Lines[0].Id, basket.Lines[0].BasketId));
     }
 
+    [Fact]
+    public async Task The_lock_of_a_file_that_was_replaced_proves_nothing()
+    {
+        Db orders = await DatabaseAsync("orders");
+        CcrRuntime ccr = await StartWithCartAsync([orders]);
+        using TransactionScope scope = Scope();
+        await ccr.OpenAsync("cart");
+        LocalSession writer = ccr.Database("cart").Outcomes!.Writer!.Local!;
+        Assert.True(writer.HoldsWriteLock());
+
+        CreateFile("restored");
+        File.Move($"{Folder}/restored.db", $"{Folder}/cart.db", overwrite: true);
+
+        Assert.False(writer.HoldsWriteLock());
+    }
+
     private sealed class Basket
     {
         public int Id { get; set; }

@@ -14,7 +14,7 @@ internal sealed class ModelConnection : DbConnection
     /// <summary>How long a driver waits for the effect of a cancellation, before it closes the connection.</summary>
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly ModelDataSource _source;
+    private readonly ModelDataSource _dataSource;
     private Link? _link;
     private bool _hasUnsentBegin;
 
@@ -22,19 +22,19 @@ internal sealed class ModelConnection : DbConnection
     public ModelConnection(ModelDataSource source)
     {
         GC.SuppressFinalize(this);
-        _source = source;
+        _dataSource = source;
     }
 
     [AllowNull]
     public override string ConnectionString
     {
-        get => _source.ConnectionString;
+        get => _dataSource.ConnectionString;
         set => throw new NotSupportedException();
     }
 
-    public override string Database => _source.Server.Database;
+    public override string Database => _dataSource.Server.Database;
 
-    public override string DataSource => _source.Server.Host;
+    public override string DataSource => _dataSource.Server.Host;
 
     public override string ServerVersion => IsPostgreSql ? "15.0" : "10.11.0-MariaDB";
 
@@ -43,11 +43,11 @@ internal sealed class ModelConnection : DbConnection
 
     public override bool CanCreateBatch => IsPostgreSql;
 
-    public bool IsPostgreSql => _source.Server.IsPostgreSql;
+    public bool IsPostgreSql => _dataSource.Server.IsPostgreSql;
 
     public int ProcessID => _link?.Session?.Id ?? 0;
 
-    public object? Connector => _link is { IsBroken: false } link ? new ConnectorOf(link) : null;
+    public NpgsqlConnector? Connector => _link is { IsBroken: false } link ? new NpgsqlConnector(link) : null;
 
     /// <summary>What the server has last reported.</summary>
     public bool IsInTransaction { get; private set; }
@@ -67,7 +67,7 @@ internal sealed class ModelConnection : DbConnection
         (Link? link, _link, IsInTransaction, _hasUnsentBegin) = (_link, null, false, false);
         if (link is not null)
         {
-            _source.Return(link);
+            _dataSource.Return(link);
         }
     }
 
@@ -144,7 +144,7 @@ internal sealed class ModelConnection : DbConnection
 
     private async Task<Link> OpenLinkAsync(CancellationToken cancel)
     {
-        (Link link, Task connected) = _source.Take();
+        (Link link, Task connected) = _dataSource.Take();
         await connected.WaitAsync(TimeSpan.FromSeconds(ConnectSeconds), TimeProvider.System, cancel)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!connected.IsCompleted)
@@ -173,7 +173,7 @@ internal sealed class ModelConnection : DbConnection
         }
     }
 
-    private sealed class ConnectorOf(Link link)
+    internal sealed class NpgsqlConnector(Link link)
     {
         [SuppressMessage("Style", "IDE1006", Justification = "It is the name of Npgsql's field.")]
         public Socket _socket => new LinkSocket(link);

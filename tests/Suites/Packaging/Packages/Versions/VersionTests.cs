@@ -100,6 +100,38 @@ public sealed class VersionTests : IDisposable
         Assert.Equal(("2", "2", "0"), await StateOfAsync(server));
     }
 
+    /// <summary>The startup check makes each lookup of the name table, and warns of a trimmed member.</summary>
+    [Fact]
+    [Needs("mariadbd")]
+    public async Task A_trimmed_program_keeps_the_members_that_Ccr_finds_by_name()
+    {
+        const string Table = "CREATE TABLE t (id int)", Rows = "SELECT count(*) FROM t";
+        await using PostgreSqlCluster server = await ShopAsync();
+        await using MariaDbInstance maria = await MariaDbInstance.StartNewAsync();
+        await Task.WhenAll(
+            server.ExecuteAsync(Table, "orders"), server.ExecuteAsync(Table, "stock"), maria.ExecuteAsync(Table));
+        Shell terminal = await ProjectAsync(
+            Reference("Ccr.Runtime") + Reference("Npgsql", "10.0.3") + Reference("Microsoft.Data.Sqlite", "10.0.14"),
+            await File.ReadAllTextAsync($"{ThisBuild.RepositoryRoot}tests/Programs/LookupApp/Program.cs"));
+        Assert.DoesNotContain(": Ccr.Client.", await terminal.RunAsync( // the table causes no warning
+            "dotnet publish -v q -o out -p:PublishTrimmed=true -p:TrimmerSingleWarn=false "
+            + "-p:TreatWarningsAsErrors=false"));
+
+        string printed = await terminal.RunAsync($"""
+            out/app '{server.ConnectionString("orders")}' '{server.ConnectionString("stock")}' \
+                source assisted assisted-timeout old-reader 2>&1
+            mkdir other && cd other
+            ../out/app 'Data Source=cart.db' '{maria.ConnectionString()}' table source begin-again 2>&1
+            """);
+
+        Assert.DoesNotContain("Update Ccr", printed);
+        Assert.Contains("The old reader is closed.", printed);
+        Assert.Equal(
+            ["2", "2", "1"],
+            await Task.WhenAll(
+                server.ScalarAsync(Rows, "orders"), server.ScalarAsync(Rows, "stock"), maria.ScalarAsync(Rows)));
+    }
+
     private static string Reference(string id, string? version = null) =>
         $"""<PackageReference Include="{id}" Version="{version ?? Checkout.Version}" />""";
 

@@ -1,0 +1,50 @@
+using System.Reflection;
+
+namespace Ccr.Client;
+
+/// <summary>
+/// Every member and type of another assembly that Ccr finds by name. The directory Table has the rows. One test rejects
+/// any other lookup, and another compares the rows with src/Runtime/notes/hosting.md.
+/// </summary>
+internal static class NameTable
+{
+    /// <summary>Why the rows suppress the trimmer's warnings about the members that they keep.</summary>
+    public const string OnlyKept = "The trimmer keeps all members of a kind. Ccr calls only those that it names.";
+
+    public static LibraryUse[] Rows =>
+    [
+        .. DotNetNames.Rows, .. NpgsqlNames.Rows, .. MySqlNames.Rows, .. SqliteNames.Rows, .. SqlClientNames.Rows,
+        .. EfCoreNames.Rows, .. MessagingNames.Rows, .. ServiceNames.Rows,
+    ];
+
+    public static LibraryUse Guarantee(
+        this List<LibraryUse> rows, string purpose, string without, params NamedMember[] shared)
+    {
+        rows.Add(new(isGuarantee: true, purpose, without, shared));
+        return rows[^1];
+    }
+
+    public static LibraryUse Convenience(
+        this List<LibraryUse> rows, string purpose, string without, params NamedMember[] shared)
+    {
+        rows.Add(new(isGuarantee: false, purpose, without, shared));
+        return rows[^1];
+    }
+
+    /// <summary>Logs each row whose library is loaded, and lacks a member or has an untested version.</summary>
+    public static void Report(IEnumerable<LibraryUse> rows, Action<string> warn, Action<string> inform)
+    {
+        ILookup<string?, Assembly> loaded = AppDomain.CurrentDomain.GetAssemblies().ToLookup(one => one.GetName().Name);
+        foreach (LibraryUse use in rows)
+        {
+            foreach (Assembly library in loaded[use.Library])
+            {
+                if (use.ProblemIn(library) is { } problem)
+                {
+                    (use.IsTestedWith(library) ? warn : inform)(problem);
+                    break; // a driver can be loaded twice
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Ccr.Client;
+
+/// <summary>The rows of the <see cref="NameTable"/> for EF Core and its providers.</summary>
+[UnconditionalSuppressMessage("Trimming", "IL2026", Justification = NameTable.OnlyKept)]
+[UnconditionalSuppressMessage("Trimming", "IL2111", Justification = NameTable.OnlyKept)]
+[UnconditionalSuppressMessage("AOT", "IL3050", Justification = NameTable.OnlyKept)]
+internal static class EfCoreNames
+{
+    private const string Core = "Microsoft.EntityFrameworkCore", Relational = $"{Core}.Relational";
+    private const string Events = $"{Core}.Diagnostics";
+    private const string CommandEvent = $"{Events}.CommandCorrelatedEventData, {Relational}";
+    private const string Origins = $"{Events}.CommandSource, {Relational}";
+    private const string Connection = $"{Core}.Storage.RelationalConnection, {Relational}";
+    private const string Strategy = $"{Core}.Storage.ExecutionStrategy, {Core}";
+    private const string Npgsql = "Npgsql.EntityFrameworkCore.PostgreSQL", Sqlite = $"{Core}.Sqlite";
+    private const string NpgsqlOptions = $"{Npgsql}.Infrastructure.Internal.NpgsqlOptionsExtension, {Npgsql}";
+    private const string NpgsqlConnection = $"{Npgsql}.Storage.Internal.NpgsqlRelationalConnection, {Npgsql}";
+    private const string Pomelo = "Pomelo.EntityFrameworkCore.MySql", Microting = "Microting.EntityFrameworkCore.MySql";
+    private const string MySqlOptions = "Infrastructure.Internal.MySqlOptionsExtension";
+    private const string MySqlConnection = "Storage.Internal.MySqlRelationalConnection";
+
+    public static readonly List<LibraryUse> Rows = [];
+
+    public static readonly LibraryUse Saves = Rows.Guarantee(
+        "Recognizes a context that has saved in a failed attempt.", "SaveChanges is rejected in RunAsync.");
+
+    public static readonly NamedMember
+        Context = Saves.Property($"{Events}.DbContextEventData, {Core}", "Context"),
+        ContextId = Saves.Property($"{Core}.DbContext, {Core}", "ContextId");
+
+    public static readonly LibraryUse Commands = Rows.Convenience(
+        "Sees the commands of a context without `UseCcr`.", "The warnings about such a context are missing or wrong.");
+
+    public static readonly NamedMember
+        CommandConnection = Commands.Property(CommandEvent, "Connection", "DbConnection"),
+        CommandSource = Commands.Property(CommandEvent, "CommandSource", "CommandSource"),
+        LinqQuery = Commands.Field(Origins, "LinqQuery"),
+        SqlQuery = Commands.Field(Origins, "FromSqlQuery"),
+        ValueGenerator = Commands.Field(Origins, "ValueGenerator"),
+        Migrations = Commands.Field(Origins, "Migrations");
+
+    public static readonly LibraryUse Opening = Rows.Convenience(
+        "Sees that the application has called `OpenConnection`.",
+        "A connection that the application has opened is closed when its transaction ends.");
+
+    public static readonly NamedMember
+        OpenedCount = Opening.Field(Connection, "_openedCount", "Int32"),
+        IsOpenedByContext = Opening.Field(Connection, "_openedInternally", "Boolean");
+
+    public static readonly LibraryUse Interceptors = Rows.Convenience(
+        "Calls an interceptor again with the driver's connection.",
+        "An interceptor that casts the connection to the driver's class fails.");
+
+    public static readonly NamedMember
+        Definition = Interceptors.Field($"{Events}.EventData, {Core}", "_eventDefinition", "EventDefinitionBase");
+
+    public static readonly LibraryUse Retries = Rows.Guarantee(
+        "Derives from the provider's retrying strategy.", "EnableRetryOnFailure is rejected.");
+
+    public static readonly NamedMember
+        StrategyFields = Retries.Field(Strategy, "*"),
+        ShouldRetryOn = Retries.Method(Strategy, "ShouldRetryOn", "Exception"),
+        RetriesOnFailure = Retries.Property(Strategy, "RetriesOnFailure", "Boolean"),
+        OnFirstExecution = Retries.Method(Strategy, "OnFirstExecution", "");
+
+    public static readonly LibraryUse Functions = Rows.Convenience(
+        "Defines the provider's functions on a connection, and turns its warning about that connection off.",
+        "Queries with decimals or regular expressions fail, or the provider warns.");
+
+    public static readonly NamedMember
+        Initialize = Functions.Method(
+            $"{Sqlite}.Storage.Internal.SqliteRelationalConnection, {Sqlite}", "InitializeDbConnection"),
+        ConnectionWarning = Functions.Field($"{Events}.SqliteEventId, {Sqlite}", "UnexpectedConnectionTypeWarning");
+
+    public static readonly LibraryUse NpgsqlSources = Rows.Guarantee(
+        "Sees that a context was given another data source.", "UseCcr is rejected.");
+
+    public static readonly NamedMember
+        OptionsSource = NpgsqlSources.Property(NpgsqlOptions, "DataSource"),
+        ConnectionSource = NpgsqlSources.Property(NpgsqlConnection, "DbDataSource"),
+        ConfigureSource = NpgsqlSources.Property(NpgsqlOptions, "DataSourceBuilderAction", "Action`1").Since(9);
+
+    public static readonly LibraryUse PomeloSources = Rows.Guarantee(
+        "Sees that a context was given another data source.", "UseCcr is rejected.");
+
+    public static readonly NamedMember
+        PomeloOptions = PomeloSources.Property($"{Pomelo}.{MySqlOptions}, {Pomelo}", "DataSource").Since(8, 0, 2),
+        PomeloConnection = PomeloSources.Property(
+            $"{Pomelo}.{MySqlConnection}, {Pomelo}", "DbDataSource").Since(8, 0, 2);
+
+    public static readonly LibraryUse MicrotingSources = Rows.Guarantee(
+        "Sees that a context was given another data source.", "UseCcr is rejected.");
+
+    public static readonly NamedMember
+        MicrotingOptions = MicrotingSources.Property(
+            $"{Microting}.{MySqlOptions}, {Microting}", "DataSource").Since(10, 0, 11),
+        MicrotingConnection = MicrotingSources.Property(
+            $"{Microting}.{MySqlConnection}, {Microting}", "DbDataSource").Since(10, 0, 11);
+
+    public static readonly LibraryUse NpgsqlCreation = Rows.Convenience(
+        "Sees on the stack that a context without `UseCcr` creates its database.", "The error lacks advice.");
+
+    public static readonly NamedMember
+        AdminConnection = NpgsqlCreation.Method(NpgsqlConnection, "CreateAdminConnection");
+
+    public static readonly LibraryUse PomeloCreation = Rows.Convenience(
+        "Sees on the stack that a context without `UseCcr` creates its database.", "The error lacks advice.");
+
+    public static readonly NamedMember
+        MasterConnection = PomeloCreation.Method($"{Pomelo}.{MySqlConnection}, {Pomelo}", "CreateMasterConnection");
+}

@@ -1,0 +1,96 @@
+// Work that depends on members which Ccr finds by name. The tests run it trimmed, and with changed libraries.
+// The arguments are the connection strings of orders and stock, and then the steps. Step N inserts the row N.
+using System.Data.Common;
+using System.Transactions;
+using Ccr;
+using MySqlConnector;
+using Npgsql;
+
+(string orders, string stock) = (args[0], args[1]);
+await using CcrRuntime ccr = await CcrRuntime.StartAsync(setup =>
+{
+    setup.UseLog("log");
+    Add(setup, "orders", orders);
+    Add(setup, "stock", stock);
+});
+
+int row = 0;
+foreach (string step in args[2..])
+{
+    row++;
+    try
+    {
+        await (step switch
+        {
+            "assisted" => AssistedAsync(timesOut: false),
+            "assisted-timeout" => AssistedAsync(timesOut: true),
+            "table" => ccr.RunAsync(async cancel => await CommandOf(
+                await ccr.OpenAsync("orders", cancel), "CREATE TABLE t (id int)").ExecuteNonQueryAsync(cancel)),
+            "old-reader" => UseOldReaderAsync(),
+            "begin-again" => SellAsync("ROLLBACK; BEGIN"),
+            _ => SellAsync("SELECT 1"),
+        });
+        Console.WriteLine($"{step}: done");
+    }
+    catch (Exception e)
+    {
+        Console.WriteLine($"{step}: {e.GetType().Name}: {e.Message}");
+    }
+}
+
+// With the step "source", the application builds the data sources.
+void Add(CcrBuilder setup, string name, string text) => _ = (text.Split('=')[0], args.Contains("source")) switch
+{
+    ("Data Source", _) => setup.AddSqlite(name, text),
+    ("Server", true) => setup.AddMariaDb(name, new MySqlDataSourceBuilder(text).Build()),
+    ("Server", false) => setup.AddMariaDb(name, text),
+    (_, true) => setup.AddPostgreSql(name, NpgsqlDataSource.Create(text)),
+    (_, false) => setup.AddPostgreSql(name, text),
+};
+
+Task SellAsync(string then) => ccr.RunAsync(async cancel =>
+{
+    await InsertAsync(await ccr.OpenAsync("orders", cancel));
+    await InsertAsync(await ccr.OpenAsync("stock", cancel));
+    await CommandOf(await ccr.OpenAsync("orders", cancel), then).ExecuteNonQueryAsync(cancel);
+});
+
+async Task AssistedAsync(bool timesOut)
+{
+    using TransactionScope scope = new(TransactionScopeAsyncFlowOption.Enabled);
+    await ccr.AssistAsync(["orders", "stock"]);
+    await using NpgsqlConnection first = new(orders), second = new(stock);
+    await first.OpenAsync();
+    await InsertAsync(first);
+    await second.OpenAsync();
+    if (timesOut)
+    {
+        Transaction.Current!.Rollback(new TimeoutException()); // as the runtime's timer does
+    }
+
+    await InsertAsync(second);
+    scope.Complete();
+}
+
+async Task UseOldReaderAsync()
+{
+    DbDataReader old = await ccr.RunAsync(ReadAsync);
+    await ccr.RunAsync(async cancel =>
+    {
+        await using DbDataReader current = await ReadAsync(cancel);
+        Console.WriteLine(old.IsClosed ? "The old reader is closed." : "The old reader has new rows.");
+    });
+
+    async Task<DbDataReader> ReadAsync(CancellationToken cancel) =>
+        await CommandOf(await ccr.OpenAsync("orders", cancel), "SELECT 1").ExecuteReaderAsync(cancel);
+}
+
+Task InsertAsync(DbConnection connection) =>
+    CommandOf(connection, $"INSERT INTO t VALUES ({row})").ExecuteNonQueryAsync();
+
+static DbCommand CommandOf(DbConnection connection, string sql)
+{
+    DbCommand command = connection.CreateCommand();
+    command.CommandText = sql;
+    return command;
+}
