@@ -1,4 +1,3 @@
-using System.Transactions;
 using Ccr.Client;
 using DotNetCore.CAP.Internal;
 using DotNetCore.CAP.Persistence;
@@ -12,8 +11,7 @@ namespace Ccr.Messaging;
 /// </summary>
 internal sealed class DeferringDispatcher(IDispatcher inner, CcrRuntime ccr) : IDispatcher
 {
-    public static bool IsInTransaction =>
-        Transaction.Current is not null || CcrAmbient.Branch is not null || CcrAmbient.Action is not null;
+    public static bool IsInTransaction => TransactionContext.IsActive;
 
     public ValueTask StartAsync(CancellationToken stoppingToken) => inner.StartAsync(stoppingToken);
 

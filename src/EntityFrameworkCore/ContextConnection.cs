@@ -1,6 +1,5 @@
 using System.Data;
 using System.Data.Common;
-using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
@@ -196,7 +195,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private void OpensUnmanaged()
     {
         string name = _connection!.Context.GetType().Name;
-        if (JoinedBranch.IsWithinAction)
+        if (TransactionContext.Entered is not null)
         {
             throw new InvalidOperationException(
                 $"{name} was pointed from {Home.Database.Name} to a connection that Ccr does not manage, so it cannot "
@@ -204,7 +203,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
                 + "commits on its own, use CcrAmbient.EnterNothing().");
         }
 
-        if (Transaction.Current is not null && _ccr.IsFirst(nameof(ContextLog.ContextNotManaged)))
+        if (TransactionContext.Scope is not null && _ccr.IsFirst(nameof(ContextLog.ContextNotManaged)))
         {
             ContextLog.ContextNotManaged(Logger, name, Home.Database.Name);
         }

@@ -22,11 +22,7 @@ public sealed partial class CcrRuntime
     public void AfterCommit(Func<Task> callback)
     {
         ArgumentNullException.ThrowIfNull(callback);
-        if (CcrAmbient.Branch is { } branch)
-        {
-            branch.AfterCommit(Client, callback);
-        }
-        else if (Transaction.Current is { } scope)
+        if (TransactionContext.Request is null && TransactionContext.Scope is { } scope)
         {
             try
             {
@@ -39,9 +35,9 @@ public sealed partial class CcrRuntime
         }
         else
         {
-            (CcrAmbient.Action ?? throw new InvalidOperationException(
+            (TransactionContext.Current ?? throw new InvalidOperationException(
                 "AfterCommit needs a transaction: call it in RunAsync, in a TransactionScope, or in a request that has "
-                + "joined its caller's transaction.")).AfterCommit(callback);
+                + "joined its caller's transaction.")).AfterCommit(Client, callback);
         }
     }
 

@@ -33,9 +33,11 @@ public sealed partial class CcrRuntime
                 $"{known.Name} is not a PostgreSQL database: use OpenAsync or CreateConnection.", nameof(database));
         }
 
-        if (Transaction.Current is { } scope)
+        if (TransactionContext.Scope is { } scope)
         {
-            XaConnection managed = CcrAmbient.Branch is { } branch ? Join(branch, known, scope) : Open(database);
+            XaConnection managed = TransactionContext.Entered is TransactionContext.Subordinate request
+                ? Join(request.Branch, known, scope)
+                : Open(database);
             NpgsqlConnection lent = (NpgsqlConnection?)LentConnection.Of(managed, scope)
                 ?? throw new NotSupportedException(
                     $"Ccr cannot lend a connection of Npgsql {typeof(NpgsqlConnection).Assembly.GetName().Version}: "
@@ -45,7 +47,7 @@ public sealed partial class CcrRuntime
         }
 
         // Such libraries would make a scope of their own, and Npgsql would try to begin a second transaction.
-        return CcrAmbient.Branch is null && CcrAmbient.Action is null
+        return TransactionContext.Current is null
             ? OpenOutside(known, source)
             : throw new InvalidOperationException(
                 $"An NpgsqlConnection to {known.Name} joins an action only in a TransactionScope: create one around "

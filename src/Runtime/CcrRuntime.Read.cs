@@ -47,7 +47,7 @@ public sealed partial class CcrRuntime
             throw new ArgumentException("ReadAsync always reads at RepeatableRead: set no level.", nameof(options));
         }
 
-        if (JoinedRun.IsInTransaction)
+        if (TransactionContext.IsActive)
         {
             throw new InvalidOperationException(
                 "ReadAsync begins a snapshot of its own, and cannot join a transaction. Call it outside, or in a "

@@ -34,7 +34,7 @@ public sealed partial class CcrRuntime
     {
         ArgumentNullException.ThrowIfNull(work);
         options ??= CcrRunOptions.Default;
-        if (JoinedRun.IsInTransaction)
+        if (TransactionContext.IsActive)
         {
             await JoinedRun.RunAsync(work, options.IsolationLevel, cancellationToken).ConfigureAwait(false);
             return;

@@ -215,7 +215,7 @@ public sealed partial class CcrRuntime : ICcrRunner, IAsyncDisposable, IDisposab
     private async ValueTask<XaConnection> JoinAsync(XaDatabase known, BranchMode mode, CancellationToken cancellation)
     {
         RunningParts parts = await PartsAsync(cancellation).ConfigureAwait(false);
-        return Transaction.Current is null && (CcrAmbient.Branch is not null || CcrAmbient.Action is not null)
+        return TransactionContext.Scope is null && TransactionContext.Current is not null
             ? await known.OpenAsync(mode == BranchMode.ReadOnly ? ReadOnly : null, cancellation).ConfigureAwait(false)
             : await parts.Transactions.OpenInScopeAsync(known, mode, cancellation).ConfigureAwait(false);
     }

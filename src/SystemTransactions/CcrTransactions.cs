@@ -133,7 +133,7 @@ public sealed class CcrTransactions : IAsyncDisposable
     /// <summary>Also takes a database that the constructor did not get.</summary>
     internal ValueTask<XaConnection> OpenInScopeAsync(XaDatabase known, BranchMode mode, CancellationToken cancellation)
     {
-        Transaction transaction = Transaction.Current ?? throw new InvalidOperationException(
+        Transaction transaction = TransactionContext.Scope ?? throw new InvalidOperationException(
             RunAttempt.Fence is { HasFailed: true } ? ErrorMessages.AttemptOver : ErrorMessages.NoScope);
         return OpenAsync(transaction, known, mode == BranchMode.ReadWrite
             ? XaOpenOptions.Default
@@ -209,7 +209,8 @@ public sealed class CcrTransactions : IAsyncDisposable
             throw new ArgumentException("Name the databases that the scope may use.", nameof(databases));
         }
 
-        Transaction transaction = Transaction.Current ?? throw new InvalidOperationException(ErrorMessages.NoScope);
+        Transaction transaction =
+            TransactionContext.Scope ?? throw new InvalidOperationException(ErrorMessages.NoScope);
         XaDatabase[] known = [.. databases.Select(Of)];
         Array.ForEach(known, SourceCheck.IsAssistable);
         PrivateMembers.RequireForAssistedMode();
@@ -276,7 +277,7 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     private Lazy<Task<ScopeAction>> Add(Transaction transaction, bool isRun, bool isAssisted)
     {
-        if (CcrAmbient.Branch is not null)
+        if (TransactionContext.Entered is TransactionContext.Subordinate)
         {
             throw new InvalidOperationException(ErrorMessages.InBranch);
         }

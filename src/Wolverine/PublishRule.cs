@@ -1,4 +1,3 @@
-using System.Transactions;
 using Ccr.Client;
 using Wolverine;
 using Wolverine.Runtime;
@@ -24,7 +23,9 @@ internal sealed class PublishRule(string database) : IEnvelopeRule
             return;
         }
 
-        object? current = (object?)CcrAmbient.Branch ?? (object?)Transaction.Current ?? CcrAmbient.Action;
+        object? current = TransactionContext.Request is null && TransactionContext.Scope is { } scope
+            ? scope
+            : TransactionContext.Current?.Identity;
         if (bus.Transaction is TransactionOutbox enlisted && enlisted.TryAdd(current, outgoing))
         {
             return;

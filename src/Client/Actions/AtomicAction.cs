@@ -54,6 +54,8 @@ public sealed class AtomicAction : IAsyncDisposable
 
     internal ActionState State { get; }
 
+    internal TransactionContext.Root Context => field ??= new(this);
+
     internal ActionAtManager AtManager { get; }
 
     internal ActionAtServers AtServers

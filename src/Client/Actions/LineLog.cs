@@ -12,6 +12,9 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
     private readonly ILogger? _logger = loggers?.CreateLogger(category);
     private readonly ConcurrentDictionary<string, bool> _said = new(StringComparer.Ordinal);
 
+    public LineLog(ILogger logger)
+        : this(null, null, "") => _logger = logger;
+
     public void Warn(string line) => Write(LogLevel.Warning, line);
 
     /// <summary>Says a line the first time only: it describes how things are, and nothing has failed.</summary>

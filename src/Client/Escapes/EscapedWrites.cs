@@ -12,7 +12,7 @@ internal static class EscapedWrites
 
     /// <summary>True if writes of the running code must be checked. Ask only outside a transaction.</summary>
     public static bool AreWatched => (RunAttempt.Fence is { HasCommitted: false } || Latest.Value?.Open is not null)
-        && !CcrAmbient.IsEntered && CurrentScope.Find().Scope is null && Transaction.Current is null;
+        && !TransactionContext.IsEntered && CurrentScope.Find().Scope is null && TransactionContext.Scope is null;
 
     /// <summary>
     /// Notes a transaction that the program is beginning. The caller must not be an async method, because its own

@@ -81,4 +81,7 @@ public sealed record CcrServerOptions
 
     /// <summary>The clock for timeouts and delays.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>The log for warnings about the code of handlers.</summary>
+    internal LineLog Warnings { get => field ??= new(Log, LoggerFactory, "Ccr.Server"); init; }
 }

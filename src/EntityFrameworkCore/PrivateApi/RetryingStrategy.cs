@@ -3,7 +3,6 @@ using System.Data.Common;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
-using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -21,7 +20,7 @@ internal static class RetryingStrategy
 
     private static readonly ConcurrentDictionary<Type, Lazy<(Type Type, FieldInfo[] Fields)>> Subclasses = new();
 
-    private static bool IsInRun => RunAttempt.Current is not null && Transaction.Current is not null;
+    private static bool IsInRun => RunAttempt.Current is not null && TransactionContext.Scope is not null;
 
     /// <summary>The generated override of ShouldRetryOn passes the provider's answer.</summary>
     internal static bool ShouldRetryOn(bool byProvider, Exception? error)

@@ -48,7 +48,7 @@ public sealed class CcrServerInterceptor(CcrService service) : Interceptor
             : continuation(requestStream, responseStream, context);
 
     private static bool IsWithinAction(ServerCallContext context) =>
-        CcrAmbient.Branch is not null
+        TransactionContext.Entered is TransactionContext.Subordinate
         || context.GetHttpContext().Request.Headers.ContainsKey(ServiceRequest.GrpcHeader);
 
     private Task RunAsync<TRequest, TResponse>(

@@ -12,7 +12,7 @@ internal sealed class IncomingCall<TResponse>(
 {
     public async Task RunAsync()
     {
-        if (CcrAmbient.Branch is { } entered)
+        if (TransactionContext.Entered is TransactionContext.Subordinate { Branch: var entered })
         {
             // The caller used the handler of HTTP. The middleware has let it in, but takes every gRPC status for 200.
             await HandleAsync(entered, call.CancellationToken).ConfigureAwait(false);

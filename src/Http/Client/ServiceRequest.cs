@@ -18,7 +18,7 @@ internal abstract class ServiceRequest(string server)
     private int _ended;
 
     /// <summary>True when the calling code works for an action.</summary>
-    public static bool IsWithinAction => CcrAmbient.Branch is not null || CcrAmbient.Action is not null;
+    public static bool IsWithinAction => TransactionContext.Current is not null;
 
     /// <summary>The service's name as a Server.</summary>
     public string Server => server;
@@ -30,10 +30,12 @@ internal abstract class ServiceRequest(string server)
 
     /// <summary>Null outside an action.</summary>
     /// <exception cref="CcrRefusedException">The action is rolled back already, or can only be.</exception>
-    public static ServiceRequest? Begin(string server) =>
-        CcrAmbient.Branch is { } branch ? new OfBranch(server, branch)
-        : CcrAmbient.Action is { } action ? new OfAction(server, action)
-        : null;
+    public static ServiceRequest? Begin(string server) => TransactionContext.Current switch
+    {
+        TransactionContext.Root root => new OfAction(server, root.Action),
+        TransactionContext.Subordinate request => new OfBranch(server, request.Branch),
+        _ => null,
+    };
 
     /// <summary>Extends the action to the service, and returns what this one request has to carry.</summary>
     public async Task<RequestContext> ContextAsync(CancellationToken cancellation)

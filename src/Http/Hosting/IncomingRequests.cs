@@ -35,7 +35,7 @@ internal sealed class IncomingRequests(Func<CcrService?> running) : IStartupFilt
         if (http.Features.Get<IExceptionHandlerFeature>() is not null)
         {
             // The program's exception handler lies within, and may have answered half-done work with a 4xx.
-            CcrAmbient.Branch!.Refuse(
+            TransactionContext.Entered!.ForbidCommit(
                 new Refusal(RefusalCode.Resource, $"A request to {service.Name} ended with an exception."));
         }
     }

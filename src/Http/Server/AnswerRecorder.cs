@@ -9,7 +9,7 @@ internal sealed class AnswerRecorder(HttpContext http) : IAnswerRecorder
 {
     private readonly string _attempt = http.Request.Headers[ResponseMarks.AttemptHeader].ToString();
     private readonly string _credentials = http.Request.Headers.Authorization.ToString();
-    private CcrAmbient.EnteredBranch? _entered;
+    private TransactionContext.Subordinate? _entered;
     private (int Status, bool IsProvisional)? _ended;
     private volatile bool _isCut;
 
@@ -64,7 +64,7 @@ internal sealed class AnswerRecorder(HttpContext http) : IAnswerRecorder
     /// <inheritdoc/>
     public async Task RecordAsync(Func<Task> work)
     {
-        _entered = CcrAmbient.BranchEntry;
+        _entered = TransactionContext.Request;
         IHttpResponseBodyFeature before = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
         using CopiedStream copy = new(before.Stream);
         StreamResponseBodyFeature both = new(copy, before);

@@ -77,6 +77,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
             Program = _options.Name,
             Time = _time,
             Log = line => ServiceSession(_logger, line),
+            Warnings = new LineLog(_logger),
         };
         // Managers tell the key to those who begin a branch here; the Location Server would tell it to everybody.
         _place = Router is { Network.Certificate: not null } ? null : new LocationKeeper(options);

@@ -51,11 +51,12 @@ public sealed class Outbox : ICcrOutbox
         string origin = await relay.Origin.ProvideAsync(cancellationToken).ConfigureAwait(false);
         MessageDatabase database = relay.Database;
         XaConnection connection = await _runtime.OpenAsync(database.Name, cancellationToken).ConfigureAwait(false);
-        AtomicAction? root = CcrAmbient.Branch is null ? XaActions.ActionFor(database.Application) : null;
+        AtomicAction? root = (XaActions.TransactionFor(database.Application) as TransactionContext.Root)?.Action;
         WrittenMessages written = _transactions.GetOrAdd(
             connection,
             _ => new WrittenMessages(
-                $"{(root is null ? OutboxActions.Of(CcrAmbient.Branch!) : relay.Actions.Of(root))}", database.Time));
+                $"{(root is null ? OutboxActions.Of(TransactionContext.Request!.Branch) : relay.Actions.Of(root))}",
+                database.Time));
         using SemaphoreLease turn = await written.OneAtATime.EnterAsync(cancellationToken).ConfigureAwait(false);
         try
         {

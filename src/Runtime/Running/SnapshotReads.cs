@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -43,7 +42,7 @@ internal sealed class SnapshotReads : IAsyncDisposable
                 await ccr.OpenAsync(database.Name, BranchMode.ReadOnly, cancel).ConfigureAwait(false)));
         }
 
-        _parts.Transactions.FindAction(Transaction.Current!)!.Seal(
+        _parts.Transactions.FindAction(TransactionContext.Scope!)!.Seal(
             $"ReadAsync has a snapshot of only {string.Join(", ", databases.Select(one => one.Name))}. Name each "
             + "database in its call. Call services outside it.");
         await Queue.TakeAsync(

@@ -22,7 +22,7 @@ internal static class AbruptEnd
     {
         try
         {
-            if (transaction.Equals(Transaction.Current))
+            if (transaction.Equals(TransactionContext.Scope))
             {
                 return false;
             }

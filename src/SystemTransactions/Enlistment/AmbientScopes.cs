@@ -6,10 +6,10 @@ namespace Ccr.SystemTransactions;
 
 /// <summary>
 /// Tells what sends requests, and what opens connections, which action a TransactionScope is: they look in
-/// <see cref="CcrAmbient"/>. A scope in which Ccr does not take part yet is joined then: work at a service must not go
-/// outside of it in silence.
+/// <see cref="TransactionContext"/>. A scope in which Ccr does not take part yet is joined then: work at a service must
+/// not go outside of it in silence.
 /// </summary>
-internal static class AmbientScopes
+internal sealed class AmbientScopes : IScopeActions
 {
     private static readonly Lock Change = new();
     private static CcrTransactions[] s_live = [];
@@ -23,10 +23,9 @@ internal static class AmbientScopes
             if (!s_isSource)
             {
                 s_isSource = true;
-                OpenTransaction.FindSuspended = FindSuspended;
-                CcrAmbient.AddSource(static () => Find(null));
-                XaActions.ActionOfScope = Find;
-                XaActions.BegunActionOfScope = FindBegun;
+                IScopeActions scopes = TransactionContext.Scopes = new AmbientScopes();
+                TransactionContext.AddSource(() => Volatile.Read(ref s_live) is [_, ..]
+                    && TransactionContext.Scope is { } scope ? scopes.Join(scope, database: null) : null);
                 EfCoreCommands.ReportTo(OnStockCommand, Warn);
             }
         }
@@ -40,8 +39,29 @@ internal static class AmbientScopes
         }
     }
 
-    private static IEnumerable<object> FindSuspended() => SuspendedScopes.Find()
-        .SelectMany(static outer => Volatile.Read(ref s_live).Select(one => one.FindAction(outer))).OfType<object>();
+    public AtomicAction? Join(Transaction scope, object? database)
+    {
+        CcrTransactions[] live = Volatile.Read(ref s_live);
+        if (live.Length == 0)
+        {
+            return null;
+        }
+
+        CcrTransactions? owner = Array.Find(live, one => one.Has(scope)) ?? (live.Length == 1 ? live[0] : null)
+            ?? (Array.FindAll(live, one => Serves(one, database as XaDatabase)) is [{ } only] ? only : null);
+        return owner is null
+            ? throw new InvalidOperationException(ErrorMessages.WhichOne)
+            : Blocking.Run(owner.ActionAsync(scope));
+    }
+
+    public AtomicAction? Find(Transaction scope) => Array.Exists(
+        Volatile.Read(ref s_live), one => one.Has(scope) && one.FindScope(scope) is not { IsEnlisted: false })
+        ? Join(scope, database: null)
+        : null;
+
+    public IEnumerable<AtomicAction> FindSuspended() => SuspendedScopes.Find()
+        .SelectMany(static outer => Volatile.Read(ref s_live).Select(one => one.FindAction(outer)))
+        .OfType<AtomicAction>();
 
     private static void OnStockCommand(StockCommand command)
     {
@@ -69,25 +89,4 @@ internal static class AmbientScopes
     private static bool Serves(CcrTransactions transactions, XaDatabase? database) => database is not null
         && (transactions.Databases.Contains(database)
             || (DatabaseHost.Of(database)?.Databases is [{ } first, ..] && transactions.Databases.Contains(first)));
-
-    private static AtomicAction? FindBegun() =>
-        Transaction.Current is { } scope && Array.Exists(
-            Volatile.Read(ref s_live), one => one.Has(scope) && one.FindScope(scope) is not { IsEnlisted: false })
-            ? Find(null)
-            : null;
-
-    private static AtomicAction? Find(XaDatabase? database)
-    {
-        CcrTransactions[] live = Volatile.Read(ref s_live);
-        if (live.Length == 0 || Transaction.Current is not { } transaction)
-        {
-            return null;
-        }
-
-        CcrTransactions? owner = Array.Find(live, one => one.Has(transaction)) ?? (live.Length == 1 ? live[0] : null)
-            ?? (Array.FindAll(live, one => Serves(one, database)) is [{ } only] ? only : null);
-        return owner is null
-            ? throw new InvalidOperationException(ErrorMessages.WhichOne)
-            : Blocking.Run(owner.ActionAsync(transaction));
-    }
 }

@@ -14,20 +14,17 @@ internal static class JoinedRun
 {
     private static readonly ConditionalWeakTable<Exception, object?> Vetoes = [];
 
-    public static bool IsInTransaction =>
-        Transaction.Current is not null || CcrAmbient.Branch is not null || CcrAmbient.Action is not null;
-
     /// <summary>True if this error of an inner RunAsync has rolled a transaction back before its commit.</summary>
     public static bool IsVeto(Exception error) => Vetoes.TryGetValue(error, out _);
 
     public static async Task RunAsync(
         Func<CancellationToken, Task> work, DataIsolation level, CancellationToken cancellation)
     {
-        Transaction? scope = Transaction.Current;
-        BranchContext? branch = CcrAmbient.Branch;
-        AtomicAction? action = scope is null ? CcrAmbient.Action : null;
+        Transaction? scope = TransactionContext.Scope;
+        TransactionContext? entered =
+            scope is null ? TransactionContext.Current : TransactionContext.Entered as TransactionContext.Subordinate;
         RequireLevel(
-            level, scope?.IsolationLevel ?? TransactionRun.LevelOf(action?.Isolation ?? DataIsolation.Unspecified));
+            level, scope?.IsolationLevel ?? TransactionRun.LevelOf(entered?.Isolation ?? DataIsolation.Unspecified));
 
         // The outer scope may be bound to its thread.
         using TransactionScope? flowing = scope is null ? null : new(scope, TransactionScopeAsyncFlowOption.Enabled);
@@ -47,9 +44,7 @@ internal static class JoinedRun
                 TransientErrors.IsConflict(e) ? RefusalCode.Deadlock : RefusalCode.Resource,
                 $"The work of an inner RunAsync failed: {e.Message}");
             fence?.End(hasCommitted: false);
-            branch?.NoteError(e);
-            branch?.Refuse(why);
-            action?.State.CanOnlyRollBack(why);
+            entered?.ForbidCommit(why, e);
             PreventCommit(scope, e);
             throw;
         }

@@ -28,7 +28,7 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
 
     public void OnNext(KeyValuePair<string, object?> value)
     {
-        if (value.Key == Saving && RunAttempt.Current is { } attempt && JoinedBranch.IsWithinTransaction
+        if (value.Key == Saving && RunAttempt.Current is { } attempt && TransactionContext.IsActive
             && ContextOf(value.Value!) is { } context
             && EfCoreNames.ContextId.ValueOf(context) is { } id)
         {

@@ -131,7 +131,7 @@ internal sealed class TransactionRun(
     {
         _attempt?.PrepareRetry();
         RunAttempt attempt = _attempt = new RunAttempt(_attempt);
-        CcrAmbient.Clear();
+        TransactionContext.Clear();
         TimeSpan timeout = options.Timeout ?? TransactionManager.DefaultTimeout;
         using CommittableTransaction transaction = new(new TransactionOptions
         {

@@ -67,13 +67,13 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
 
         if (DriverTraits.SourceOf(connection) is { } source && Sources.TryGetValue(source, out XaDatabase? database))
         {
-            if (JoinedBranch.IsWithinTransaction && Writes(value.Value) && !IsBranchSession(database, connection)
+            if (TransactionContext.IsActive && Writes(value.Value) && !IsBranchSession(database, connection)
                 && Warned.TryAdd(database, null))
             {
                 Warn(database);
             }
         }
-        else if (scope is not null || JoinedBranch.IsWithinAction)
+        else if (scope is not null || TransactionContext.Entered is not null)
         {
             string context = EfCoreNames.Context.ValueOf(value.Value)?.GetType().Name ?? "DbContext";
             s_inScope?.Invoke(new StockCommand(connection, scope, context, Writes(value.Value)));
@@ -95,7 +95,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     {
         try
         {
-            scope = Transaction.Current;
+            scope = TransactionContext.Scope;
             return true;
         }
         catch (InvalidOperationException)
@@ -117,8 +117,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         }
         else
         {
-            XaActions.BegunAction?.Client.Log(line);
-            CcrAmbient.Branch?.ServerOptions.Log?.Invoke(line);
+            TransactionContext.Begun?.Lines.Warn(line);
         }
     }
 
@@ -128,6 +127,6 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
 
     /// <summary>True for <see cref="XaConnection.Inner"/> and its lent copies.</summary>
     private static bool IsBranchSession(XaDatabase database, DbConnection connection) =>
-        (CcrAmbient.Branch?.Find(database.Name) ?? XaActions.BegunAction?.Find(database.Name)) is XaBranch own
+        TransactionContext.Begun?.Find(database.Name) is XaBranch own
         && DriverTraits.BackendOf(own.Connection.Inner) == DriverTraits.BackendOf(connection);
 }

@@ -16,11 +16,6 @@ internal sealed class JoinedBranch(XaConnection connection, Transaction? scope, 
     /// <summary>An earlier branch that is still open, such as that of an outer scope.</summary>
     private readonly JoinedBranch? _outer = OuterOf(before, connection);
 
-    public static bool IsWithinTransaction => Transaction.Current is not null || Entered is not null;
-
-    /// <summary>True in an entered action, or in the transaction of a service's caller.</summary>
-    public static bool IsWithinAction => CcrAmbient.IsEntered && Entered is not null;
-
     public XaConnection Connection { get; } = connection;
 
     public ConnectionSettings Settings { get; } = before?.Find(connection)?.Settings ?? new();
@@ -34,13 +29,13 @@ internal sealed class JoinedBranch(XaConnection connection, Transaction? scope, 
     /// <summary>True if the running code works in this branch's transaction.</summary>
     public bool IsCurrent => IsCurrentScope(scope) && (scope is not null || Entered == _entered);
 
-    private static object? Entered => CcrAmbient.Branch ?? (object?)CcrAmbient.Action;
+    private static object? Entered => TransactionContext.Current?.Identity;
 
     public static bool IsCurrentScope(Transaction? scope)
     {
         try
         {
-            return Transaction.Current == scope;
+            return TransactionContext.Scope == scope;
         }
         catch (InvalidOperationException)
         {

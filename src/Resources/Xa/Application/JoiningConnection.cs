@@ -109,7 +109,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         if (BeginOpening(isMoving: false))
         {
-            Transaction? scope = Transaction.Current;
+            Transaction? scope = TransactionContext.Scope;
             Join(await _database.OpenAsync(cancellation: cancellationToken).ConfigureAwait(false), scope);
         }
         else
@@ -159,7 +159,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         }
         else if (transaction is not null)
         {
-            if (!transaction.Equals(Transaction.Current))
+            if (!transaction.Equals(TransactionContext.Scope))
             {
                 throw CannotJoin();
             }
@@ -296,7 +296,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
                     : joined.Connection; // a branch that is over gives its own reason
         }
 
-        if (_isUnmanaged || !JoinedBranch.IsWithinTransaction)
+        if (_isUnmanaged || !TransactionContext.IsActive)
         {
             return null;
         }
@@ -326,7 +326,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         if (BeginOpening(isMoving))
         {
-            Join(Blocking.Run(_database.OpenAsync()), Transaction.Current);
+            Join(Blocking.Run(_database.OpenAsync()), TransactionContext.Scope);
         }
         else
         {
@@ -370,15 +370,16 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
             return false;
         }
 
-        if (Transaction.Current is not null && XaActions.ActionFor(_database) is null)
+        if (TransactionContext.Scope is not null && XaActions.TransactionFor(_database) is not TransactionContext.Root)
         {
             throw new InvalidOperationException(
-                $"The connection to {_database.Name} cannot join this TransactionScope. " + (CcrAmbient.Branch is null
+                $"The connection to {_database.Name} cannot join this TransactionScope. "
+                + (TransactionContext.Request is null
                     ? "Ccr is not running: call AddCcr, and start the host before the scope."
                     : "The request already runs in its caller's transaction: remove the scope."));
         }
 
-        return JoinedBranch.IsWithinTransaction;
+        return TransactionContext.IsActive;
     }
 
     private void Join(XaConnection branch, Transaction? scope)

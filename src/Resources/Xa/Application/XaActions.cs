@@ -8,12 +8,6 @@ namespace Ccr.Resources.Xa;
 /// <summary>Opens database connections that take part in a transaction.</summary>
 public static class XaActions
 {
-    /// <summary>The current scope's action for work in a database; set once Ccr takes part in scopes.</summary>
-    internal static Func<XaDatabase, AtomicAction?>? ActionOfScope { get; set; }
-
-    /// <summary>The same, but null where the scope has no action yet.</summary>
-    internal static Func<AtomicAction?>? BegunActionOfScope { get; set; }
-
     /// <summary>
     /// Returns a connection that is a branch of the transaction. Every call for the same database returns the same
     /// connection. The transaction closes it.
@@ -96,11 +90,14 @@ public static class XaActions
         this XaDatabase database, XaOpenOptions? options = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(database);
-        return CcrAmbient.Branch is { } branch ? branch.OpenAsync(database, options, cancellation)
-            : ActionFor(database) is { } action ? OfScopeAsync(action.OpenAsync(database, options, cancellation))
-            : throw new InvalidOperationException(
+        return TransactionFor(database) switch
+        {
+            TransactionContext.Root root => OfScopeAsync(root.Action.OpenAsync(database, options, cancellation)),
+            TransactionContext.Subordinate request => request.Branch.OpenAsync(database, options, cancellation),
+            _ => throw new InvalidOperationException(
                 $"No atomic action is entered here: enter one (CcrAmbient.Enter), or open {database.Name} "
-                + "without one.");
+                + "without one."),
+        };
     }
 
     /// <summary>
@@ -124,26 +121,21 @@ public static class XaActions
         return new JoiningDataSource(database);
     }
 
-    /// <summary>The action that the running code works for. Of several hosts in a process, the database's.</summary>
-    internal static AtomicAction? ActionFor(XaDatabase database)
+    /// <summary>The current transaction. The database's runtime is started first, so that it can join.</summary>
+    internal static TransactionContext? TransactionFor(XaDatabase database)
     {
-        if (CcrAmbient.IsEntered)
+        if (!TransactionContext.IsEntered)
         {
-            return CcrAmbient.Action;
+            DatabaseHost.Of(database)?.Start();
         }
 
-        DatabaseHost.Of(database)?.Start();
-        return ActionOfScope?.Invoke(database) ?? CcrAmbient.Action;
+        return TransactionContext.CurrentFor(database);
     }
-
-    /// <summary>The same, without making Ccr take part in a scope.</summary>
-    internal static AtomicAction? BegunAction =>
-        CcrAmbient.IsEntered ? CcrAmbient.Action : BegunActionOfScope?.Invoke();
 
     /// <summary>An action that nobody has entered is the current scope's, in which libraries will enlist.</summary>
     private static async ValueTask<XaConnection> OfScopeAsync(ValueTask<XaConnection> opening)
     {
-        Transaction? scope = CcrAmbient.IsEntered ? null : Transaction.Current;
+        Transaction? scope = TransactionContext.IsEntered ? null : TransactionContext.Scope;
         XaConnection connection = await opening.ConfigureAwait(false);
         connection.Scope ??= scope;
         return connection;

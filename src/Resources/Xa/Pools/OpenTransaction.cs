@@ -19,9 +19,6 @@ internal sealed class OpenTransaction(object owner)
 
     public static IReadOnlyCollection<OpenTransaction> All => ByOwner.Values;
 
-    /// <summary>Returns the owners of the transactions that the running code has suspended for an inner one.</summary>
-    public static Func<IEnumerable<object>>? FindSuspended { get; set; }
-
     /// <summary>UTC ticks. Replicas compare it to choose a victim, so a wrong clock changes only who that is.</summary>
     public long Began { get; } = RunAttempt.Current?.Began ?? DateTime.UtcNow.Ticks;
 

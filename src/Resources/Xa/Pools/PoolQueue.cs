@@ -161,7 +161,7 @@ internal sealed class PoolQueue(DriverPool driver)
 
     private async Task WaitAsync(PoolTicket ticket, long began, CancellationToken cancellation)
     {
-        object[] suspended = [.. OpenTransaction.FindSuspended?.Invoke() ?? []];
+        object[] suspended = [.. TransactionContext.Scopes?.FindSuspended() ?? []];
         bool isLockedByOuter;
         lock (OpenTransaction.Lock)
         {

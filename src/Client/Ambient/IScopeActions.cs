@@ -1,0 +1,18 @@
+using System.Transactions;
+
+namespace Ccr.Client;
+
+/// <summary>Maps .NET's transactions to Ccr's. The implementation is AmbientScopes in Ccr.SystemTransactions.</summary>
+internal interface IScopeActions
+{
+    /// <summary>The action of a scope, which is begun if necessary. Null if Ccr is not running.</summary>
+    /// <param name="scope">The scope's transaction.</param>
+    /// <param name="database">The XaDatabase to be used. It selects one of several runtimes in a process.</param>
+    AtomicAction? Join(Transaction scope, object? database);
+
+    /// <summary>The action of a scope, or null if Ccr has not joined that scope.</summary>
+    AtomicAction? Find(Transaction scope);
+
+    /// <summary>The actions of the outer scopes that the running code has suspended.</summary>
+    IEnumerable<AtomicAction> FindSuspended();
+}

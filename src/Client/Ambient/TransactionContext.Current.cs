@@ -1,0 +1,93 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Transactions;
+
+namespace Ccr.Client;
+
+/// <content>
+/// The only reader of ambient state (eng/OneTransaction.targets). What CcrAmbient has entered comes first, and then
+/// the TransactionScope.
+/// </content>
+internal abstract partial class TransactionContext
+{
+    private static readonly AsyncLocal<Entry?> Entries = new();
+    private static Func<AtomicAction?>[] s_sources = [];
+
+    /// <summary>Set once Ccr takes part in scopes.</summary>
+    public static IScopeActions? Scopes { get; set; }
+
+    /// <summary>The current transaction, or null. Ccr joins the current scope if it has not done so yet.</summary>
+    public static TransactionContext? Current => CurrentEntry is { } entry ? entry.Use() : FromSources()?.Context;
+
+    /// <summary>The current transaction, but null in a scope that Ccr has not joined.</summary>
+    public static TransactionContext? Begun => CurrentEntry is { } entry ? entry.Use()
+        : Scope is { } scope ? Scopes?.Find(scope)?.Context
+        : null;
+
+    /// <summary>The entered action, or the branch of a service's request. Null in a plain scope.</summary>
+    public static TransactionContext? Entered => CurrentEntry?.Use();
+
+    /// <summary>The branch of a service's request. Reading it does not count as a use.</summary>
+    public static Subordinate? Request => CurrentEntry?.Context as Subordinate;
+
+    /// <summary>True in an entered action, in a service's request, and after EnterNothing.</summary>
+    public static bool IsEntered => CurrentEntry is not null;
+
+    /// <summary>True in any transaction. Ccr does not join a scope for this.</summary>
+    public static bool IsActive => Scope is not null || Current is not null;
+
+    /// <summary>The transaction of the current TransactionScope or RunAsync.</summary>
+    /// <exception cref="InvalidOperationException">The scope is between Complete and Dispose.</exception>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "This is the one reader.")]
+    public static Transaction? Scope => Transaction.Current;
+
+    private static Entry? CurrentEntry => Entries.Value;
+
+    /// <summary><see cref="Current"/> for work in a database, which selects one of several runtimes.</summary>
+    public static TransactionContext? CurrentFor(object database) =>
+        (!IsEntered && Scope is { } scope ? Scopes?.Join(scope, database)?.Context : null) ?? Current;
+
+    /// <summary>Makes a transaction current until the result is disposed of. Null hides the current one.</summary>
+    public static IDisposable Enter(TransactionContext? context) => Entries.Value = new Entry(context);
+
+    /// <summary>Forgets what was entered, for the rest of the calling asynchronous method.</summary>
+    public static void Clear() => Entries.Value = null;
+
+    /// <inheritdoc cref="CcrAmbient.AddSource"/>
+    public static void AddSource(Func<AtomicAction?> source)
+    {
+        Func<AtomicAction?>[] before;
+        do
+        {
+            before = Volatile.Read(ref s_sources);
+        }
+        while (Interlocked.CompareExchange(ref s_sources, [.. before, source], before) != before);
+    }
+
+    private static AtomicAction? FromSources()
+    {
+        foreach (Func<AtomicAction?> source in Volatile.Read(ref s_sources))
+        {
+            if (source() is { } action)
+            {
+                return action;
+            }
+        }
+
+        return null;
+    }
+
+    private sealed class Entry(TransactionContext? context) : IDisposable
+    {
+        private readonly Entry? _outer = Entries.Value;
+
+        public TransactionContext? Context => context;
+
+        public TransactionContext? Use()
+        {
+            (context as Subordinate)?.IsUsed = true;
+            return context;
+        }
+
+        public void Dispose() => Entries.Value = _outer;
+    }
+}
