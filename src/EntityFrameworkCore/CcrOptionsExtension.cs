@@ -58,6 +58,7 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
     public void ApplyServices(IServiceCollection services)
     {
         RetryTracker.AddTo(services);
+        BranchAwareConnection.AddTo(services);
         services.AddScoped<ContextConnection>();
         services.AddScoped<IResettableService>(static context => context.GetRequiredService<ContextConnection>());
         Wrap<IInterceptors>(services, static (context, interceptors) => new ContextInterceptors(context, interceptors));

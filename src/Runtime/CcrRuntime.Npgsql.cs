@@ -17,8 +17,8 @@ public sealed partial class CcrRuntime
     /// and the scope's end closes it. Only one of the two may execute a command at a time.
     /// </summary>
     /// <remarks>
-    /// A service that works in its caller's transaction makes a TransactionScope around the library's work, too. That
-    /// work belongs to the caller's transaction, which is rolled back unless the scope is completed.
+    /// A service's handler calls it in RunAsync, or in a TransactionScope. That work belongs to the caller's
+    /// transaction, which is rolled back unless the scope is completed.
     /// </remarks>
     /// <exception cref="ArgumentException">No such database was added, or it is no PostgreSQL database.</exception>
     /// <exception cref="InvalidOperationException">The code works for a transaction, but in no scope.</exception>
@@ -33,10 +33,10 @@ public sealed partial class CcrRuntime
                 $"{known.Name} is not a PostgreSQL database: use OpenAsync or CreateConnection.", nameof(database));
         }
 
-        if (TransactionContext.Scope is { } scope)
+        if (TransactionContext.DriverScope is { } scope)
         {
             XaConnection managed = TransactionContext.Entered is TransactionContext.Subordinate request
-                ? Join(request.Branch, known, scope)
+                ? Join(request.Branch, known, TransactionContext.Scope)
                 : Open(database);
             NpgsqlConnection lent = (NpgsqlConnection?)LentConnection.Of(managed, scope)
                 ?? throw new NotSupportedException(
@@ -85,9 +85,10 @@ public sealed partial class CcrRuntime
         }
     }
 
-    private static XaConnection Join(BranchContext branch, XaDatabase database, Transaction scope)
+    /// <summary>The scope is the handler's own. It is null in RunAsync, which watches its scopes itself.</summary>
+    private static XaConnection Join(BranchContext branch, XaDatabase database, Transaction? scope)
     {
-        scope.TransactionCompleted += (_, ended) =>
+        scope?.TransactionCompleted += (_, ended) =>
         {
             if (ended.Transaction!.TransactionInformation.Status != TransactionStatus.Committed)
             {

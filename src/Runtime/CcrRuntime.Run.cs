@@ -36,6 +36,11 @@ public sealed partial class CcrRuntime
         options ??= CcrRunOptions.Default;
         if (TransactionContext.IsActive)
         {
+            if (TransactionContext.Request is { } request && TransactionContext.DriverScope is null)
+            {
+                work = new HandlerRun(request, work, Setup.Databases.Values).RunAsync;
+            }
+
             await JoinedRun.RunAsync(work, options.IsolationLevel, cancellationToken).ConfigureAwait(false);
             return;
         }

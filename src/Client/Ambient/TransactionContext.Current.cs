@@ -5,7 +5,7 @@ namespace Ccr.Client;
 
 /// <content>
 /// The only reader of ambient state (eng/OneTransaction.targets). What CcrAmbient has entered comes first, and then
-/// the TransactionScope.
+/// the TransactionScope. In a handler's RunAsync, an inner scope with Suppress or RequiresNew hides the branch.
 /// </content>
 internal abstract partial class TransactionContext
 {
@@ -35,19 +35,32 @@ internal abstract partial class TransactionContext
     /// <summary>True in any transaction. Ccr does not join a scope for this.</summary>
     public static bool IsActive => Scope is not null || Current is not null;
 
-    /// <summary>The transaction of the current TransactionScope or RunAsync.</summary>
+    /// <summary>The transaction of the current TransactionScope or RunAsync, unless it stands for a branch.</summary>
+    /// <exception cref="InvalidOperationException">The scope is between Complete and Dispose.</exception>
+    public static Transaction? Scope => IsInHandlerRun ? null : DriverScope;
+
+    /// <summary>The transaction that drivers and other libraries see.</summary>
     /// <exception cref="InvalidOperationException">The scope is between Complete and Dispose.</exception>
     [SuppressMessage("ApiDesign", "RS0030", Justification = "This is the one reader.")]
-    public static Transaction? Scope => Transaction.Current;
+    public static Transaction? DriverScope => Transaction.Current;
 
-    private static Entry? CurrentEntry => Entries.Value;
+    /// <summary>True in the work of a handler's RunAsync, where <see cref="DriverScope"/> is the branch.</summary>
+    public static bool IsInHandlerRun => CurrentEntry?.Run is not null;
+
+    private static Entry? CurrentEntry => Entries.Value is { Run: null or { IsCurrent: true } } entry ? entry : null;
 
     /// <summary><see cref="Current"/> for work in a database, which selects one of several runtimes.</summary>
     public static TransactionContext? CurrentFor(object database) =>
         (!IsEntered && Scope is { } scope ? Scopes?.Join(scope, database)?.Context : null) ?? Current;
 
     /// <summary>Makes a transaction current until the result is disposed of. Null hides the current one.</summary>
-    public static IDisposable Enter(TransactionContext? context) => Entries.Value = new Entry(context);
+    public static IDisposable Enter(TransactionContext? context) => Entries.Value = new Entry(
+        context,
+        IsInHandlerRun ? new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled) : null);
+
+    /// <summary>Binds a scope to the branch, for the rest of the calling asynchronous method.</summary>
+    public static void EnterRun(Subordinate request, HandlerScope run) =>
+        Entries.Value = new Entry(request, suppression: null) { Run = run };
 
     /// <summary>Forgets what was entered, for the rest of the calling asynchronous method.</summary>
     public static void Clear() => Entries.Value = null;
@@ -76,11 +89,15 @@ internal abstract partial class TransactionContext
         return null;
     }
 
-    private sealed class Entry(TransactionContext? context) : IDisposable
+    /// <param name="context">Null after EnterNothing.</param>
+    /// <param name="suppression">Hides the scope of a handler's RunAsync from drivers too.</param>
+    private sealed class Entry(TransactionContext? context, TransactionScope? suppression) : IDisposable
     {
         private readonly Entry? _outer = Entries.Value;
 
         public TransactionContext? Context => context;
+
+        public HandlerScope? Run { get; init; }
 
         public TransactionContext? Use()
         {
@@ -88,6 +105,10 @@ internal abstract partial class TransactionContext
             return context;
         }
 
-        public void Dispose() => Entries.Value = _outer;
+        public void Dispose()
+        {
+            Entries.Value = _outer;
+            suppression?.Dispose();
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 
 namespace Ccr.Client;
 
@@ -30,6 +31,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
 
     /// <summary>Set once a database has decided to commit: the manager hears of a second phase that is late.</summary>
     public (TimeSpan After, TimeProvider Clock)? Overdue { get; set; }
+
+    /// <summary>If set, it gets the end of a branch that has failed to prepare, and the manager is not told.</summary>
+    public Action<BranchId, BranchEnd>? KeepFailed { get; init; }
 
     /// <inheritdoc cref="ISessionBranch.EndedByApplication"/>
     public Refusal? EndedByApplication
@@ -100,7 +104,7 @@ internal sealed class EnlistedBranches(EnlistedReport report)
             return why; // the rollback reports the damage
         }
 
-        List<(ApplicationBranch, BranchEnd)>? over = null;
+        List<(ApplicationBranch Named, BranchEnd End)>? over = null;
         _ready.Clear();
         IApplicationBranch[] asked = [.. _branches];
         Task<ApplicationVote>[] votes = StartAll(static (branch, cancel) => branch.VoteAsync(cancel), cancellation);
@@ -130,7 +134,15 @@ internal sealed class EnlistedBranches(EnlistedReport report)
             }
         }
 
-        report.TellOver(over ?? Enumerable.Empty<(ApplicationBranch, BranchEnd)>());
+        if (KeepFailed is null)
+        {
+            report.TellOver(over ?? Enumerable.Empty<(ApplicationBranch, BranchEnd)>());
+        }
+        else
+        {
+            over?.ForEach(failed => KeepFailed(failed.Named.Branch, failed.End));
+        }
+
         if (why is null && _branches.Count < asked.Length)
         {
             history?.Seen(databases);

@@ -95,6 +95,11 @@ internal interface ISessionBranch
 
     /// <summary>Marks the error as transient if it comes from the loss of this branch's connection.</summary>
     void NoteError(Exception error);
+
+    /// <summary>Has the database end the session, which stops a running statement and frees all locks.</summary>
+    /// <param name="why">The error message for the application's statements.</param>
+    /// <param name="log">Gets a failure.</param>
+    Task AbortAsync(string why, Action<string> log);
 }
 
 /// <summary>A branch whose database may have registered itself with a manager of this process.</summary>

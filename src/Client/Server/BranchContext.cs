@@ -35,8 +35,8 @@ public sealed class BranchContext
     public ManagerIdentity Manager { get; }
 
     /// <summary>
-    /// Cancelled when the branch is rolled back, so that its running requests can stop. Enlisted connections stay open
-    /// until they have.
+    /// Cancelled when the branch is rolled back, so that its running requests can stop. If they go on for half a
+    /// second, the database ends their sessions.
     /// </summary>
     public CancellationToken Stopped => Volatile.Read(ref _stopped)?.Token ?? NewStopped();
 
@@ -71,13 +71,14 @@ public sealed class BranchContext
     /// <inheritdoc cref="ActionState.EffectOutside"/>
     internal Refusal? EffectOutside { get; private set; }
 
-    /// <summary>After a conflict or a lost connection, the failure of a request lets the caller retry.</summary>
+    /// <summary>After an error that RunAsync retries, the failure of a request lets the caller retry.</summary>
     internal void NoteError(Exception error)
     {
         Work.NoteError(error);
-        _transientCause ??= TransientErrors.ForbidsRetry(error) ? null
+        _transientCause ??= TransientErrors.ForbidsRetry(error) || TransientErrors.IsOverload(error) ? null
             : TransientErrors.IsConflict(error) ? RefusalCode.Deadlock
             : TransientErrors.IsUnavailable(error) ? RefusalCode.AssociationLost
+            : TransientErrors.IsTransient(error) ? RefusalCode.RetryLater
             : null;
     }
 

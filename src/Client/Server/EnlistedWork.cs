@@ -1,14 +1,20 @@
 using System.Diagnostics;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 
 namespace Ccr.Client;
 
 /// <summary>
 /// The enlisted branches below one branch of a Server: taken while requests work in it, prepared once, ended one by
-/// one. A connection that a request works with is left alone until the request is over.
+/// one. A connection that a request works with is not released until the request is over.
 /// </summary>
 internal sealed class EnlistedWork(BranchContext context)
 {
+    private const string RolledBack =
+        "The caller's transaction was rolled back while this handler was running. Nothing was committed.";
+
+    private static readonly TimeSpan CancellationTimeout = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock _lock = new();
     private readonly List<EnlistedBelow> _all = [];
     private EnlistedReport? _report;
@@ -69,7 +75,7 @@ internal sealed class EnlistedWork(BranchContext context)
 
             _session = session;
             _report ??= new EnlistedReport(session, Context.Action, Context.Branch);
-            _branches ??= new EnlistedBranches(_report);
+            _branches ??= new EnlistedBranches(_report) { KeepFailed = KeepFailed };
             EnlistedBelow enlisted = new(this, session, branch);
             register(enlisted); // orders may come as soon as it is enlisted
             _all.Add(enlisted);
@@ -215,10 +221,40 @@ internal sealed class EnlistedWork(BranchContext context)
         if (enlisted.TryClaim())
         {
             await _preparing.ConfigureAwait(false);
-            await Context.Slot.RequestsOverAsync().ConfigureAwait(false);
+            await StopRequestsAsync(enlisted.Branch).ConfigureAwait(false);
             await enlisted.Branch.AbandonAsync().ConfigureAwait(false);
             enlisted.Ended(BranchEnd.HandedOver);
         }
+    }
+
+    /// <summary>
+    /// The manager gets this end when it orders the rollback. Reported now, it would overtake the vote, which has the
+    /// database's error.
+    /// </summary>
+    private void KeepFailed(BranchId branch, BranchEnd end)
+    {
+        lock (_lock)
+        {
+            if (_all.Find(one => one.Branch.Branch == branch) is { } failed)
+            {
+                failed.TryClaim();
+                failed.Ended(end);
+            }
+        }
+    }
+
+    /// <summary>Waits for the requests. If they ignore their token, the database ends the branch's session.</summary>
+    private async Task StopRequestsAsync(IApplicationBranch branch)
+    {
+        CcrServerOptions options = Context.ServerOptions;
+        Task over = Context.Slot.RequestsOverAsync();
+        await over.WaitAsync(CancellationTimeout, options.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!over.IsCompleted && branch is ISessionBranch session)
+        {
+            await session.AbortAsync(RolledBack, options.Warnings.Warn).ConfigureAwait(false);
+        }
+
+        await over.ConfigureAwait(false);
     }
 
     private async ValueTask<BranchEnd> EndClaimedAsync(EnlistedBelow enlisted, bool commit, CcrServerOptions options)
@@ -230,7 +266,7 @@ internal sealed class EnlistedWork(BranchContext context)
                 : BranchEnd.HandedOver;
         }
 
-        Task over = Context.Slot.RequestsOverAsync();
+        Task over = StopRequestsAsync(enlisted.Branch);
         try
         {
             await over.WaitAsync(ClientLimits.RequestStopPatience, options.Time).ConfigureAwait(false);

@@ -16,11 +16,12 @@ namespace Ccr.EntityFrameworkCore;
 /// </summary>
 internal static class RetryingStrategy
 {
-    private const string AssemblyName = "Ccr.EntityFrameworkCore.Generated";
+    internal const string AssemblyName = "Ccr.EntityFrameworkCore.Generated";
 
     private static readonly ConcurrentDictionary<Type, Lazy<(Type Type, FieldInfo[] Fields)>> Subclasses = new();
 
-    private static bool IsInRun => RunAttempt.Current is not null && TransactionContext.Scope is not null;
+    private static bool IsInRun =>
+        TransactionContext.IsInHandlerRun || (RunAttempt.Current is not null && TransactionContext.Scope is not null);
 
     /// <summary>The generated override of ShouldRetryOn passes the provider's answer.</summary>
     internal static bool ShouldRetryOn(bool byProvider, Exception? error)

@@ -32,11 +32,12 @@ internal sealed class IncomingRequests(Func<CcrService?> running) : IStartupFilt
         // It is used up: no proxy passes it on, and UseCcrActions does not wait for this very request.
         http.Request.Headers.Remove(RequestContext.Header);
         await rest(http).ConfigureAwait(false);
-        if (http.Features.Get<IExceptionHandlerFeature>() is not null)
+        if (http.Features.Get<IExceptionHandlerFeature>() is { Error: var error })
         {
             // The program's exception handler lies within, and may have answered half-done work with a 4xx.
             TransactionContext.Entered!.ForbidCommit(
-                new Refusal(RefusalCode.Resource, $"A request to {service.Name} ended with an exception."));
+                new(RefusalCode.Resource, $"A request to {service.Name} ended with an exception. {error.Message}"),
+                error);
         }
     }
 }

@@ -81,33 +81,10 @@ internal static class AbruptEnd
 
         foreach (XaDatabase database in owner.Databases)
         {
-            if (scope.Action.Find(database.Name) is XaBranch branch)
+            if (scope.Action.Find(database.Name) is ISessionBranch branch)
             {
-                branch.EndedBecause = why;
-                if (branch.Local is null && BranchNote.TryParse(branch.Note, out BranchNote note) && note.Backend != 0
-                    && branch.Connection.Inner.State == System.Data.ConnectionState.Open
-                    && await HasEndedAsync(database, note.Backend, owner.Log).ConfigureAwait(false))
-                {
-                    branch.ConnectionWasEnded();
-                }
+                await branch.AbortAsync(why, owner.Log).ConfigureAwait(false);
             }
-        }
-    }
-
-    private static async Task<bool> HasEndedAsync(XaDatabase database, int backend, Action<string> log)
-    {
-        try
-        {
-            return await (database.Pool.IsFull
-                    ? database.Pool.Driver.OpenUnpooledAsync(default)
-                    : database.Source.OpenConnectionAsync())
-                .UseAsync(other => database.Dialect.EndBackendAsync(other, backend)).ConfigureAwait(false);
-        }
-        catch (Exception e) when (XaDialect.IsOfDriver(e))
-        {
-            log($"A statement at {database.Name} could not be cancelled for a rollback; it runs to its end. "
-                + $"{e.Message}");
-            return false;
         }
     }
 

@@ -70,6 +70,10 @@ internal sealed class AmbientScopes : IScopeActions
         {
             live.FirstOrDefault()?.StockScopes.WarnIfOutside(command);
         }
+        else if (TransactionContext.IsInHandlerRun)
+        {
+            live.FirstOrDefault()?.StockScopes.ExecutesInRun(command, run: null);
+        }
         else if (Array.Find(live, one => one.Has(scope)) is { } owner)
         {
             owner.StockScopes.ExecutesInRun(command, owner.FindScope(scope));

@@ -41,8 +41,9 @@ internal static class ErrorMessages
 
     public const string InBranch =
         "This code runs in a branch of its caller's transaction. A TransactionScope would be a separate transaction, "
-        + "which may commit when the caller's does not. Open the databases without a scope (XaDatabase.OpenAsync) to "
-        + "join the caller's transaction. If you want a separate transaction, use CcrAmbient.EnterNothing().";
+        + "which may commit when the caller's does not. To join the caller's transaction, put the handler's work in "
+        + "RunAsync, or open the databases without a scope (XaDatabase.OpenAsync). If you want a separate "
+        + "transaction, use CcrAmbient.EnterNothing().";
 
     public const string WhichOne =
         "There are several CcrTransactions in this process, and none takes part in Transaction.Current yet, so it is "
@@ -65,6 +66,12 @@ internal static class ErrorMessages
         + $"Open {database ?? "that database"} through Ccr (UseCcr or OpenAsync), or call Assist with its name "
         + "directly after creating the TransactionScope. With Enlist=false, the connection would commit on its own, "
         + "even if the transaction is rolled back.";
+
+    public static string DriverInHandler(string? database) =>
+        $"{DriverEnlisted}, and would prepare a branch that cannot be recovered, so nothing was committed. "
+        + $"Open {database ?? "that database"} through Ccr (UseCcr or OpenAsync). In a handler's RunAsync, other "
+        + "connections may only read, with Npgsql or MySqlConnector. For work that commits on its own, use "
+        + "TransactionScopeOption.Suppress.";
 
     public static string ContextOutside(string context, string database) =>
         $"The DbContext {context} has written to {database} during a transaction, over a connection that is not part "

@@ -65,6 +65,14 @@ internal static class EfCoreNames
         RetriesOnFailure = Retries.Property(Strategy, "RetriesOnFailure", "Boolean"),
         OnFirstExecution = Retries.Method(Strategy, "OnFirstExecution", "");
 
+    public static readonly LibraryUse Handlers = Rows.Convenience(
+        "Hides the scope of a handler's RunAsync from a context with UseCcr.",
+        "Database.BeginTransaction fails there, as in any other RunAsync.");
+
+    public static readonly NamedMember AmbientTransaction = Handlers.Property(
+        "Microsoft.EntityFrameworkCore.Storage.RelationalConnection, Microsoft.EntityFrameworkCore.Relational",
+        "CurrentAmbientTransaction", "Transaction");
+
     public static readonly LibraryUse Functions = Rows.Convenience(
         "Defines the provider's functions on a connection, and turns its warning about that connection off.",
         "Queries with decimals or regular expressions fail, or the provider warns.");

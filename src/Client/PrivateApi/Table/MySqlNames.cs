@@ -35,6 +35,13 @@ internal static class MySqlNames
         Logging = Copies.Field(Source, "<LoggingConfiguration>k__BackingField"),
         Tracing = Copies.Field(Source, "<TracingOptions>k__BackingField").Since(3);
 
+    public static readonly LibraryUse Readers = Rows.Guarantee(
+        "Asks whether a connection that has enlisted in a handler's RunAsync has written.",
+        "Such a connection fails the transaction, even if it only reads.");
+
+    public static readonly NamedMember EnlistedConnection = Readers.Property(
+        "MySqlConnector.Core.EnlistedTransactionBase, MySqlConnector", "Connection", "MySqlConnection");
+
     public static readonly LibraryUse Timeouts = Rows.Convenience(
         "Closes the socket of a commit that has timed out.", "A commit that hangs waits for the server.");
 

@@ -70,6 +70,12 @@ internal static class NpgsqlNames
         EnlistedConnector = Assisted.Field("Npgsql.VolatileResourceManager, Npgsql", "_connector", "NpgsqlConnector"),
         ConnectorOwner = Assisted.Property(Session, "Connection");
 
+    public static readonly LibraryUse Handlers = Rows.Guarantee(
+        "Asks whether a connection that has enlisted in a handler's RunAsync has written.",
+        "Such a connection fails the transaction, even if it only reads.", EnlistedConnector);
+
+    public static readonly NamedMember CreateCommand = Handlers.Method(Session, "CreateCommand", "String");
+
     public static readonly LibraryUse Votes = Rows.Convenience(
         "Votes for an enlisted connection that has failed.",
         "In assisted mode a connection that fails to prepare keeps its locks until it is closed.");

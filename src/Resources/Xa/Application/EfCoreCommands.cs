@@ -95,7 +95,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     {
         try
         {
-            scope = TransactionContext.Scope;
+            scope = TransactionContext.DriverScope;
             return true;
         }
         catch (InvalidOperationException)

@@ -159,7 +159,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         }
         else if (transaction is not null)
         {
-            if (!transaction.Equals(TransactionContext.Scope))
+            if (!transaction.Equals(TransactionContext.DriverScope))
             {
                 throw CannotJoin();
             }
@@ -376,7 +376,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
                 $"The connection to {_database.Name} cannot join this TransactionScope. "
                 + (TransactionContext.Request is null
                     ? "Ccr is not running: call AddCcr, and start the host before the scope."
-                    : "The request already runs in its caller's transaction: remove the scope."));
+                    : "The request already runs in its caller's transaction: remove the scope, or use RunAsync."));
         }
 
         return TransactionContext.IsActive;

@@ -148,7 +148,8 @@ public class XaConnection : DbConnection, IStatementOwner
     /// <summary>The connection cannot be enlisted in any transaction other than its own.</summary>
     public override void EnlistTransaction(Transaction? transaction)
     {
-        if (transaction is null || !transaction.Equals(Scope))
+        Transaction? own = Scope ?? (TransactionContext.IsInHandlerRun ? TransactionContext.DriverScope : null);
+        if (transaction is null || !transaction.Equals(own))
         {
             throw new InvalidOperationException(Scope is null
                 ? $"The connection to {_name} belongs to a branch of an atomic action, and cannot be "

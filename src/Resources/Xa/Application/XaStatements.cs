@@ -360,7 +360,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         _free.Release();
     }
 
-    private void Cancel()
+    public void Cancel()
     {
         branch?.Local?.Interrupt();
         object? statement = _atWork;

@@ -1,0 +1,48 @@
+using System.Data.Common;
+using System.Transactions;
+using Ccr.Client;
+using Ccr.Resources.Xa;
+
+namespace Ccr.SystemTransactions;
+
+/// <summary>Asks the servers whether connections that have enlisted by themselves have written.</summary>
+internal static class EnlistedReaders
+{
+    /// <summary>A write to a foreign table has a lock, but no transaction ID.</summary>
+    private const string PostgreSqlWrites =
+        "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_locks "
+        + "WHERE pid = pg_backend_pid() AND locktype = 'relation' AND mode <> 'AccessShareLock')";
+
+    /// <summary>The pool resets these counters with the session. They include the statements of routines.</summary>
+    private const string MySqlWrites =
+        "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load)' AND Value <> '0'";
+
+    /// <summary>True only if every participant is a connection, and its server says that it has not written.</summary>
+    public static async Task<bool> HaveOnlyReadAsync(Transaction transaction)
+    {
+        using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
+        foreach (object participant in EnlistedDrivers.Known!.Enlisted(transaction))
+        {
+            using DbCommand? writes = QueryFor(participant);
+            if (writes is null || await writes.ExecuteScalarAsync().ConfigureAwait(false) is not null)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>The session stays with the transaction, also after the application has closed its connection.</summary>
+    private static DbCommand? QueryFor(object participant)
+    {
+        if (NpgsqlNames.EnlistedConnector.ValueOf(participant) is { } session)
+        {
+            return (DbCommand?)NpgsqlNames.CreateCommand.InvokerFor(session)?.Invoke(session, PostgreSqlWrites);
+        }
+
+        DbCommand? command = (MySqlNames.EnlistedConnection.ValueOf(participant) as DbConnection)?.CreateCommand();
+        command?.CommandText = MySqlWrites;
+        return command;
+    }
+}
