@@ -205,7 +205,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
 
         if (TransactionContext.Scope is not null && _ccr.IsFirst(nameof(ContextLog.ContextNotManaged)))
         {
-            ContextLog.ContextNotManaged(Logger, name, Home.Database.Name);
+            ContextLog.ContextNotManaged(Logger, name, Home.Database.Name, OutsideWarning.UnmanagedScope);
         }
     }
 }

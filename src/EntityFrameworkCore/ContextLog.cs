@@ -12,7 +12,8 @@ internal static partial class ContextLog
         "{Context} was pointed from {Database} to a connection that Ccr does not manage, and works in a "
         + "TransactionScope. Nothing recovers that scope after a crash, and it cannot use Ccr's connections too. Pass "
         + "that database to UseCcr.")]
-    public static partial void ContextNotManaged(ILogger logger, string context, string database);
+    public static partial void ContextNotManaged(
+        ILogger logger, string context, string database, string OutsideTransaction);
 
     /// <summary><c>UseCcr</c> has replaced a connection string for another database.</summary>
     /// <remarks>Remove the provider's string. Do not assume that the provider's string applies.</remarks>

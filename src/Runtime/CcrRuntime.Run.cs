@@ -36,6 +36,7 @@ public sealed partial class CcrRuntime
         options ??= CcrRunOptions.Default;
         if (TransactionContext.IsActive)
         {
+            OutsideWarning.IfScopeSurroundsRun();
             if (TransactionContext.Request is { } request && TransactionContext.DriverScope is null)
             {
                 work = new HandlerRun(request, work, Setup.Databases.Values).RunAsync;

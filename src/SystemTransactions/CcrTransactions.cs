@@ -282,6 +282,7 @@ public sealed class CcrTransactions : IAsyncDisposable
             throw new InvalidOperationException(ErrorMessages.InBranch);
         }
 
+        OutsideWarning.IfScopeIsSeparate();
         Transaction own = transaction.Clone();
         Lazy<Task<ScopeAction>> mine = new(() => BeginAsync(own, isRun, isAssisted));
         Lazy<Task<ScopeAction>> scope = _scopes.GetOrAdd(own, mine);

@@ -23,7 +23,11 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
     /// <inheritdoc cref="InformOnce"/>
     public void WarnOnce(string line) => WriteOnce(LogLevel.Warning, line);
 
-    public void Write(LogLevel level, string line) => Write(line, logger => ClientNotice(logger, level, line));
+    /// <summary>Warns once, with a kind of <see cref="OutsideWarning"/>.</summary>
+    public void WarnOutside(string kind, string line) => WriteOnce(LogLevel.Warning, line, kind);
+
+    public void Write(LogLevel level, string line, string? outside = null) =>
+        Write(line, logger => ClientNotice(logger, level, line, outside));
 
     public void CallbackFailed(AtomicActionId action, Exception error) => Write(
         $"{action} has committed, but a callback of AfterCommit failed. {error}",
@@ -34,11 +38,11 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
         logger => AfterCommitSkipped(logger, action, why));
 
     /// <summary>Foreign code: what it throws decides about no action.</summary>
-    private void WriteOnce(LogLevel level, string line)
+    private void WriteOnce(LogLevel level, string line, string? outside = null)
     {
         if (!_said.ContainsKey(line) && _said.Count < SaidMax && _said.TryAdd(line, true))
         {
-            Write(level, line);
+            Write(level, line, outside);
         }
     }
 
@@ -62,7 +66,7 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
     /// <summary>The library has lost its manager, left work to recovery, or has advice.</summary>
     /// <remarks>Run <c>ccrctl check</c>. Do not repeat work whose outcome is unknown.</remarks>
     [LoggerMessage(EventId = 1010, Message = "{Line}")]
-    private static partial void ClientNotice(ILogger logger, LogLevel level, string line);
+    private static partial void ClientNotice(ILogger logger, LogLevel level, string line, string? OutsideTransaction);
 
     /// <summary>A callback of <c>AfterCommit</c> has thrown.</summary>
     /// <remarks>Read its exception. Do not repeat the transaction: it has committed.</remarks>

@@ -47,6 +47,10 @@ internal abstract partial class TransactionContext
     /// <summary>True in the work of a handler's RunAsync, where <see cref="DriverScope"/> is the branch.</summary>
     public static bool IsInHandlerRun => CurrentEntry?.Run is not null;
 
+    /// <summary>True in a scope that was created after an action or a branch was entered, outside RunAsync.</summary>
+    public static bool IgnoresScope => Entries.Value is { Run: null, Context: not null } entry
+        && CurrentScope.Find().Scope is { } scope && scope != entry.OuterScope;
+
     private static Entry? CurrentEntry => Entries.Value is { Run: null or { IsCurrent: true } } entry ? entry : null;
 
     /// <summary><see cref="Current"/> for work in a database, which selects one of several runtimes.</summary>
@@ -98,6 +102,8 @@ internal abstract partial class TransactionContext
         public TransactionContext? Context => context;
 
         public HandlerScope? Run { get; init; }
+
+        public TransactionScope? OuterScope { get; } = CurrentScope.Find().Scope;
 
         public TransactionContext? Use()
         {

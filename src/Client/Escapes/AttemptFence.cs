@@ -1,4 +1,5 @@
 using System.Transactions;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client;
 
@@ -89,6 +90,25 @@ internal sealed class AttemptFence(
         return Forbids(isOfWork, target);
     }
 
+    /// <summary>
+    /// Warns of a task that begins a transaction of its own, unless the attempt commits. That is not rejected, because
+    /// the task may be a background loop.
+    /// </summary>
+    public async Task WarnOfNewTransactionAsync()
+    {
+        bool? isOfWork = IsOfWork(out Task commit);
+        await commit.ConfigureAwait(false);
+        if (isOfWork == true && !HasCommitted)
+        {
+            log.WarnOutside(
+                OutsideWarning.LateTask,
+                "A task calls RunAsync after the attempt that started it has failed. That call is a transaction of its "
+                + "own, and a retry of the attempt repeats it. Await all tasks inside the work, for example with "
+                + "Task.WhenAll. Start timers and background loops outside RunAsync, or under "
+                + "TransactionScopeOption.Suppress. This is logged once.");
+        }
+    }
+
     /// <summary>Whether the task was started in the work's own scope. Null while the work runs.</summary>
     private bool? IsOfWork(out Task commit)
     {
@@ -117,7 +137,8 @@ internal sealed class AttemptFence(
     {
         if (isOfWork == false && _stage == Stage.Failed)
         {
-            log.WarnOnce(
+            log.WarnOutside(
+                OutsideWarning.LateTask,
                 $"A task writes to {target} on its own, although its attempt of RunAsync did not commit. It was "
                 + "started in an inner TransactionScope that has ended. A retry repeats such a write. Await the task, "
                 + "or start it in AfterCommit. This is logged once.");
@@ -135,10 +156,12 @@ internal sealed class AttemptFence(
 
         if (!Interlocked.Exchange(ref _hasWarned, true))
         {
-            log.Warn(
+            log.Write(
+                LogLevel.Warning,
                 $"A task that was started in an attempt of RunAsync still runs, and now writes to {target} on its own. "
                 + "That attempt did not commit, so its writes were rejected for ten minutes. Start background work "
-                + "outside RunAsync, or in AfterCommit.");
+                + "outside RunAsync, or in AfterCommit.",
+                OutsideWarning.LateTask);
         }
 
         return true;

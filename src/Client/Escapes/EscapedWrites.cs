@@ -62,15 +62,21 @@ internal static class EscapedWrites
     }
 
     /// <summary>Warns if the program has an open transaction that is not ambient.</summary>
-    public static void Warn(string target) => Latest.Value?.Open?.Action?.Client.Lines.WarnOnce(
+    public static void Warn(string target) => Latest.Value?.Open?.Action?.Client.Lines.WarnOutside(
+        OutsideWarning.NotEntered,
         $"A write to {target} commits on its own, although a transaction from BeginAsync is open. That transaction is "
         + "not ambient. To make the write part of it, call CcrAmbient.Enter(action), or use RunAsync. If the write is "
         + "meant to commit on its own, use CcrAmbient.EnterNothing(). This is logged once.");
 
+    /// <summary>Call it before RunAsync begins a transaction. It does not wait.</summary>
+    public static void WarnOfNewTransaction() => _ = AreWatched ? RunAttempt.Fence?.WarnOfNewTransactionAsync() : null;
+
     private static TransactionAbortedException Rejection(string target) => new(
         $"This task was started in an attempt of RunAsync that did not commit, so nothing was written to {target}. "
         + "Await all tasks inside the work, for example with Task.WhenAll. For a write that must commit on its own, "
-        + "and that a retry may repeat, use TransactionScopeOption.Suppress.");
+        + "and that a retry may repeat, use TransactionScopeOption.Suppress. A singleton, a timer or a background "
+        + "loop counts as such a task if the attempt has created it. Create it before the first transaction, or under "
+        + "Suppress.");
 
     private sealed class Begun(Begun? outer)
     {

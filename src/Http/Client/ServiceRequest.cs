@@ -1,6 +1,7 @@
 using Ccr.Client;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Http;
 
@@ -30,12 +31,16 @@ internal abstract class ServiceRequest(string server)
 
     /// <summary>Null outside an action.</summary>
     /// <exception cref="CcrRefusedException">The action is rolled back already, or can only be.</exception>
-    public static ServiceRequest? Begin(string server) => TransactionContext.Current switch
+    public static ServiceRequest? Begin(string server)
     {
-        TransactionContext.Root root => new OfAction(server, root.Action),
-        TransactionContext.Subordinate request => new OfBranch(server, request.Branch),
-        _ => null,
-    };
+        OutsideWarning.IfScopeIsIgnored(server);
+        return TransactionContext.Current switch
+        {
+            TransactionContext.Root root => new OfAction(server, root.Action),
+            TransactionContext.Subordinate request => new OfBranch(server, request.Branch),
+            _ => null,
+        };
+    }
 
     /// <summary>Extends the action to the service, and returns what this one request has to carry.</summary>
     public async Task<RequestContext> ContextAsync(CancellationToken cancellation)
@@ -149,7 +154,8 @@ internal abstract class ServiceRequest(string server)
 
         protected override void RollBack(Refusal why) => action.State.CanOnlyRollBack(why);
 
-        protected override void Warn(string line) => action.Client.Log($"{action.Id}: {line}");
+        protected override void Warn(string line) =>
+            action.Client.Lines.Write(LogLevel.Warning, $"{action.Id}: {line}", OutsideWarning.Service);
 
         protected override void Ended(Refusal? unknown)
         {
@@ -184,7 +190,8 @@ internal abstract class ServiceRequest(string server)
 
         protected override void RollBack(Refusal why) => branch.Refuse(why);
 
-        protected override void Warn(string line) => branch.ServerOptions.Log?.Invoke($"{branch.Action}: {line}");
+        protected override void Warn(string line) =>
+            branch.ServerOptions.Warnings.Write(LogLevel.Warning, $"{branch.Action}: {line}", OutsideWarning.Service);
 
         protected override void Ended(Refusal? unknown)
         {

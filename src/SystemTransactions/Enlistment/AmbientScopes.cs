@@ -87,7 +87,8 @@ internal sealed class AmbientScopes : IScopeActions
     private static void Warn(XaDatabase database, string line)
     {
         CcrTransactions[] live = Volatile.Read(ref s_live);
-        (Array.Find(live, one => Serves(one, database)) ?? live.FirstOrDefault())?.Log(line);
+        (Array.Find(live, one => Serves(one, database)) ?? live.FirstOrDefault())?.Lines
+            .WarnOutside(OutsideWarning.OtherConnection, line);
     }
 
     private static bool Serves(CcrTransactions transactions, XaDatabase? database) => database is not null

@@ -26,7 +26,7 @@ internal sealed partial class StockScopes(CcrTransactions owner)
             && owner.Databases.FirstOrDefault(database => IsTo(database, connection)) is { } known
             && Interlocked.Exchange(ref _hasWarned, 1) == 0)
         {
-            owner.Log(ErrorMessages.WithoutCcr(known.Name));
+            owner.Lines.WarnOutside(OutsideWarning.UnmanagedScope, ErrorMessages.WithoutCcr(known.Name));
         }
     }
 
@@ -47,7 +47,7 @@ internal sealed partial class StockScopes(CcrTransactions owner)
             if (run.HasOtherContext && _hasWarned == 0 && EnlistedDrivers.Count(run.Transaction) is { All: > 1 }
                 && Interlocked.Exchange(ref _hasWarned, 1) == 0)
             {
-                owner.Log(ErrorMessages.WithoutCcr(connection.Database));
+                owner.Lines.WarnOutside(OutsideWarning.UnmanagedScope, ErrorMessages.WithoutCcr(connection.Database));
             }
         }
     }
@@ -57,7 +57,9 @@ internal sealed partial class StockScopes(CcrTransactions owner)
     {
         if (command.Writes && !OpenTransaction.HasSession(command.Connection))
         {
-            owner.Lines.WarnOnce(ErrorMessages.ContextOutside(command.Context, command.Connection.Database));
+            owner.Lines.WarnOutside(
+                OutsideWarning.OtherConnection,
+                ErrorMessages.ContextOutside(command.Context, command.Connection.Database));
         }
     }
 

@@ -32,6 +32,7 @@ internal sealed class TransactionRun(
     public async ValueTask RunAsync()
     {
         SavedContexts.Watch();
+        EscapedWrites.WarnOfNewTransaction();
         cancellation.ThrowIfCancellationRequested();
         if (await AttemptAsync(retries: 0).ConfigureAwait(false))
         {

@@ -117,7 +117,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         }
         else
         {
-            TransactionContext.Begun?.Lines.Warn(line);
+            TransactionContext.Begun?.Lines.WarnOutside(OutsideWarning.OtherConnection, line);
         }
     }
 

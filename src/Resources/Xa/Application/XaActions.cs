@@ -90,6 +90,7 @@ public static class XaActions
         this XaDatabase database, XaOpenOptions? options = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(database);
+        OutsideWarning.IfScopeIsIgnored(database.Name);
         return TransactionFor(database) switch
         {
             TransactionContext.Root root => OfScopeAsync(root.Action.OpenAsync(database, options, cancellation)),

@@ -40,7 +40,8 @@ internal sealed partial class TwoPhaseBranch
         _hasSeenEnd = ends;
         if (ends)
         {
-            Branch.Lines?.WarnOnce(
+            Branch.Lines?.WarnOutside(
+                OutsideWarning.EarlyCommit,
                 $"A statement in {Database.Name} has COMMIT or ROLLBACK, which ends that database's part of the "
                 + "transaction early. The databases then no longer commit together. Remove it, or use "
                 + "BeginTransaction, which makes a savepoint. This is logged once.");

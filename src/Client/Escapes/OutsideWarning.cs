@@ -1,0 +1,69 @@
+namespace Ccr.Client;
+
+/// <summary>
+/// Warnings about work that is not in the transaction that its code suggests. The kind is the value of the log
+/// property OutsideTransaction, which alerts select.
+/// </summary>
+internal static class OutsideWarning
+{
+    /// <summary>A write on a connection that is not part of the transaction.</summary>
+    public const string OtherConnection = "other-connection";
+
+    /// <summary>A request has succeeded at a service that has not joined.</summary>
+    public const string Service = "service";
+
+    /// <summary>Drivers commit a scope without Ccr.</summary>
+    public const string UnmanagedScope = "unmanaged-scope";
+
+    /// <summary>A transaction from BeginAsync is open, but was not entered.</summary>
+    public const string NotEntered = "not-entered";
+
+    /// <summary>A task has outlived its failed attempt.</summary>
+    public const string LateTask = "late-task";
+
+    /// <summary>The application's SQL has COMMIT or ROLLBACK.</summary>
+    public const string EarlyCommit = "early-commit";
+
+    /// <summary>A scope has no effect, because a branch or an action is entered.</summary>
+    public const string ScopeIgnored = "scope-ignored";
+
+    /// <summary>A scope in an entered action is a transaction of its own.</summary>
+    public const string SeparateScope = "separate-scope";
+
+    /// <summary>Call it before work that joins the entered transaction.</summary>
+    /// <param name="target">The database or service.</param>
+    public static void IfScopeIsIgnored(string target)
+    {
+        if (TransactionContext.IgnoresScope && TransactionContext.Entered is { } entered)
+        {
+            entered.Lines.WarnOutside(ScopeIgnored, entered is TransactionContext.Subordinate
+                ? $"A TransactionScope in a handler is ignored: work at {target} joins the caller's transaction, also "
+                    + "with Suppress or RequiresNew. Put the handler's work in RunAsync, where scopes have their usual "
+                    + "meaning. This is logged once."
+                : $"A TransactionScope is ignored: work at {target} joins the action of CcrAmbient.Enter, also with "
+                    + "Suppress or RequiresNew. Use RunAsync instead of BeginAsync, or put CcrAmbient.EnterNothing() "
+                    + "around the scope. This is logged once.");
+        }
+    }
+
+    /// <summary>Call it before RunAsync joins a transaction.</summary>
+    public static void IfScopeSurroundsRun()
+    {
+        if (TransactionContext.IgnoresScope && TransactionContext.Request is { } request)
+        {
+            request.Lines.WarnOutside(
+                ScopeIgnored,
+                "A handler calls RunAsync in a TransactionScope. Ccr ignores Suppress there, and a driver that enlists "
+                + "in that scope commits without the caller. Put all of the handler's work in RunAsync, and the scope "
+                + "inside it. This is logged once.");
+        }
+    }
+
+    /// <summary>Call it when Ccr joins a scope.</summary>
+    public static void IfScopeIsSeparate() => (TransactionContext.Entered as TransactionContext.Root)?.Lines
+        .WarnOutside(
+            SeparateScope,
+            "A TransactionScope does not join the action of CcrAmbient.Enter, and commits on its own. To get one "
+            + "transaction, use RunAsync instead of BeginAsync. If it is meant so, put CcrAmbient.EnterNothing() "
+            + "around the scope. This is logged once.");
+}

@@ -1,0 +1,51 @@
+using Xunit.Abstractions;
+
+namespace Ccr.Http.Tests;
+
+/// <summary>The cells of table.txt that surprise, and that Ccr can see at run time, get one warning.</summary>
+[Trait("Category", "Integration")]
+public sealed class OutsideWarningTests(World world, ITestOutputHelper output) : JoiningTest(world, output)
+{
+    private IEnumerable<string> Kinds =>
+        Log.Records.Select(one => one.GetStructuredStateValue("OutsideTransaction")).OfType<string>();
+
+    [Fact]
+    public async Task An_accident_is_logged_once_with_its_kind()
+    {
+        (string Way, string Place, string Kind)[] cells =
+        [
+            ("a context without UseCcr", "HTTP", "other-connection"),
+            ("Suppress, UseCcr", "HTTP", "scope-ignored"),
+            ("an incomplete scope, a service", "gRPC", "scope-ignored"),
+            ("Suppress, OpenAsync", "entered", "scope-ignored"),
+            ("a scope, OpenAsync", "entered", "separate-scope"),
+            ("RequiresNew, a service", "entered", "scope-ignored"),
+            ("Suppress, RunAsync", "HTTP", "scope-ignored"),
+            ("a late task with RunAsync", "RunAsync", "late-task"),
+        ];
+        foreach ((string way, string place, string kind) in cells)
+        {
+            int before = Kinds.Count();
+            await TryAsync(way, place, commits: false);
+            await TryAsync(way, place, commits: false);
+            Assert.Equal($"{way}: {kind}", $"{way}: {string.Join(' ', Kinds.Skip(before))}");
+        }
+    }
+
+    [Fact]
+    public async Task Code_that_joins_or_leaves_on_purpose_gets_no_warning()
+    {
+        string[] ways =
+        [
+            "UseCcr", "RunAsync", "a service", "the outbox", "the same, only reading", "EnterNothing, RunAsync",
+            "EnterNothing, a scope",
+        ];
+        foreach ((string way, string place) in ways.SelectMany(_ => Places.Keys, (way, place) => (way, place))
+            .Concat(Ways.All.Keys.Where(way => !way.Contains("late task", StringComparison.Ordinal))
+                .Select(way => (way, "HTTP+Run"))).Append(("OpenNpgsql in a scope", "HTTP")))
+        {
+            await TryAsync(way, place, commits: false);
+            Assert.False(Kinds.Any(), $"{way}, in {place}");
+        }
+    }
+}
