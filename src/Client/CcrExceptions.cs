@@ -13,11 +13,15 @@ public abstract class CcrException(string message, Exception? inner = null) : Ex
     public virtual bool IsTransient => false;
 }
 
-/// <summary>The transaction was rolled back instead of committed. The message says why.</summary>
+/// <summary>
+/// The transaction was rolled back instead of committed. The message says why. If a database of this process has
+/// rejected the commit, the driver's exception is the inner one.
+/// </summary>
 public sealed class CcrRolledBackException : CcrException
 {
     internal CcrRolledBackException(CcrOutcome outcome)
-        : base($"The action was rolled back. {outcome.Refusal!.Text}") => Outcome = outcome;
+        : base($"The action was rolled back. {outcome.Refusal!.Text}", RefusalCauses.Of(outcome.Refusal)) =>
+        Outcome = outcome;
 
     /// <summary>The outcome, with its reason and any damage.</summary>
     public CcrOutcome Outcome { get; }

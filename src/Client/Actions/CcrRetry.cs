@@ -103,7 +103,14 @@ public static class CcrRetry
             {
                 action.State.Watch?.IsRetried = retries < options.RetriesMax;
                 await work(action, cancellation).ConfigureAwait(false);
-                return await action.TransCloseAsync(options.Answer, cancellation).ConfigureAwait(false);
+                CcrOutcome outcome = await action.TransCloseAsync(options.Answer, cancellation).ConfigureAwait(false);
+                if (retries < options.RetriesMax && action.Enlisted.Unanswered is { } running)
+                {
+                    await running.WaitAsync(UnansweredPrepares.DefaultTimeout, options.Time, cancellation)
+                        .ConfigureAwait(false);
+                }
+
+                return outcome;
             }
         }
         catch (CcrRefusedException e)

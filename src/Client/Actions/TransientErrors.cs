@@ -54,6 +54,7 @@ internal static class TransientErrors
     public static IEnumerable<Exception> CausesOf(Exception? error) => error switch
     {
         null => [],
+        CcrRolledBackException => [error], // its outcome is known, whatever the driver's error suggests
         AggregateException all => all.InnerExceptions.SelectMany(CausesOf),
         _ => CausesOf(error.InnerException).Prepend(error),
     };

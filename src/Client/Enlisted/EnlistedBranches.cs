@@ -32,6 +32,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <summary>Set once a database has decided to commit: the manager hears of a second phase that is late.</summary>
     public (TimeSpan After, TimeProvider Clock)? Overdue { get; set; }
 
+    /// <summary>Null unless a PREPARE has got no response.</summary>
+    public UnansweredPrepares? Unanswered { get; private set; }
+
     /// <summary>If set, it gets the end of a branch that has failed to prepare, and the manager is not told.</summary>
     public Action<BranchId, BranchEnd>? KeepFailed { get; init; }
 
@@ -129,6 +132,7 @@ internal sealed class EnlistedBranches(EnlistedReport report)
                     // It may be prepared: the manager watches until its backend is gone, and rolls it back.
                     why ??= vote.Why;
                     await branch.LeaveAsync().ConfigureAwait(false);
+                    (Unanswered ??= new()).Add(branch);
                     (over ??= []).Add((Named(branch, branch.Note), BranchEnd.HandedOver));
                     break;
             }

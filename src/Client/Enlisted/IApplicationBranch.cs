@@ -100,6 +100,9 @@ internal interface ISessionBranch
     /// <param name="why">The error message for the application's statements.</param>
     /// <param name="log">Gets a failure.</param>
     Task AbortAsync(string why, Action<string> log);
+
+    /// <summary>True if the server still works on a PREPARE without a response. False if it cannot be asked.</summary>
+    Task<bool> IsStillPreparingAsync(CancellationToken cancellation);
 }
 
 /// <summary>A branch whose database may have registered itself with a manager of this process.</summary>

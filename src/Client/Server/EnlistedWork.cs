@@ -159,6 +159,14 @@ internal sealed class EnlistedWork(BranchContext context)
 
             if (why is not null)
             {
+                if (branches.Unanswered is { } running)
+                {
+                    // The vote would start the caller's retry.
+                    await Task.WhenAny(
+                        running.WaitAsync(UnansweredPrepares.DefaultTimeout, Context.ServerOptions.Time, cancellation),
+                        Context.RollbackOrdered).ConfigureAwait(false);
+                }
+
                 return BranchVote.Refuse(why); // the manager orders their ends
             }
 

@@ -175,13 +175,23 @@ internal sealed class TransactionRun(
 
             bool isSafe = isRolledBack && !TransientErrors.ForbidsRetry(attempt.Failure);
             bool isWithinLimits = retries < options.RetriesMax && HasTimeLeft;
-            return isSafe && isWithinLimits
+            return isSafe && isWithinLimits && await HasPrepareEndedAsync(scope?.Action).ConfigureAwait(false)
                 && IsWanted(e, isTransient && AbruptEnd.WhyAborted(clone) is not TimeoutException);
         }
         finally
         {
             attempt.HasEnded = true;
         }
+    }
+
+    private async ValueTask<bool> HasPrepareEndedAsync(AtomicAction? action)
+    {
+        TimeProvider time = owner.Options.Time;
+        TimeSpan left = options.RetryTimeout == Timeout.InfiniteTimeSpan || options.RetryTimeout > TimeLimit.Longest
+            ? Timeout.InfiniteTimeSpan
+            : TimeSpan.FromTicks(Math.Max(0, (options.RetryTimeout - time.GetElapsedTime(_began)).Ticks));
+        return action?.Enlisted.Unanswered is not { } running
+            || await running.WaitAsync(left, time, cancellation).ConfigureAwait(false);
     }
 
     private bool IsWanted(Exception error, bool isTransient) =>

@@ -60,5 +60,5 @@ internal abstract class BranchKind(XaBranch branch)
         return new AloneEnd(null, why);
     }
 
-    protected Refusal Of(Refusal why) => branch.Of(why);
+    protected Refusal Of(Refusal why, Exception? cause = null) => branch.Of(why).CausedBy(cause);
 }

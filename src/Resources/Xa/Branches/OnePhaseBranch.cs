@@ -198,11 +198,11 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
         {
             // Recovery has written a fence, or the tables were replaced. Neither stops the next transaction.
             table.CheckAgain();
-            return Of(new Refusal(RefusalCode.RetryLater, $"The decision could not be stored. {e.Message}"));
+            return Of(new Refusal(RefusalCode.RetryLater, $"The decision could not be stored. {e.Message}"), e);
         }
     }
 
     private Refusal Translate(Exception error) => Of(Branch.IsConnected
         ? Database.Engine.Translate(error)
-        : new Refusal(RefusalCode.AssociationLost, error.Message));
+        : new Refusal(RefusalCode.AssociationLost, error.Message), error);
 }

@@ -20,7 +20,7 @@ internal sealed partial class TwoPhaseBranch
         Database.SawLossOf(result.Exception);
         if (result.IsDeclined)
         {
-            return new AloneEnd(false, Of(AfterRefusal(result))) { IsDeclined = true };
+            return new AloneEnd(false, Of(AfterRefusal(result), result.Exception)) { IsDeclined = true };
         }
 
         await Branch.ReleaseAsync(isClean: result.Outcome != OnePhaseOutcome.Unknown).ConfigureAwait(false);
@@ -31,11 +31,11 @@ internal sealed partial class TwoPhaseBranch
             case OnePhaseOutcome.RolledBack when result.IsDuplicate:
                 return new AloneEnd(false, Of(
                     await TakenNames.OfDecisionAsync(Branch.Action, Database, action).ConfigureAwait(false)
-                    ?? result.Refusal));
+                    ?? result.Refusal, result.Exception));
             case OnePhaseOutcome.RolledBack:
-                return new AloneEnd(false, Of(AfterRefusal(result)));
+                return new AloneEnd(false, Of(AfterRefusal(result), result.Exception));
             default:
-                return await AskAsync(action, Of(result.Refusal)).ConfigureAwait(false);
+                return await AskAsync(action, Of(result.Refusal, result.Exception)).ConfigureAwait(false);
         }
     }
 

@@ -14,13 +14,13 @@ internal sealed partial class TwoPhaseBranch
         return result.Outcome switch
         {
             OnePhaseOutcome.Committed => AloneEnd.Done,
-            OnePhaseOutcome.RolledBack => new AloneEnd(false, Of(result.Refusal)),
+            OnePhaseOutcome.RolledBack => new AloneEnd(false, Of(result.Refusal, result.Exception)),
             _ => new AloneEnd(await LostCommitAsync(sent, result.Life, cancellation).ConfigureAwait(false) switch
             {
                 TransactionFate.Committed => true,
                 TransactionFate.RolledBack => false,
                 _ => null,
-            }, Of(result.Refusal)),
+            }, Of(result.Refusal, result.Exception)),
         };
     }
 

@@ -74,10 +74,10 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
             case BranchVote.Refused:
                 Refusal why = await CopyShownByAsync(result.Exception).ConfigureAwait(false) ?? result.Refusal;
                 await Branch.ReleaseAsync(isClean: true).ConfigureAwait(false);
-                return ApplicationVote.Refused(Of(why));
+                return ApplicationVote.Refused(Of(why, result.Exception));
             default:
                 Branch.ServerIds = result.Note;
-                return ApplicationVote.Unknown(Of(result.Refusal));
+                return ApplicationVote.Unknown(Of(result.Refusal, result.Exception));
         }
     }
 

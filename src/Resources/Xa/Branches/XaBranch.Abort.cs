@@ -1,8 +1,9 @@
+using System.Data.Common;
 using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
-/// <content>A rollback while the application may still use the connection.</content>
+/// <content>Ends or watches the branch's session from another connection.</content>
 public sealed partial class XaBranch
 {
     async Task ISessionBranch.AbortAsync(string why, Action<string> log)
@@ -15,9 +16,7 @@ public sealed partial class XaBranch
 
         try
         {
-            if (await (Where.Pool.IsFull
-                    ? Where.Pool.Driver.OpenUnpooledAsync(default)
-                    : Where.Source.OpenConnectionAsync())
+            if (await OpenOtherAsync(CancellationToken.None)
                 .UseAsync(other => Where.Dialect.EndBackendAsync(other, note.Backend)).ConfigureAwait(false))
             {
                 ConnectionWasEnded();
@@ -32,4 +31,30 @@ public sealed partial class XaBranch
             log($"A statement at {Database} could not be cancelled for a rollback; it runs to its end. {e.Message}");
         }
     }
+
+    async Task<bool> ISessionBranch.IsStillPreparingAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await OpenOtherAsync(cancellation).UseAsync(AskAsync).ConfigureAwait(false);
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
+        {
+            return false;
+        }
+
+        // A pooler hides the session's number, so the branch's name identifies the statement there.
+        async Task<bool> AskAsync(DbConnection other) => Where is { Dialect: PostgreSqlDialect, Sessions.Pins: true }
+            ? await Sql.ScalarAsync(
+                other,
+                "SELECT true FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid() "
+                + $"AND strpos(query, '{Where.Dialect.NativeName(Name)}') > 0",
+                cancellation).ConfigureAwait(false) is true
+            : await Where.Dialect.StateOfBackendAsync(other, ServerIds.Backend, cancellation).ConfigureAwait(false)
+                == BackendState.InTransaction;
+    }
+
+    private ValueTask<DbConnection> OpenOtherAsync(CancellationToken cancellation) => Where.Pool.IsFull
+        ? Where.Pool.Driver.OpenUnpooledAsync(cancellation)
+        : Where.Source.OpenConnectionAsync(cancellation);
 }

@@ -158,7 +158,8 @@ public sealed partial class XaBranch
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
         {
             await RollbackAsync(CancellationToken.None).ConfigureAwait(false);
-            return Of(new(TransientErrors.IsTransient(e) ? RefusalCode.RetryLater : RefusalCode.WrongState, e.Message));
+            return Of(new(TransientErrors.IsTransient(e) ? RefusalCode.RetryLater : RefusalCode.WrongState, e.Message))
+                .CausedBy(e);
         }
     }
 

@@ -1,0 +1,34 @@
+namespace Ccr.Client;
+
+/// <summary>
+/// The branches whose PREPARE got no response. A server goes on with that statement after its connection is closed,
+/// so a retry waits for it. Otherwise slow attempts would pile up there.
+/// </summary>
+internal sealed class UnansweredPrepares
+{
+    /// <summary>The limit of the wait where the caller's own limit is not known.</summary>
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    private readonly List<IApplicationBranch> _branches = [];
+
+    public void Add(IApplicationBranch branch) => _branches.Add(branch);
+
+    /// <summary>Returns false if the wait has timed out or was cancelled. It never throws.</summary>
+    public async Task<bool> WaitAsync(TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
+    {
+        using Deadline limit = new(timeout, time, cancellation);
+        foreach (ISessionBranch branch in _branches.OfType<ISessionBranch>())
+        {
+            while (!limit.Token.IsCancellationRequested
+                && await branch.IsStillPreparingAsync(limit.Token).ConfigureAwait(false))
+            {
+                await Task.Delay(PollInterval, time, limit.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+
+        return !limit.Token.IsCancellationRequested;
+    }
+}
