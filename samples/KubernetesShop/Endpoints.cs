@@ -32,8 +32,8 @@ internal static class Endpoints
     }
 
     /// <summary>It runs in the shop's transaction.</summary>
-    public static async Task ChargeAsync(Guid id, int customer, CcrRuntime ccr) =>
-        await RecordAsync(await ccr.OpenAsync("accounts"), id, customer);
+    public static Task ChargeAsync(Guid id, int customer, CcrRuntime ccr) =>
+        ccr.RunAsync(async cancel => await RecordAsync(await ccr.OpenAsync("accounts", cancel), id, customer));
 
     /// <summary>A message can arrive twice.</summary>
     public static Task FileReceiptAsync(Guid id, CcrRuntime ccr) => ccr.RunAsync(async cancel =>

@@ -13,15 +13,15 @@ await using (DbConnection setup = app.Services.GetRequiredService<CcrRuntime>().
     await setup.ExecuteAsync("CREATE TABLE IF NOT EXISTS accounts AS SELECT 'alice' AS customer, 100 AS balance");
 }
 
-app.MapPost("/charges", async (Charge charge, CcrRuntime ccr, CancellationToken cancellation) =>
+app.MapPost("/charges", (Charge charge, CcrRuntime ccr) => ccr.RunAsync(async cancellation =>
 {
-    // No scope and no commit here: the caller decides. A request without a transaction fails at this line.
+    // RunAsync joins the caller's transaction, so the caller decides whether this commits.
     DbConnection accounts = await ccr.OpenAsync("accounts", cancellation);
     int charged = await accounts.ExecuteAsync(
         "UPDATE accounts SET balance = balance - @Amount WHERE customer = @Customer AND @Amount BETWEEN 1 AND balance",
         charge);
     return charged == 1 ? Results.NoContent() : Results.StatusCode(StatusCodes.Status402PaymentRequired);
-});
+}));
 
 app.MapGet("/accounts", async (CcrRuntime ccr) =>
 {
