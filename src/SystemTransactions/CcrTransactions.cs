@@ -282,7 +282,12 @@ public sealed class CcrTransactions : IAsyncDisposable
             throw new InvalidOperationException(ErrorMessages.InBranch);
         }
 
-        OutsideWarning.IfScopeIsSeparate();
+        if (!isRun)
+        {
+            OutsideWarning.IfScopeIsSeparate();
+            EscapedWrites.WarnOfNewScope();
+        }
+
         Transaction own = transaction.Clone();
         Lazy<Task<ScopeAction>> mine = new(() => BeginAsync(own, isRun, isAssisted));
         Lazy<Task<ScopeAction>> scope = _scopes.GetOrAdd(own, mine);

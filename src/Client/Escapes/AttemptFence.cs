@@ -100,14 +100,15 @@ internal sealed class AttemptFence(
         await commit.ConfigureAwait(false);
         if (isOfWork == true && !HasCommitted)
         {
-            log.WarnOutside(
-                OutsideWarning.LateTask,
-                "A task calls RunAsync after the attempt that started it has failed. That call is a transaction of its "
-                + "own, and a retry of the attempt repeats it. Await all tasks inside the work, for example with "
-                + "Task.WhenAll. Start timers and background loops outside RunAsync, or under "
-                + "TransactionScopeOption.Suppress. This is logged once.");
+            WarnOfNewTransaction();
         }
     }
+
+    public void WarnOfNewTransaction() => log.WarnOutside(
+        OutsideWarning.LateTask,
+        "A task begins a transaction of its own, after the attempt of RunAsync that started it has failed. A retry of "
+        + "that attempt repeats the task's work. Await all tasks inside the work, for example with Task.WhenAll. Start "
+        + "timers and background loops outside RunAsync, or in AfterCommit. This is logged once.");
 
     /// <summary>Whether the task was started in the work's own scope. Null while the work runs.</summary>
     private bool? IsOfWork(out Task commit)

@@ -71,6 +71,16 @@ internal static class EscapedWrites
     /// <summary>Call it before RunAsync begins a transaction. It does not wait.</summary>
     public static void WarnOfNewTransaction() => _ = AreWatched ? RunAttempt.Fence?.WarnOfNewTransactionAsync() : null;
 
+    /// <summary>Call it when Ccr joins a TransactionScope.</summary>
+    public static void WarnOfNewScope()
+    {
+        if (RunAttempt.Current is null && RunAttempt.Fence is { HasFailed: true } fence
+            && !TransactionContext.IsEntered)
+        {
+            fence.WarnOfNewTransaction();
+        }
+    }
+
     private static TransactionAbortedException Rejection(string target) => new(
         $"This task was started in an attempt of RunAsync that did not commit, so nothing was written to {target}. "
         + "Await all tasks inside the work, for example with Task.WhenAll. For a write that must commit on its own, "

@@ -1,3 +1,4 @@
+using System.Transactions;
 using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
@@ -30,6 +31,18 @@ public sealed class OutsideWarningTests(World world, ITestOutputHelper output) :
             await TryAsync(way, place, commits: false);
             Assert.Equal($"{way}: {kind}", $"{way}: {string.Join(' ', Kinds.Skip(before))}");
         }
+    }
+
+    [Fact]
+    public async Task The_scope_of_a_failed_attempts_task_is_logged()
+    {
+        await Assert.ThrowsAsync<FormatException>(() => Places["RunAsync"](
+            () => Ways.StartLate(() => Ways.InScopeAsync(TransactionScopeOption.Required, () => InsertAsync(Ccr, 1))),
+            () => throw new FormatException()));
+
+        await Ways.EndWorkAsync();
+
+        Assert.Equal(["late-task"], Kinds);
     }
 
     [Fact]

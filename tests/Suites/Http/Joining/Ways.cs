@@ -141,7 +141,7 @@ internal sealed class Ways(CcrRuntime ccr, NpgsqlDataSource driver, string conne
         }
     }
 
-    private Task StartLate(Func<Task> write)
+    public Task StartLate(Func<Task> write)
     {
         TaskCompletionSource go = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _late = (go, Task.Run(async () =>
