@@ -27,6 +27,13 @@ internal static class ReplicaApp
             (await clients.CreateClient().PostAsync(add, null)).EnsureSuccessStatusCode();
             scope.Complete();
         });
+        app.MapPost("/run/{path}/{row:int}", (string path, int row, CcrRuntime ccr, IHttpClientFactory clients) =>
+            ccr.RunAsync(async cancel =>
+            {
+                await AddAsync(row, ccr);
+                Uri address = new($"{app.Configuration["Ccr:Services:depot"]}{path}/{row}");
+                (await clients.CreateClient().PostAsync(address, null, cancel)).EnsureSuccessStatusCode();
+            }));
         return app;
     }
 
