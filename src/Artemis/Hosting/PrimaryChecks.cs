@@ -90,5 +90,12 @@ internal sealed class PrimaryChecks(
         {
             yield return "Checkpoints are taken only on request.";
         }
+
+        if (server.Options.Folder.Member is { } pid && WriteLog.IsOfOldJacket(pid, server.Options.Folder))
+        {
+            yield return "The program has the jacket of release 0.4.0 or earlier, and a restart keeps that jacket. "
+                + "Changed files are read whole, and some memory attributes and pidfd_spawn are not covered. For a "
+                + "fresh start, end it with 'artemis stop --terminate', and start it from the beginning.";
+        }
     }
 }

@@ -8,13 +8,12 @@
 #include <stdint.h>
 #include "arena.h"
 
-#define WRITE_LOG_VERSION 2
+#define WRITE_LOG_VERSION 3
 #define WRITE_LOG_OFFSET (3U << 20U) /* in the memory that all jackets share */
 #define TRACKED_FILES_MAX 32
 #define OPENERS_MAX 55
 #define HELD_FILES_MAX 256
 #define WRITTEN_RANGES_MAX 16384
-#define WRITTEN_BY_HELPERS UINT32_MAX
 
 struct tracked_file {
     uint64_t device;
@@ -26,8 +25,8 @@ struct tracked_file {
     uint32_t writers;           /* calls that are under way */
     uint32_t mappings_watched;  /* from this checkpoint on */
     uint32_t mappings_reported; /* of those that were watched from the last one on */
-    uint32_t sole_writer;       /* the process that makes the recorded writes, 0, or WRITTEN_BY_HELPERS */
-    uint32_t writing_processes; /* those that have made a recorded write, helpers too */
+    uint32_t sole_writer;       /* the process that makes the recorded writes, or 0 */
+    uint32_t writing_processes; /* 1 after a recorded write has succeeded */
     uint32_t may_be_mapped;     /* by a process whose mappings no hook sees */
     uint32_t opener_count;
     uint32_t openers[OPENERS_MAX]; /* the processes that have opened it */

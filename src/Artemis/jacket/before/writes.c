@@ -1,35 +1,23 @@
 /*
  * Hooks miss many writes: those of stdio, of inline system calls, and of other programs. So the log must prove that it
- * is complete (ADR 40). The server counts the processes that have written to the file, and each of them must be one
- * that has made only recorded writes:
+ * is complete (ADR 40). It can do that only if the file's one writer is a process with one thread:
  *
- * - A helper makes one recorded write, and ends.
- * - A process with one thread needs no helper while it is the file's only writer. After each recorded write, the
- *   modification time is set 1 ns ahead, to a value that the clock does not give. Any other change then leaves other
- *   times than the recorded ones, even within one tick of the clock.
+ * - The server counts the processes that have written to the file.
+ * - One thread cannot make two writes at once. After each recorded write, the modification time is set 1 ns ahead, to a
+ *   value that the clock does not give. Any other change then leaves other times than the recorded ones, even within
+ *   one tick of the clock.
  */
 #define _GNU_SOURCE
 #include "writes.h"
 #include <fcntl.h>
-#include <sched.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "change.h"
-#include "helper.h"
 #include "keeper.h"
 #include "presence.h"
 #include "syscalls.h"
 
 #define SECOND_NS 1000000000LL
-#define HELPER_STACK_BYTES 2048
-
-struct recorded_write {
-    const struct write_call *call;
-    struct tracked_file *file;
-    bool needs_helper;
-    long result;
-};
 
 static int64_t ns_of(struct timespec time)
 {
@@ -80,35 +68,32 @@ static bool has_one_thread(void)
     return RAW(SYS_stat, "/proc/self/task", &threads) == 0 && threads.st_nlink == 3;
 }
 
-static bool may_write_itself(struct tracked_file *file)
+/* The next checkpoint reads the whole file, so further records would be wasted. */
+static void stop_recording(struct tracked_file *file)
 {
-    if (file->sole_writer == WRITTEN_BY_HELPERS)
-        return false;
-    uint32_t pid = (uint32_t)RAW(SYS_getpid);
-    bool is_alone = (!file->sole_writer || file->sole_writer == pid) && has_one_thread();
-    if (!is_alone && file->sole_writer)
-        file->is_incomplete = 1; /* that process is counted already, so its other writes would not show */
-    file->sole_writer = is_alone ? pid : WRITTEN_BY_HELPERS;
-    return is_alone;
+    file->is_incomplete = 1;
+    file->writes_left = 0;
 }
 
-/* False if the write is not to be recorded. */
-static bool begin(struct recorded_write *one)
+/* Null if the write is not to be recorded. */
+static struct tracked_file *begin(int descriptor)
 {
     struct stat state = {0};
+    uint32_t pid = (uint32_t)RAW(SYS_getpid);
     keeper_lock();
-    struct tracked_file *file =
-        RAW(SYS_fstat, one->call->descriptor, &state) == 0 ? writes_file(state.st_dev, state.st_ino) : 0;
-    if (file && file->writes_left) {
-        if (!file->writers && (ns_of(state.st_mtim) != file->modified_ns || ns_of(state.st_ctim) != file->changed_ns))
+    struct tracked_file *file = RAW(SYS_fstat, descriptor, &state) == 0 ? writes_file(state.st_dev, state.st_ino) : 0;
+    if (file && ((file->sole_writer && file->sole_writer != pid) || !has_one_thread()))
+        stop_recording(file);
+    bool is_recorded = file && file->writes_left;
+    if (is_recorded) {
+        if (ns_of(state.st_mtim) != file->modified_ns || ns_of(state.st_ctim) != file->changed_ns)
             file->is_incomplete = 1;
+        file->sole_writer = pid;
         file->writers++;
         file->writes_left--;
-        one->file = file;
-        one->needs_helper = !may_write_itself(file);
     }
     keeper_unlock();
-    return one->file != 0;
+    return is_recorded ? file : 0;
 }
 
 /* False if the user does not own the file, or its file system keeps no nanoseconds. */
@@ -126,66 +111,38 @@ static bool mark_time(struct tracked_file *file, int descriptor)
 }
 
 /* The server reads a file's new end in any case, so an append needs no range. */
-static void end(const struct recorded_write *one, int64_t start)
+static void end(struct tracked_file *file, const struct write_call *call, int64_t start, long written)
 {
-    const struct write_call *call = one->call;
-    struct tracked_file *file = one->file;
-    long written = one->result;
     bool is_placed = call->offset != AT_POSITION || RAW(SYS_lseek, call->descriptor, 0, SEEK_CUR) == start + written;
     keeper_lock();
     if (written > 0) {
-        file->writing_processes = one->needs_helper ? file->writing_processes + 1 : 1;
+        file->writing_processes = 1;
         if (is_placed)
             writes_add(file, (uint64_t)start, (uint64_t)(start + written));
         else if (!(RAW(SYS_fcntl, call->descriptor, F_GETFL) & O_APPEND))
-            file->is_incomplete = 1; /* another thread has moved the position */
+            file->is_incomplete = 1; /* another process has moved the position */
     }
+    if (written <= 0 || !mark_time(file, call->descriptor))
+        stop_recording(file);
     file->writers--;
-    if (written <= 0 || (!file->writers && !mark_time(file, call->descriptor))) {
-        file->is_incomplete = 1;
-        file->writes_left = 0;
-    }
     keeper_unlock();
 }
 
-static void perform(uint64_t argument)
+bool writes_may_record(const struct write_call *call)
 {
-    struct recorded_write *one = (struct recorded_write *)argument;
-    const struct write_call *call = one->call;
-    int64_t start = call->offset == AT_POSITION ? RAW(SYS_lseek, call->descriptor, 0, SEEK_CUR) : call->offset;
-    one->result = RAW(call->number, call->descriptor, call->data, call->count, call->offset, 0, call->flags);
-    end(one, start);
-}
-
-/* The helper sends no SIGCHLD, and an ordinary wait does not see it. No checkpoint is taken before it is reaped. */
-static __attribute__((noinline)) void perform_in_helper(struct recorded_write *one)
-{
-    char stack[HELPER_STACK_BYTES] __attribute__((aligned(16)));
-    long flags = CLONE_VM | CLONE_FILES | CLONE_SIGHAND | CLONE_UNTRACED;
-    long helper = helper_start(flags, stack + sizeof stack, perform, (uint64_t)one, 0);
-    if (helper < 0) {
-        one->file->is_incomplete = 1;
-        one->needs_helper = false;
-        perform((uint64_t)one);
-    }
-    while (helper > 0 && RAW(SYS_wait4, helper, 0, __WCLONE, 0) == -EINTR)
-        continue;
+    const struct tracked_file *file = call->count ? writes_file_of(call->descriptor) : 0;
+    return file && file->writes_left;
 }
 
 bool writes_try(const struct write_call *call, long *result)
 {
-    const struct tracked_file *seen = call->count ? writes_file_of(call->descriptor) : 0;
-    if (!seen || !seen->writes_left)
-        return false;
-    struct recorded_write one = {.call = call, .result = -EIO /* if the helper is killed */};
     struct change change = change_begin();
-    if (change.is_held && begin(&one)) {
-        if (one.needs_helper)
-            perform_in_helper(&one);
-        else
-            perform((uint64_t)&one);
+    struct tracked_file *file = change.is_held ? begin(call->descriptor) : 0;
+    if (file) {
+        int64_t start = call->offset == AT_POSITION ? RAW(SYS_lseek, call->descriptor, 0, SEEK_CUR) : call->offset;
+        *result = RAW(call->number, call->descriptor, call->data, call->count, call->offset, 0, call->flags);
+        end(file, call, start, *result);
     }
     change_end(&change);
-    *result = one.result;
-    return one.file && !(one.needs_helper && one.result == -EFBIG); /* the caller must get that call's SIGXFSZ */
+    return file != 0;
 }

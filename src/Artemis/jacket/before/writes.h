@@ -18,7 +18,10 @@ struct write_call {
     int flags;
 };
 
-/* Makes the call if its file is tracked, and gives the kernel's result. False: the caller has to make it. */
+/* A cheap test to make before writes_try. */
+bool writes_may_record(const struct write_call *call);
+
+/* Makes the call if it can be recorded, and gives the kernel's result. False: the caller has to make it. */
 bool writes_try(const struct write_call *call, long *result);
 
 /* Null if the file is not tracked. */

@@ -7,6 +7,9 @@
 
 bool write_tracked(struct write_call call, ssize_t *result)
 {
+    if (!writes_may_record(&call))
+        return false;
+    pthread_testcancel(); /* a recorded write bypasses the C library's cancellation point */
     if (!writes_try(&call, result))
         return false;
     if (*result < 0) {

@@ -11,13 +11,22 @@ namespace Ccr.Artemis;
 internal sealed class WriteLog(SafeFileHandle state) : IDisposable
 {
     internal const int FilesMax = 32, HeldMax = 256;
-    internal const uint Helpers = uint.MaxValue;
 
-    private const int Version = 2, RangesMax = 16_384;
+    /// <summary>
+    /// The log of release 0.4.0 has the same layout. Its jacket writes to tracked files from helper processes, which
+    /// can outlive the program. So it gets no file to track, and its entries are never read.
+    /// </summary>
+    private const int VersionWithHelpers = 2;
+
+    private const int Version = 3, RangesMax = 16_384;
     private const long HeadAt = 3 << 20;
     private static readonly long FilesAt = HeadAt + Unsafe.SizeOf<Head>();
     private static readonly long HeldAt = FilesAt + (FilesMax * Unsafe.SizeOf<Entry>());
     private static readonly long RangesAt = HeldAt + (HeldMax * Unsafe.SizeOf<FileKey>());
+
+    private uint _version;
+
+    internal bool TracksFiles => _version == Version;
 
     internal Entry[] Files { get; private set; } = [];
 
@@ -26,17 +35,29 @@ internal sealed class WriteLog(SafeFileHandle state) : IDisposable
     /// <summary>Null if the program has the jacket of release 0.3.0 or earlier.</summary>
     internal static WriteLog? Read(int pid, GroupFolder folder)
     {
-        int descriptor = Libc.openat(
-            Libc.AtFdCwd, $"/proc/{pid}/root{folder.Root}/common/state", Libc.OpenReadWrite | Libc.OpenCloseOnExec, 0);
-        WriteLog? log = descriptor < 0 ? null : new(new SafeFileHandle(descriptor, ownsHandle: true));
-        if (log?.Read<Head>(HeadAt, 1)[0] is not { Version: Version, Files: <= FilesMax, Ranges: <= RangesMax } head)
+        WriteLog? log = Open(pid, folder);
+        if (log?.Read<Head>(HeadAt, 1)[0] is not
+            { Version: Version or VersionWithHelpers, Files: <= FilesMax, Ranges: <= RangesMax } head)
         {
             log?.Dispose();
             return null;
         }
 
-        (log.Files, log.Ranges) = (log.Read<Entry>(FilesAt, head.Files), log.Read<WrittenRange>(RangesAt, head.Ranges));
+        log._version = head.Version;
+        if (log.TracksFiles)
+        {
+            log.Files = log.Read<Entry>(FilesAt, head.Files);
+            log.Ranges = log.Read<WrittenRange>(RangesAt, head.Ranges);
+        }
+
         return log;
+    }
+
+    /// <summary>Whether the jacket is of release 0.4.0 or earlier. The program need not be paused for this.</summary>
+    internal static bool IsOfOldJacket(int pid, GroupFolder folder)
+    {
+        using WriteLog? log = Open(pid, folder);
+        return log?.Read<Head>(HeadAt, 1)[0].Version <= VersionWithHelpers;
     }
 
     /// <summary>Begins the log of the next checkpoint.</summary>
@@ -44,11 +65,18 @@ internal sealed class WriteLog(SafeFileHandle state) : IDisposable
     {
         RandomAccess.Write(state, MemoryMarshal.AsBytes(files), FilesAt);
         RandomAccess.Write(state, MemoryMarshal.AsBytes(held), HeldAt);
-        Head head = new(Version, (uint)files.Length, (uint)held.Length, 0, 0);
+        Head head = new(_version, (uint)files.Length, (uint)held.Length, 0, 0);
         RandomAccess.Write(state, MemoryMarshal.AsBytes(new ReadOnlySpan<Head>(in head)), HeadAt);
     }
 
     public void Dispose() => state.Dispose();
+
+    private static WriteLog? Open(int pid, GroupFolder folder)
+    {
+        int descriptor = Libc.openat(
+            Libc.AtFdCwd, $"/proc/{pid}/root{folder.Root}/common/state", Libc.OpenReadWrite | Libc.OpenCloseOnExec, 0);
+        return descriptor < 0 ? null : new(new SafeFileHandle(descriptor, ownsHandle: true));
+    }
 
     private T[] Read<T>(long at, uint count)
         where T : struct

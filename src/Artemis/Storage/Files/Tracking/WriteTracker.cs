@@ -9,7 +9,7 @@ namespace Ccr.Artemis;
 internal sealed class WriteTracker(GroupFolder folder) : IDisposable
 {
     /// <summary>A recorded write costs the program about as much time as reading so many bytes.</summary>
-    private const int BytesPerWrite = 32 << 10, BytesPerHelper = 64 << 10;
+    private const int BytesPerWrite = 32 << 10;
 
     private const int WritesLeast = 64, WritesMost = 8192, IdlePausesMax = 256;
 
@@ -40,7 +40,7 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
         }
 
         string name = $"/proc/self/fd/{handle.DangerousGetHandle()}";
-        if (_log is not null && _files.Count < WriteLog.FilesMax && !_unsupported.Contains(state.Device)
+        if (_log is { TracksFiles: true } && _files.Count < WriteLog.FilesMax && !_unsupported.Contains(state.Device)
             && systems.DateByOurClock(state.Device, name, before.Version.Flags.HasFlag(CaptureFlags.Mapped)))
         {
             _ = FileEvents.Watch(handle) is { } events
@@ -63,7 +63,8 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
         List<WriteLog.Entry> entries = [];
         foreach (Tracked file in _files.Values.ToArray())
         {
-            if (tracked.GetValueOrDefault(file.Key) is { State: { } state } now && file.IdlePauses < IdlePausesMax)
+            if (tracked.GetValueOrDefault(file.Key) is { State: { } state } now && file.IdlePauses < IdlePausesMax
+                && log is { TracksFiles: true })
             {
                 entries.Add(file.Restart(now.Version, state, _pid));
             }
@@ -137,7 +138,7 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
             bool isKnown = _isPrivate && _since is { } since && now.Size >= since.Size
                 && (before.CapturedAtNs, before.ChangedNs) == (since.CapturedAtNs, since.ChangedNs)
                 && before.Size == since.Size && _entry is { IsIncomplete: 0, Writers: 0, MayBeMapped: 0 } entry
-                && HasAllCalls(entry) && HasAllMappings(entry) && ExplainsTimes(entry, now);
+                && _writers == entry.WritingProcesses && HasAllMappings(entry) && ExplainsTimes(entry, now);
             _isPrivate = _outsiders.AreRuledOut;
             return isKnown ? _ranges : null;
         }
@@ -155,20 +156,16 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
             }
 
             (_since, _mappings, _entry) = (version, last.MappingsWatched, null);
-            bool hasHelpers = last.SoleWriter == WriteLog.Helpers;
-            long writes = hasHelpers && !FileEvents.SeesEveryCall
-                ? 0
-                : Math.Clamp(state.Size / (hasHelpers ? BytesPerHelper : BytesPerWrite), WritesLeast, WritesMost);
+
+            // A recorded write would hide the times of another process's write that causes no event.
+            long writes =
+                FileEvents.SeesEveryCall ? Math.Clamp(state.Size / BytesPerWrite, WritesLeast, WritesMost) : 0;
             return new WriteLog.Entry(
-                key, showsChanges ? state.WrittenNs : 0, state.ChangedNs, (uint)writes, IsIncomplete: last.MayBeMapped,
-                SoleWriter: hasHelpers ? WriteLog.Helpers : 0);
+                key, showsChanges ? state.WrittenNs : 0, state.ChangedNs, (uint)writes, IsIncomplete: last.MayBeMapped);
         }
 
         private bool HasMark(FileState now) =>
             _entry is { } entry && (entry.WrittenNs, entry.ChangedNs) == (now.WrittenNs, now.ChangedNs);
-
-        private bool HasAllCalls(WriteLog.Entry entry) =>
-            _writers == entry.WritingProcesses && (entry.SoleWriter != WriteLog.Helpers || FileEvents.SeesEveryCall);
 
         private bool HasAllMappings(WriteLog.Entry entry) => _mappings == 0 || entry.MappingsReported == _mappings;
 
