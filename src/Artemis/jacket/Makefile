@@ -52,6 +52,9 @@ $(OUT)/objects/run/launcher/relocation.o: LAUNCHER_FLAGS += -Wa,-I$(OUT)/objects
 $(filter-out %/handlers.o %/stacks.o,$(filter $(OUT)/objects/hooks/%,$(OBJECTS))): \
   JACKET_FLAGS += -fno-optimize-sibling-calls
 
+# A cancelled thread unwinds through the hooks. Without these tables, the program's destructors would not run.
+$(OUT)/objects/hooks/%.o: JACKET_FLAGS += -fasynchronous-unwind-tables
+
 $(OUT)/objects/%.o: %.c $(HEADERS) Makefile
 	@mkdir -p $(dir $@)
 	@$(CC) $(JACKET_FLAGS) $(call seen_by,$*) -c -o $@ $<

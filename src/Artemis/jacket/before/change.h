@@ -15,6 +15,7 @@ struct change {
     uint64_t mask;
     bool is_held;
     bool makes_file;
+    bool defers_cancel; /* hooks/openings.c has disabled the thread's cancellation */
     uint8_t noted;     /* notes that are wrong if the call fails */
     char notes[2][96]; /* their names */
 };

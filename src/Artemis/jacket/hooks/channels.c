@@ -166,16 +166,19 @@ HOOK int accept(int descriptor, struct sockaddr *address, socklen_t *octets)
 }
 
 /* A connect that was interrupted goes on in the kernel; the second waits for it. */
-static int connect_patiently(int descriptor, const struct sockaddr *address, socklen_t octets)
+static int connect_patiently(bool is_alias, int descriptor, const struct sockaddr *address, socklen_t octets)
 {
+    if (is_alias) {
+        TRANSFER(int, SO_SNDTIMEO, __connect(descriptor, address, octets));
+    }
     TRANSFER(int, SO_SNDTIMEO, connect(descriptor, address, octets));
 }
 
 /* If it has come about while the program stood, a restart makes the socket connected, with no call that waits. */
-HOOK int connect(int descriptor, const struct sockaddr *address, socklen_t octets)
+static int connect_guarded(bool is_alias, int descriptor, const struct sockaddr *address, socklen_t octets)
 {
     struct watch watch = watch_begin();
-    int result = connect_patiently(descriptor, address, octets);
+    int result = connect_patiently(is_alias, descriptor, address, octets);
     bool is_begun = result == 0 || errno == EINPROGRESS || errno == EINTR;
     if (is_begun && jacket_is_on() && !ccr_guard_allows(descriptor, address, octets)) {
         real()->shutdown(descriptor, SHUT_RDWR);
@@ -186,6 +189,17 @@ HOOK int connect(int descriptor, const struct sockaddr *address, socklen_t octet
         return result;
     errno = watch.error;
     return 0;
+}
+
+HOOK int connect(int descriptor, const struct sockaddr *address, socklen_t octets)
+{
+    return connect_guarded(false, descriptor, address, octets);
+}
+
+/* Wrappers of connect call this name. The hook of connect might call such a wrapper again. */
+HOOK int __connect(int descriptor, const struct sockaddr *address, socklen_t octets)
+{
+    return connect_guarded(true, descriptor, address, octets);
 }
 
 /* Whether a part is transferred because of a checkpoint only, and the rest may be waited for. */

@@ -44,6 +44,8 @@ static int let_go(bool held, const sigset_t *before, int result)
 HOOK int close(int descriptor)
 {
     sigset_t before;
+    if (descriptor >= JACKET_FD_FIRST) /* a cancelled thread's cleanup must not hold checkpoints back */
+        pthread_testcancel();
     bool held = hold_checkpoints((unsigned)descriptor, &before);
     return let_go(held, &before, refuse(descriptor) ? -1 : real()->close(descriptor));
 }

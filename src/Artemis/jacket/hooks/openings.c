@@ -19,15 +19,41 @@ static bool may_change(int flags)
     return ((flags & O_ACCMODE) != O_RDONLY || (flags & (O_CREAT | O_TRUNC))) && !(flags & O_PATH);
 }
 
+/*
+ * A held change blocks all signals. A thread that is cancelled there would run its cleanup with that mask, or wait
+ * forever for the C library's cancellation signal. So the hooks act on a pending request first, and defer a later one.
+ */
+static void defer_cancel(struct change *change)
+{
+    int before = PTHREAD_CANCEL_DISABLE;
+    if (change->is_held)
+        pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    change->defers_cancel = before == PTHREAD_CANCEL_ENABLE;
+}
+
 /* A pipe may wait for its other end for as long as it likes: a checkpoint does not wait for that. */
-static struct change opening(int folder, const char *path, int flags)
+static struct change opening_without_cancel(int folder, const char *path, int flags)
 {
     struct change change = {.generation = jacket_generation()};
     if (may_change(flags))
         change = change_begin();
     if (change.is_held && !keep_opened(&change, folder, path, flags))
         change_end(&change);
+    defer_cancel(&change);
     return change;
+}
+
+static struct change opening(int folder, const char *path, int flags)
+{
+    pthread_testcancel();
+    return opening_without_cancel(folder, path, flags);
+}
+
+static void end_opening(struct change *change)
+{
+    change_end(change);
+    if (change->defers_cancel)
+        pthread_setcancelstate(PTHREAD_CANCEL_ENABLE, NULL);
 }
 
 static int opened(struct change *change, int descriptor)
@@ -36,7 +62,7 @@ static int opened(struct change *change, int descriptor)
         keep_made(descriptor, "");
     if (descriptor >= 0)
         file_access_opened(descriptor, change->generation);
-    change_end(change);
+    end_opening(change);
     return descriptor;
 }
 
@@ -73,6 +99,17 @@ HOOK int openat(int folder, const char *path, int flags, ...)
     return opened(&change, real()->openat(folder, path, flags, mode));
 }
 
+/* Wrappers of open call these names. The hook of open might call such a wrapper again. */
+#define OPENS_FOR_WRAPPER(name) \
+    HOOK int name(const char *path, int flags, mode_t mode) \
+    { \
+        struct change change = opening(AT_FDCWD, path, flags); \
+        return opened(&change, real()->name(path, flags, mode)); \
+    }
+
+OPENS_FOR_WRAPPER(__open)
+OPENS_FOR_WRAPPER(__open64)
+
 HOOK int __open_2(const char *path, int flags)
 {
     struct change change = opening(AT_FDCWD, path, flags);
@@ -97,27 +134,39 @@ static int flags_of(const char *mode)
     return *mode == 'r' ? access : access | exclusive | O_CREAT | (*mode == 'a' ? O_APPEND : O_TRUNC);
 }
 
-#define OPENS_STREAM(name) \
+/* The letter c in a stream's mode turns its cancellation points off. Options may follow after a comma. */
+static bool is_cancellable(const char *mode)
+{
+    return mode[strcspn(mode, "c,")] != 'c';
+}
+
+#define OPENS_STREAM(name, is_cancellation_point) \
     HOOK FILE *name(const char *path, const char *mode) \
     { \
-        struct change change = opening(AT_FDCWD, path, flags_of(mode)); \
+        if (is_cancellation_point) \
+            pthread_testcancel(); \
+        struct change change = opening_without_cancel(AT_FDCWD, path, flags_of(mode)); \
         FILE *file = real()->name(path, mode); \
         opened(&change, file ? fileno(file) : -1); \
         return file; \
     }
 
-OPENS_STREAM(fopen)
-OPENS_STREAM(_IO_fopen)
-OPENS_STREAM(setmntent)
+OPENS_STREAM(fopen, is_cancellable(mode))
+OPENS_STREAM(_IO_fopen, is_cancellable(mode))
+OPENS_STREAM(setmntent, false)
 
 /* Without a path the same file is opened anew. */
 HOOK FILE *freopen(const char *path, const char *mode, FILE *before)
 {
     struct change change = {0};
-    if (path)
-        change = opening(AT_FDCWD, path, flags_of(mode));
-    else if (may_change(flags_of(mode)) && (change = change_begin()).is_held)
+    if (is_cancellable(mode))
+        pthread_testcancel();
+    if (path) {
+        change = opening_without_cancel(AT_FDCWD, path, flags_of(mode));
+    } else if (may_change(flags_of(mode)) && (change = change_begin()).is_held) {
         keep_cut(fileno(before));
+        defer_cancel(&change);
+    }
     FILE *file = real()->freopen(path, mode, before);
     opened(&change, file ? fileno(file) : -1);
     return file;
@@ -126,13 +175,15 @@ HOOK FILE *freopen(const char *path, const char *mode, FILE *before)
 /* Only afterwards is it known what they are called. */
 HOOK int mkostemps(char *path, int ending, int flags)
 {
+    pthread_testcancel();
     struct change change = change_begin();
+    defer_cancel(&change);
     int descriptor = real()->mkostemps(path, ending, flags);
     if (change.is_held && descriptor >= 0) {
         keep_name(&change, AT_FDCWD, path, NAME_MADE);
         keep_made(descriptor, "");
     }
-    change_end(&change);
+    end_opening(&change);
     return descriptor;
 }
 
@@ -153,9 +204,9 @@ HOOK int mkstemp(char *path)
 
 HOOK int truncate(const char *path, off_t length)
 {
-    struct change change = opening(AT_FDCWD, path, O_WRONLY | O_TRUNC);
+    struct change change = opening_without_cancel(AT_FDCWD, path, O_WRONLY | O_TRUNC);
     int result = real()->truncate(path, length);
-    change_end(&change);
+    end_opening(&change);
     return result;
 }
 

@@ -23,26 +23,6 @@ HOOK int old_mknod(int version, const char *path, mode_t mode, const dev_t *devi
 HOOK int old_mknodat(int version, int directory, const char *path, mode_t mode, const dev_t *device)
     __asm__("__xmknodat");
 
-/* Wrappers of open and connect call these names. The ordinary hooks might call such a wrapper again. */
-HOOK int inner_open(const char *path, int flags, mode_t mode) __asm__("__open");
-HOOK int inner_open64(const char *path, int flags, mode_t mode) __asm__("__open64");
-HOOK int inner_connect(int fd, const struct sockaddr *address, socklen_t length) __asm__("__connect");
-
-int inner_open(const char *path, int flags, mode_t mode)
-{
-    return (int)syscall(SYS_openat, AT_FDCWD, path, flags, mode);
-}
-
-int inner_open64(const char *path, int flags, mode_t mode)
-{
-    return inner_open(path, flags, mode);
-}
-
-int inner_connect(int fd, const struct sockaddr *address, socklen_t length)
-{
-    return (int)syscall(SYS_connect, fd, address, length);
-}
-
 /* Programs that were built for glibc 2.32 or earlier call these two. */
 int old_mknodat(int version, int directory, const char *path, mode_t mode, const dev_t *device)
 {
