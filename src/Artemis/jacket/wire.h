@@ -241,7 +241,7 @@ enum region_kind {
     REGION_VVAR = 128,
     REGION_MAY_WRITE = 256, /* shared, of a file that was opened for writing, whatever the protection is now */
     REGION_GROWS = 512,     /* towards lower addresses, by being touched */
-    /* Advice that the program gave (madvise, mlock). */
+    /* Attributes that the kernel reports (save/advice.c). */
     REGION_WIPED_IN_CHILD = 1 << 10,
     REGION_NOT_IN_CHILD = 1 << 11,
     REGION_NOT_DUMPED = 1 << 12,
@@ -251,6 +251,13 @@ enum region_kind {
     REGION_NEVER_HUGE = 1 << 16,
     REGION_SYSTEM_V = 1 << 17,  /* its inode is 1 + the id of the segment */
     REGION_ELSEWHERE = 1 << 18, /* shared memory whose pages another process of the cut has saved */
+    /* Attributes again. */
+    REGION_DROPPABLE = 1 << 19, /* the kernel may zero its pages at any time, so a checkpoint has none of them */
+    REGION_LOCKED_ON_FAULT = 1 << 20,
+    REGION_SEQUENTIAL = 1 << 21,
+    REGION_RANDOM = 1 << 22,
+    REGION_SEALED = 1 << 23,
+    REGION_MAY_HAVE_GUARDS = 1 << 24,
 };
 
 struct region {

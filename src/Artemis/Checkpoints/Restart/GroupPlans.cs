@@ -11,6 +11,8 @@ internal sealed class GroupPlans(
     GroupFolder folder, SegmentStore segments, HeadEditor editor, PinnedJacket? library, CpuMigration migration,
     string root = "")
 {
+    private readonly OldJacketRandom _random = new(root);
+
     /// <summary>Returns the headers of several processes, or none for a single process.</summary>
     /// <param name="head">The checkpoint's header.</param>
     /// <param name="pages">Its pages, by ascending address.</param>
@@ -48,7 +50,7 @@ internal sealed class GroupPlans(
     private void WritePlan(
         string path, MemberHead member, ReadOnlySpan<PageEntry> pages, IReadOnlyDictionary<int, string> files)
     {
-        byte[] head = editor.Edit(member.Head);
+        byte[] head = _random.Edit(editor.Edit(member.Head));
         MemoryEdits edits = migration.Adapt(new SlabView(head), member.Base, root);
         PlanWriter.Write(root, path, head, pages, edits, segments, folder.Segments, files, library);
     }

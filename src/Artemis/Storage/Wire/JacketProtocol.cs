@@ -82,6 +82,7 @@ internal enum RegionKind : uint
     None = 0,
     Anonymous = 1,
     Shared = 2,
+    Vdso = 16,
     Jacket = 32,
 }
 

@@ -30,7 +30,9 @@ internal enum LayoutField
     PeerLength,
     BoundFrom,
     UnreadBytes,
-    Count,
+
+    /// <summary>Absent in release 0.4.0 and earlier.</summary>
+    AttributesVersion,
 }
 
 /// <summary>Identifies a file's content on the machine that took a checkpoint.</summary>
@@ -74,13 +76,16 @@ internal sealed class ProcessResources
 
     internal ReadOnlySpan<byte> Limits => View[Section.Process].Slice(this[LayoutField.Limits], LimitsBytes);
 
+    /// <summary>Whether its jacket restores droppable memory as droppable and empty.</summary>
+    internal bool HasAllAttributes => _layout.Length > (int)LayoutField.AttributesVersion;
+
     internal int this[LayoutField field] => _layout[(int)field];
 
     /// <summary>Null for a jacket of release 0.2.0 or earlier.</summary>
     internal static ProcessResources? Of(byte[] head)
     {
         ReadOnlySpan<ushort> layout = MemoryMarshal.Cast<byte, ushort>(new SlabView(head)[Section.Sources]);
-        return layout.Length >= (int)LayoutField.Count && layout[0] == LayoutVersion
+        return layout.Length > (int)LayoutField.UnreadBytes && layout[0] == LayoutVersion
             ? new ProcessResources(head, layout.ToArray())
             : null;
     }

@@ -10,10 +10,6 @@ const char *hooks_unsupported(void);
 /* Notes why; the words last as long as the program. */
 void hooks_note(const char *why);
 
-/* The program has given advice on memory that stays with it: only then is it worth while to ask for it. */
-void hooks_note_advice(void);
-bool hooks_saw_advice(void);
-
 /* The program has guard pages (MADV_GUARD_INSTALL), or its C library may have made some. */
 void hooks_note_guards(void);
 bool hooks_saw_guards(void);

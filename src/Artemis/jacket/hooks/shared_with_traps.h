@@ -11,6 +11,7 @@ void note_command(int descriptor, int command);
 long close_between_ours(unsigned first, unsigned last, int flags);
 long limit_open_files(const struct rlimit *wanted, struct rlimit *old);
 long advise_memory(void *address, size_t octets, int advice);
+long advise_process(int pidfd, const struct iovec *ranges, size_t count, int advice, unsigned flags);
 long lock_all_memory(int flags);
 
 #endif

@@ -107,7 +107,9 @@ static void rebuild(void)
     start_restore();
     take_over_arena(state);
     process_restore(state);
+    restore_attributes();
     watch_again();
+    restore_fill_vdso_data(state);
     keep_if_begun();
     traps_restore();
     restore_make_threads(state);

@@ -46,7 +46,8 @@ static void make_huge(uint64_t start, uint64_t end)
 
 static bool is_ordinary(const struct region *region)
 {
-    return (region->kind & (REGION_ANONYMOUS | REGION_SHARED | REGION_STACK | REGION_DELETED)) == REGION_ANONYMOUS;
+    uint32_t special = REGION_SHARED | REGION_STACK | REGION_DELETED | REGION_NEVER_HUGE;
+    return (region->kind & (REGION_ANONYMOUS | special)) == REGION_ANONYMOUS;
 }
 
 void restore_make_huge_pages(void)

@@ -15,6 +15,8 @@
 #include "text.h"
 #include "vdso.h"
 
+#define DROPPABLE 0x08 /* MAP_DROPPABLE of Linux 6.11; the headers may be older */
+
 static void grow_stack(const struct region *now, const struct region *saved)
 {
     /* The kernel's own stack is kept: it grows by being touched, as it did. */
@@ -104,8 +106,17 @@ static void attach_region(const struct region *region)
     RAW(SYS_munmap, SYSV_BASE, SYSV_BYTES);
 }
 
+/* False on an older kernel. The region then becomes private memory that is wiped at a fork. */
+static bool map_droppable(const struct region *region)
+{
+    return RAW(SYS_mmap, region->start, region->end - region->start, region->protection,
+               DROPPABLE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, -1, 0) == (long)region->start;
+}
+
 static void map_region(const struct region *region)
 {
+    if ((region->kind & REGION_DROPPABLE) && map_droppable(region))
+        return;
     bool anonymous = (region->kind & (REGION_ANONYMOUS | REGION_VDSO | REGION_VVAR)) && !region->capture;
     int sharing = region->kind & REGION_SHARED ? MAP_SHARED : MAP_PRIVATE;
     int protection = (int)region->protection;
@@ -126,23 +137,6 @@ static void map_region(const struct region *region)
         end_restart("a memory region cannot be mapped at its old address", region->start);
     if (fd >= 0)
         RAW(SYS_close, fd);
-}
-
-/* What the program has asked of its memory, and what stays with it. */
-static void advise(const struct region *region)
-{
-    static const struct {
-        uint32_t kind;
-        int advice;
-    } all[] = {
-        {REGION_WIPED_IN_CHILD, MADV_WIPEONFORK}, {REGION_NOT_IN_CHILD, MADV_DONTFORK}, {REGION_MERGED, MADV_MERGEABLE},
-        {REGION_NOT_DUMPED, MADV_DONTDUMP}, {REGION_HUGE, MADV_HUGEPAGE}, {REGION_NEVER_HUGE, MADV_NOHUGEPAGE},
-    };
-    for (unsigned i = 0; i < sizeof all / sizeof *all; i++)
-        if (region->kind & all[i].kind)
-            RAW(SYS_madvise, region->start, region->end - region->start, all[i].advice);
-    if (region->kind & REGION_LOCKED)
-        RAW(SYS_mlock, region->start, region->end - region->start);
 }
 
 /* The program may have given parts of its heap back by munmap. */
@@ -198,6 +192,4 @@ void restore_protect_memory(const struct process_state *state)
             RAW(SYS_mprotect, saved[i].start, saved[i].end - saved[i].start, saved[i].protection);
     }
     restore_guards(); /* before memory is locked: then there can be no new ones */
-    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_REGIONS, struct region); i++)
-        advise(&saved[i]);
 }

@@ -11,10 +11,14 @@ void restore_map_memory(const struct process_state *state);
 void restore_make_huge_pages(void);
 void restore_load_pages(const struct process_state *state);
 void restore_protect_memory(const struct process_state *state);
+/* After process_restore, which raises the limit of locked memory. */
+void restore_attributes(void);
 
 /* The same vDSO is moved to where it was, with its data; else false, and the saved copy is mapped. */
 bool restore_keeps_vdso(const struct process_state *state);
 void restore_move_vdso(void);
+/* After tracking has begun, so that the next checkpoint has these pages. */
+void restore_fill_vdso_data(const struct process_state *state);
 
 void restore_descriptors(void);
 /* When all is mapped, and all processes are there. */

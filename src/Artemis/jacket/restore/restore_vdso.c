@@ -51,3 +51,23 @@ void restore_move_vdso(void)
                 move(turn ? parked : now[i].start, turn ? saved->start : parked, length);
         }
 }
+
+/*
+ * A thread may resume inside getrandom of a copied vDSO, with its key zeroed. That code notices the loss only if the
+ * generation in the data pages is not 0. The filler is even, because the clock code spins on an odd sequence number.
+ */
+void restore_fill_vdso_data(const struct process_state *state)
+{
+    const struct region *saved = PLAN_AT(SECTION_REGIONS, struct region);
+    if (restore_keeps_vdso(state))
+        return;
+    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_REGIONS, struct region); i++) {
+        if (!(saved[i].kind & REGION_VVAR))
+            continue;
+        if (RAW(SYS_mprotect, saved[i].start, saved[i].end - saved[i].start, PROT_READ | PROT_WRITE) < 0)
+            end_restart("the vDSO's data pages cannot be written", saved[i].start);
+        for (uint64_t *word = (uint64_t *)saved[i].start; word < (uint64_t *)saved[i].end; word++)
+            *word = 2;
+        RAW(SYS_mprotect, saved[i].start, saved[i].end - saved[i].start, saved[i].protection);
+    }
+}

@@ -1,4 +1,7 @@
-/* What stays with the program's memory besides its protection, from the "VmFlags:" lines of /proc/self/smaps. */
+/*
+ * The attributes of the program's mappings, from the "VmFlags:" lines of /proc/self/smaps. Each checkpoint reads them,
+ * because the C library and inline system calls set them past the hooks.
+ */
 #define _GNU_SOURCE
 #include "advice.h"
 #include "arena.h"
@@ -12,6 +15,8 @@ static const struct {
 } words[] = {
     {" gd", REGION_GROWS}, {" wf", REGION_WIPED_IN_CHILD}, {" dc", REGION_NOT_IN_CHILD}, {" dd", REGION_NOT_DUMPED},
     {" lo", REGION_LOCKED}, {" mg", REGION_MERGED}, {" hg", REGION_HUGE}, {" nh", REGION_NEVER_HUGE},
+    {" dp", REGION_DROPPABLE}, {" lf", REGION_LOCKED_ON_FAULT}, {" sr", REGION_SEQUENTIAL}, {" rr", REGION_RANDOM},
+    {" sl", REGION_SEALED}, {" gu", REGION_MAY_HAVE_GUARDS},
 };
 
 static uint32_t kind_of(const char *line)
@@ -19,7 +24,7 @@ static uint32_t kind_of(const char *line)
     uint32_t kind = 0;
     for (; *line && *line != '\n'; line++)
         for (unsigned i = 0; *line == ' ' && i < sizeof words / sizeof *words; i++)
-            if (text_starts(line, words[i].word))
+            if (line[1] == words[i].word[1] && line[2] == words[i].word[2])
                 kind |= words[i].kind;
     return kind;
 }
@@ -36,26 +41,29 @@ static bool is_address(char c)
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
 }
 
+/* Older kernels have guard pages, but no flag for them. */
+static bool may_have_guards(const struct region *region)
+{
+    return (region->kind & REGION_MAY_HAVE_GUARDS) ||
+           (hooks_saw_guards() && !(region->kind & (REGION_VDSO | REGION_VVAR)));
+}
+
 bool guards_save(void)
 {
     table_clear(SECTION_GUARDS);
-    if (!hooks_saw_guards())
-        return true;
     if (!ARENA->scan_knows_guards)
-        return !ARENA->guards_are_hidden ||
+        return !hooks_saw_guards() || !ARENA->guards_are_hidden ||
                fail(FAILURE_UNSUPPORTED, "The program has guard pages (MADV_GUARD_INSTALL), and this kernel does not "
                     "say where: use Linux 6.15 or later.");
     const struct region *regions = TABLE_AT(SECTION_REGIONS, struct region);
     for (uint64_t i = 0; i < TABLE_COUNT_OF(SECTION_REGIONS, struct region); i++)
-        if (!(regions[i].kind & (REGION_VDSO | REGION_VVAR)) && !pagemap_guards(regions[i].start, regions[i].end))
+        if (may_have_guards(&regions[i]) && !pagemap_guards(regions[i].start, regions[i].end))
             return false;
     return true;
 }
 
 bool advice_save(void)
 {
-    if (!hooks_saw_advice())
-        return true;
     long length = read_whole("/proc/self/smaps");
     if (length < 0)
         return fail_number(FAILURE_SYSTEM, "/proc/self/smaps cannot be read: error ", -length, ".");
@@ -69,10 +77,10 @@ bool advice_save(void)
             number++;
             end = read_number(&number, 16);
         }
-        if (!text_starts(at, "VmFlags:"))
+        if (*at != 'V' || !text_starts(at, "VmFlags:"))
             continue;
         for (; region < last && region->start < end; region++)
-            if (region->start >= start && !(region->kind & (REGION_VDSO | REGION_VVAR | REGION_STACK)))
+            if (region->start >= start && !(region->kind & (REGION_VDSO | REGION_VVAR)))
                 region->kind |= kind_of(at + 8);
     }
     return true;

@@ -42,6 +42,7 @@ static const uint16_t layout[] = {
     OF_DESCRIPTOR(peer_length),
     OF_DESCRIPTOR(folder),
     OF_DESCRIPTOR(channel_length),
+    1, /* the version of the regions' attributes: they are complete, and droppable memory has no pages */
 };
 
 void layout_save(void)

@@ -4,11 +4,11 @@
 #include <fcntl.h>
 #include <linux/membarrier.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include "arena.h"
 #include "ccr_guard.h"
 #include "common.h"
-#include "hints.h"
 #include "notes.h"
 #include "outside.h"
 #include "posix_timers.h"
@@ -149,11 +149,10 @@ static void settings_restore(const struct process_state *state)
     if (read_score() != state->memory_score)
         write_score(state->memory_score);
     register_barriers(state->barriers);
-    hints_repeat();
     ccr_guard_restored();
     outside_restored();
-    if (state->locked_memory)
-        RAW(SYS_mlockall, state->locked_memory);
+    if (state->locked_memory & MCL_FUTURE) /* each existing region has its own attribute */
+        RAW(SYS_mlockall, state->locked_memory & ~MCL_CURRENT);
 }
 
 bool process_save(void)

@@ -57,7 +57,7 @@ static bool may_be_watched(const struct region *region)
 /* Whether its pages belong to the image: a shared file is the file's, and nothing of the jacket's text changes. */
 static bool has_pages(const struct region *region)
 {
-    if (region->kind & (REGION_VVAR | REGION_ELSEWHERE))
+    if (region->kind & (REGION_VVAR | REGION_ELSEWHERE | REGION_DROPPABLE))
         return false;
     if ((region->kind & REGION_SHARED) && (region->capture || !(region->kind & REGION_ANONYMOUS)))
         return false;

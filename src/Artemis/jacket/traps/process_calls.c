@@ -12,6 +12,7 @@
 #include "keep.h"
 #include "next_program.h"
 #include "notes.h"
+#include "pagemap.h"
 #include "presence.h"
 #include "reserved_signals.h"
 #include "shared_with_traps.h"
@@ -74,10 +75,10 @@ static long give_advice(struct call *call)
     return advise_memory((void *)call->argument[0], (size_t)call->argument[1], (int)call->argument[2]);
 }
 
-static long set_attributes(struct call *call)
+static long give_process_advice(struct call *call)
 {
-    hooks_note_advice();
-    return perform(call);
+    const long *a = call->argument;
+    return advise_process((int)a[0], (const struct iovec *)a[1], (size_t)a[2], (int)a[3], (unsigned)a[4]);
 }
 
 static long protect_memory(struct call *call)
@@ -91,8 +92,6 @@ static long protect_memory(struct call *call)
 static long map_memory(struct call *call)
 {
     const long *a = call->argument;
-    if (a[3] & (MAP_GROWSDOWN | MAP_LOCKED))
-        hooks_note_advice();
     bool prefers_low = !a[0] && (a[2] & PROT_EXEC) && bypasses_library && generated_code_is_watched();
     long low = prefers_low ? RAW(SYS_mmap, 0, a[1], a[2], a[3] | MAP_32BIT, a[4], a[5]) : -1;
     return low >= 0 ? low : protect_memory(call);
@@ -143,11 +142,11 @@ static long enter_sandbox(struct call *call)
 
 const struct rule process_rules[] = {
     TRAP(execve, execute), TRAP(execveat, execute), TRAP(set_robust_list, notice_fork), TRAP(rseq, hide_rseq),
-    TRAP_IF(madvise, give_advice, IF_ANY_BIT, 2, ~(uint32_t)(MADV_DONTNEED | MADV_FREE)),
-    TRAP_IF(mmap, map_memory, IF_ANY_BIT, 3, MAP_GROWSDOWN | MAP_LOCKED),
+    TRAP_IF(madvise, give_advice, IF_EQUAL, 2, MADV_REMOVE), TRAP_IF(madvise, give_advice, IF_EQUAL, 2, GUARD_INSTALL),
+    TRAP(process_madvise, give_process_advice),
     TRAP_IF(mmap, map_memory, IF_ANY_BIT, 2, PROT_EXEC), TRAP_IF(mprotect, protect_memory, IF_ANY_BIT, 2, PROT_EXEC),
     TRAP_IF(pkey_mprotect, protect_memory, IF_ANY_BIT, 2, PROT_EXEC),
-    TRAP(mlock, set_attributes), TRAP(mlock2, set_attributes), TRAP(mlockall, lock_all), TRAP(munlockall, lock_all),
+    TRAP(mlockall, lock_all), TRAP(munlockall, lock_all),
     TRAP_IF(mremap, map_twice, IF_EQUAL, 1, 0), TRAP_IF(mremap, map_twice, IF_ANY_BIT, 3, MREMAP_DONTUNMAP),
     TRAP(timer_settime, set_timer), TRAP(pkey_alloc, hide_keys),
     TRAP_IF(seccomp, enter_sandbox, IF_EQUAL, 0, SECCOMP_SET_MODE_FILTER),
