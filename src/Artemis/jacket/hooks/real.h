@@ -66,6 +66,8 @@ int __openat_2(int folder, const char *path, int flags);
 int __open(const char *path, int flags, mode_t mode);
 int __open64(const char *path, int flags, mode_t mode);
 int __connect(int descriptor, const struct sockaddr *address, socklen_t length);
+/* Since glibc 2.39. They give a pidfd in place of the process ID. */
+extern __typeof__(posix_spawn) pidfd_spawn, pidfd_spawnp;
 /* An older name of fopen. */
 FILE *_IO_fopen(const char *path, const char *mode);
 
@@ -75,7 +77,7 @@ FILE *_IO_fopen(const char *path, const char *mode);
     X(nanosleep) X(clock_nanosleep) X(pause) X(sem_timedwait) X(sem_clockwait) \
     X(read) X(readv) X(write) X(writev) X(recv) X(recvfrom) X(recvmsg) X(recvmmsg) X(send) X(sendto) X(sendmsg) \
     X(sendmmsg) X(accept4) X(connect) X(setsockopt) X(shutdown) X(listen) X(getsockname) X(getpeername) X(flock) \
-    X(pwrite) X(pwritev) X(pwritev2) X(__open) X(__open64) X(__connect) \
+    X(pwrite) X(pwritev) X(pwritev2) X(__open) X(__open64) X(__connect) X(pidfd_spawn) X(pidfd_spawnp) \
     X(close) X(close_range) X(dup) X(dup2) X(dup3) X(fcntl) X(fcntl64) \
     X(timer_create) X(timer_delete) X(timer_settime) X(eventfd) X(pthread_create) X(sigaltstack) \
     X(_Fork) X(clone) X(execve) X(execvpe) X(fexecve) X(execveat) X(posix_spawn) X(posix_spawnp) X(system) X(popen) \

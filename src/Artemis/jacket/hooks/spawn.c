@@ -49,6 +49,8 @@ static int keep_what_is_opened(const posix_spawn_file_actions_t *actions)
     HOOK int name(pid_t *child, const char *path, const posix_spawn_file_actions_t *actions, \
                   const posix_spawnattr_t *attributes, char *const *arguments, char *const *programs) \
     { \
+        if (!real()->name) /* the C library is older than this function */ \
+            return ENOSYS; \
         mask_own_signal(SIG_BLOCK); \
         int entered = actions ? keep_what_is_opened(actions) : AT_FDCWD; \
         bool searches = directory == IN_PATH && !strchr(path, '/'); \
@@ -65,6 +67,8 @@ static int keep_what_is_opened(const posix_spawn_file_actions_t *actions)
 
 SPAWN(posix_spawn, AT_FDCWD)
 SPAWN(posix_spawnp, IN_PATH)
+SPAWN(pidfd_spawn, AT_FDCWD)
+SPAWN(pidfd_spawnp, IN_PATH)
 
 enum { ARGUMENT_OCTETS_MAX = 128 << 10 }; /* the kernel's */
 
