@@ -23,6 +23,7 @@ reading_FLAGS = -DREADS_ONLY
 bare_FLAGS = -nostartfiles
 registers_FLAGS = -nostdlib
 interposer_FLAGS = -O2
+cancellation_FLAGS = -fexceptions
 claims_LINK = -Wl,--wrap=slab_write_head
 moved_LINK = -Wl,--wrap=restore_keeps_vdso
 

@@ -7,7 +7,7 @@ namespace Ccr.Artemis.Processes;
 [Trait("Category", "Long")]
 public sealed class HiddenWriteTests
 {
-    /// <summary><c>during</c> makes a write while a logged one of 8 MiB waits for the disk.</summary>
+    /// <summary><c>during</c> makes a write while a hooked one of 8 MiB waits for the disk.</summary>
     private static readonly string Setup = TrackedFile.Functions + $$"""
         import threading
         from ctypes import c_int, c_long, c_void_p
@@ -19,7 +19,6 @@ public sealed class HiddenWriteTests
         source = os.open("source", os.O_RDONLY); stream = c_void_p(libc.fdopen(os.dup(fd), b"r+"))
         def new(): return os.urandom(100)
         def logged(): os.pwrite(fd, new(), 0)
-        def in_thread(): thread = threading.Thread(target=logged); thread.start(); thread.join()
         def mapped(): memory[:100] = new()
         def await_write(before):
             while os.pread(fd, 16, 8 * MIB - 16) == before: pass
@@ -64,6 +63,10 @@ public sealed class HiddenWriteTests
             before = os.pread(fd, 16, 8 * MIB - 16); logged()
             if not os.fork(): os.pwrite(slow, os.urandom(8 * MIB), 0); os._exit(0)
             await_write(before); stdio(); os.wait()
+        def beside_sole_writer(way):
+            before = os.pread(fd, 16, 8 * MIB - 16)
+            if not os.fork(): await_write(before); way(); os._exit(0)
+            os.pwrite(slow, os.urandom(8 * MIB), 0); os.wait()
         def outside():
             with open("signal", "r+b", 0) as signal:
                 signal.write(b"1")
@@ -85,28 +88,31 @@ public sealed class HiddenWriteTests
         """;
 
     [Theory]
-    [InlineData("", "in_thread", "during(stdio)")]
-    [InlineData("", "in_thread", "during(dprintf)")]
-    [InlineData("", "in_thread", "during(sendfile)")]
-    [InlineData("", "in_thread", "during(splice)")]
-    [InlineData("", "in_thread", "during(copy)")]
-    [InlineData("", "in_thread", "during(fallocate)")]
-    [InlineData("", "in_thread", "during(truncate)")]
-    [InlineData("", "in_thread", "during(aio)")]
-    [InlineData("", "in_thread", "during(numbered)")]
-    [InlineData("", "in_thread", "during(inline)")]
-    [InlineData("", "in_thread", "during(mapping)")]
-    [InlineData("", "in_thread", "during(numbered_mapping)")]
-    [InlineData("", "in_thread", "load(), during(inline_mapping)")]
-    [InlineData(View, "in_thread", "during(unprotected)")]
-    [InlineData("", "logged", "in_processes()")]
-    [InlineData("", "in_thread", "in_processes()")]
-    [InlineData("", "logged", "logged(), during(stdio)")]
-    public async Task A_write_during_a_logged_write_is_saved(string more, string usual, string writes)
+    [InlineData("", "during(stdio)")]
+    [InlineData("", "during(dprintf)")]
+    [InlineData("", "during(sendfile)")]
+    [InlineData("", "during(splice)")]
+    [InlineData("", "during(copy)")]
+    [InlineData("", "during(fallocate)")]
+    [InlineData("", "during(truncate)")]
+    [InlineData("", "during(aio)")]
+    [InlineData("", "during(numbered)")]
+    [InlineData("", "during(inline)")]
+    [InlineData("", "during(mapping)")]
+    [InlineData("", "during(numbered_mapping)")]
+    [InlineData("", "load(), during(inline_mapping)")]
+    [InlineData(View, "during(unprotected)")]
+    [InlineData("", "beside_sole_writer(stdio)")]
+    [InlineData("", "beside_sole_writer(splice)")]
+    [InlineData("", "beside_sole_writer(mapping)")]
+    [InlineData("", "beside_sole_writer(numbered_mapping)")]
+    [InlineData("", "in_processes()")]
+    [InlineData("", "logged(), during(stdio)")]
+    public async Task A_write_during_a_hooked_write_is_saved(string more, string writes)
     {
         await using Scripted script = new();
         await script.StartAsync(Setup + more);
-        await TrackedFile.WarmUpAsync(script, usual);
+        await TrackedFile.WarmUpAsync(script, "logged");
 
         await AssertSavedAsync(script, writes);
     }
@@ -124,8 +130,8 @@ public sealed class HiddenWriteTests
     }
 
     [Theory]
-    [InlineData(true, "", "logged", "during(outside)")]
-    [InlineData(false, "", "logged", "during(outside)")]
+    [InlineData(true, "", "logged", "beside_sole_writer(outside)")]
+    [InlineData(false, "", "logged", "beside_sole_writer(outside)")]
     [InlineData(true, Map, "mapped", "mapped(), outside()")]
     [InlineData(false, Map, "mapped", "mapped(), outside()")]
     public async Task A_write_through_the_mapping_of_an_outside_process_is_saved(

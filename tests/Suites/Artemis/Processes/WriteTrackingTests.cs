@@ -42,18 +42,15 @@ public sealed class WriteTrackingTests
             os.close(os.open("data/file", os.O_RDONLY))
             with open("data/file", "r+b") as file: file.write(new())
         def fork(): os.fork() or os._exit(0); os.wait(); pwrite()
-        def chatter():
-            while True: libc.puts(b"."); libc.fflush(None); time.sleep(0.001)
+        def processes(): os.fork() or (write(), os._exit(0)); os.wait()
         """;
 
     private const string Map = "\nmemory = mmap.mmap(fd, 16 * MIB); memory.madvise(mmap.MADV_RANDOM)";
     private const string View = "\nlibc.mmap(None, 16 * MIB, mmap.PROT_READ, mmap.MAP_SHARED, fd, ctypes.c_long(0))";
-    private const string Logger = "\nthreading.Thread(target=chatter, daemon=True).start()";
 
     [Theory]
     [Trait("Category", "Integration")]
-    [InlineData("", "pwrite write append reopen fork threads")]
-    [InlineData(Logger, "pwrite write append reopen fork threads")]
+    [InlineData("", "pwrite write append reopen fork")]
     [InlineData(View, "pwrite append")]
     [InlineData(Map, "mapped evicted")]
     public Task Only_what_was_written_is_read(string more, string ways) =>
@@ -62,14 +59,13 @@ public sealed class WriteTrackingTests
     [Theory]
     [Trait("Category", "Long")]
     [InlineData("", "pwrite append")]
-    [InlineData(Logger, "pwrite append")]
     [InlineData(Map, "mapped")]
     public Task The_same_holds_in_a_group(string more, string ways) => ReadsLittleAsync(more, ways, hasParent: true);
 
     /// <summary>A recorded write comes before and after each of these, so that the times of the file hide it.</summary>
     [Theory]
     [Trait("Category", "Long")]
-    [InlineData("", "pwrite", "stdio inline hole truncate copy moment child outside")]
+    [InlineData("", "pwrite", "stdio inline hole truncate copy moment child threads processes outside")]
     [InlineData(Map, "mapped", "pwrite inline truncate copy moment child again stdio outside")]
     public async Task A_write_that_no_hook_sees_is_saved_too(string more, string recorded, string ways)
     {
@@ -96,10 +92,10 @@ public sealed class WriteTrackingTests
 
     [Fact]
     [Trait("Category", "Integration")]
-    public async Task A_program_gets_its_own_signals_and_none_from_a_helper()
+    public async Task A_logged_write_beyond_the_size_limit_sends_its_signal()
     {
         await using Scripted script = new();
-        await script.StartAsync(Setup + Logger + """
+        await script.StartAsync(Setup + """
 
             got = []
             for number in signal.SIGCHLD, signal.SIGXFSZ: signal.signal(number, lambda n, _: got.append(n))
@@ -117,7 +113,7 @@ public sealed class WriteTrackingTests
     [Trait("Category", "Long")]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Checkpoints_are_taken_while_helpers_come_and_go(bool hasParent)
+    public async Task Checkpoints_are_taken_while_threads_write(bool hasParent)
     {
         await using Scripted script = new();
         await script.StartAsync(Setup + """

@@ -6,11 +6,15 @@ internal sealed class Release
     internal const string First = "3e8b2c7";
     internal const string Second = "2f236be";
     internal const string Third = ReleaseBuild.Third;
+    internal const string Fifth = "3ea278a1";
     internal const string Last = ReleaseBuild.Last;
 
     private readonly string _directory;
 
     private Release(string directory) => _directory = directory;
+
+    /// <summary>The directory of its jacket.</summary>
+    internal string Jacket => Path.Combine(_directory, "Ccr.Ccrctl/release/jacket");
 
     internal static async Task<Release> OfAsync(string commit) => new(await ReleaseBuild.ProgramsOfAsync(commit));
 

@@ -30,6 +30,9 @@ internal sealed class Scripted : IAsyncDisposable
     /// <summary>Whether its files are captured as for a backup, although there is none.</summary>
     internal bool HasBackup { get; init; }
 
+    /// <summary>Whether it runs on <see cref="NewGlibc"/>.</summary>
+    internal bool HasNewGlibc { get; init; }
+
     /// <summary>As <see cref="Jacketed.Wrapper"/>.</summary>
     internal string[]? Wrapper { get; init; }
 
@@ -43,6 +46,7 @@ internal sealed class Scripted : IAsyncDisposable
     internal async Task StartAsync(
         string statements, bool hasParent = false, string python = "python3", string? jacket = null)
     {
+        python = HasNewGlibc ? await NewGlibc.InstallAsync("/usr/bin/python3", _work.Folder) : python;
         string fork = hasParent ? "if os.fork(): os.wait(); os._exit(1)\n" : "";
         _work.Write("script.py", "import ctypes, fcntl, mmap, os, socket, time\n" + fork + statements + Loop);
         _program = await Jacketed.ServeAsync(_work.Folder, jacket);
@@ -75,6 +79,14 @@ internal sealed class Scripted : IAsyncDisposable
         File.Delete(PathOf("question"));
         File.Delete(PathOf("answer"));
         return answer;
+    }
+
+    /// <summary>Takes a checkpoint, kills the program, and restarts it.</summary>
+    internal async Task RestartFromNowAsync()
+    {
+        await Program.TakeAsync();
+        await Program.KillAsync();
+        await Program.RestartAsync();
     }
 
     internal Task<TrialReport> TryAsync() =>

@@ -1,0 +1,98 @@
+using Ccr.Artemis.Processes.Support;
+
+namespace Ccr.Artemis.Processes;
+
+/// <summary>A restart keeps what the kernel reports of a mapping, also if no hook has seen it set.</summary>
+public sealed class MappingAttributeTests
+{
+    private static readonly string Setup = $$"""
+        inline = ctypes.CDLL("{{AppContext.BaseDirectory}}programs/inline_memory.so").call_inline
+        inline.restype = ctypes.c_long; MMAP, MADVISE, MLOCK2, MSEAL = 9, 28, 325, 462
+        def call(*words):
+            result = inline(*map(ctypes.c_long, (*words, 0, 0)[:5])); assert result >= 0, (words, result)
+            return result
+        def page(flags=mmap.MAP_PRIVATE):
+            at = call(MMAP, 0, 4096, 3, flags | mmap.MAP_ANONYMOUS); ctypes.memset(at, 7, 1); return at
+        def changed(number, argument): at = page(); call(number, at, 4096, argument); return at
+        def flags(at):
+            with open("/proc/self/smaps") as file:
+                for first, *rest in map(str.split, file):
+                    if "-" in first: start, end = (int(one, 16) for one in first.split("-"))
+                    elif first == "VmFlags:" and start <= at < end: return rest
+        def lost(): return [flag for flag, at in pages.items() if flag not in flags(at)]
+        def contents(): return {ctypes.string_at(at, 1)[0] for at in pages.values()}
+
+        """;
+
+    [Fact]
+    [Trait("Category", "Integration")]
+    public async Task Attributes_from_inline_system_calls_survive_two_restarts()
+    {
+        await using Scripted script = new();
+        await script.StartAsync(Setup + """
+            advice = dict(rr=1, sr=2, dc=10, hg=14, nh=15, dd=16)
+            pages = {flag: changed(MADVISE, number) for flag, number in advice.items()}
+            pages.update(lo=changed(MLOCK2, 0), lf=changed(MLOCK2, 1), gd=page(mmap.MAP_PRIVATE | 0x100))
+            pages["wf"] = pages["rr"]
+            """);
+        await script.AskAsync("call(MADVISE, pages['wf'], 4096, 18)"); // the memory map stays the same
+
+        for (int life = 0; life < 2; life++)
+        {
+            await script.RestartFromNowAsync();
+            Assert.Equal("([], {7})", await script.AskAsync("lost(), contents()"));
+        }
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("dp=page(8)", 0, false)]
+    [InlineData("dp=page(8)", 0, true)]
+    [InlineData("sl=changed(MSEAL, 0)", 7, false)]
+    public async Task Droppable_memory_returns_empty_and_sealed_memory_whole(string pages, int content, bool hasParent)
+    {
+        Kernel.Require(6, 11);
+        await using Scripted script = new();
+        await script.StartAsync(Setup + $"pages = dict({pages})", hasParent);
+        for (int life = 0; life < 2; life++)
+        {
+            await script.AskAsync("[ctypes.memset(at, 7, 1) for at in pages.values()]");
+            await script.RestartFromNowAsync();
+            Assert.Equal($"([], {content})", await script.AskAsync("(lost(), *contents())"));
+        }
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task A_guard_page_from_an_inline_system_call_survives()
+    {
+        Kernel.Require(6, 19);
+        await using Scripted script = new();
+        await script.StartAsync(Setup + "guard = ctypes.c_long(changed(MADVISE, 102))");
+
+        await script.RestartFromNowAsync();
+
+        Assert.Equal("-1", await script.AskAsync("ctypes.CDLL(None).write(os.pipe()[1], guard, 1)"));
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("libc.process_madvise(pidfd, (ctypes.c_long * 2)(at, 4096), 1, mmap.MADV_REMOVE, 0)")]
+    [InlineData("libc.syscall(MADVISE, ctypes.c_long(at), 4096, mmap.MADV_REMOVE)")]
+    public async Task Shared_memory_that_was_freed_without_madvise_returns_empty(string free)
+    {
+        Kernel.Require(6, 13);
+        await using Scripted script = new();
+        await script.StartAsync(Setup + """
+            libc = ctypes.CDLL(None); pidfd = os.pidfd_open(os.getpid())
+            at = call(MMAP, 0, 8 << 20, 3, mmap.MAP_SHARED | mmap.MAP_ANONYMOUS); ctypes.memset(at, 7, 8 << 20)
+            """, hasParent: true);
+        await script.Program.TakeAsync();
+        await script.Program.TakeAsync();
+        Assert.Equal("0", await script.AskAsync($"({free}, ctypes.string_at(at, 1)[0])[1]"));
+
+        await script.RestartFromNowAsync();
+
+        Assert.Equal("0", await script.AskAsync("ctypes.string_at(at, 1)[0]"));
+    }
+}
