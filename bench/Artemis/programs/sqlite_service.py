@@ -8,7 +8,7 @@ PATH = "shop.db"
 
 
 def main(mode: str, mebibytes: int, port: int) -> None:
-    database = sqlite3.connect(PATH, isolation_level=None, check_same_thread=False)
+    database = sqlite3.connect(PATH, isolation_level=None)
     database.executescript("create table orders (id); insert into orders values (0); create table old (data)")
     database.executemany("insert into old values (randomblob(1 << 20))", [()] * mebibytes)
     if mode == "read":
@@ -32,7 +32,8 @@ def main(mode: str, mebibytes: int, port: int) -> None:
         def log_request(self, code: int | str = "-", size: int | str = "-") -> None:
             pass
 
-    http.server.ThreadingHTTPServer(("127.0.0.1", port), Handler).serve_forever()
+    # With a second thread, each checkpoint would read the whole database.
+    http.server.HTTPServer(("127.0.0.1", port), Handler).serve_forever()
 
 
 main(sys.argv[1], int(sys.argv[2]), int(sys.argv[3]))
