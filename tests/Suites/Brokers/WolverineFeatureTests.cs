@@ -100,6 +100,26 @@ public sealed class WolverineFeatureTests(FeatureShop ccr, OwnTransactionShop ow
         Assert.Equal("2 0", await ccr.RowsAsync(30));
     }
 
+    /// <summary>The first listener has handled the event under release 3ea278a1. The second has not.</summary>
+    [Fact]
+    public async Task The_derived_row_of_a_release_marks_a_duplicate()
+    {
+        const string Table = "wolverine.wolverine_incoming_envelopes";
+        string row = await File.ReadAllTextAsync(
+            Path.Combine(ThisBuild.RepositoryRoot, "tests/Suites/Compatibility/Released/3ea278a1/wolverine.json"));
+        await ccr.Server.ExecuteAsync(
+            $"INSERT INTO {Table} SELECT * FROM json_populate_record(NULL::{Table}, '{row}')", "orders");
+
+        foreach ((string queue, string rows) in new[] { ("local://first", "0 0"), ("local://second", "1 0") })
+        {
+            Envelope copy = EnvelopeOf(new Repeated(3_100));
+            (copy.Id, copy.Destination) = (new Guid("00000000-0000-0000-0000-000000000031"), new Uri(queue));
+            await Runtime.EnqueueDirectlyAsync([copy]);
+            await ccr.UntilAsync(() => Task.FromResult(copy.Status == EnvelopeStatus.Handled));
+            Assert.Equal(rows, await ccr.RowsAsync(3_100));
+        }
+    }
+
     [Fact]
     public async Task A_handler_has_its_own_timeout_and_isolation_level()
     {

@@ -20,6 +20,8 @@ internal sealed class OriginalMachine : IDisposable
         ["tokyo"] = 26431,
         ["osaka"] = 26441,
         ["kyoto"] = 26451,
+        ["ccr-0"] = 26461,
+        ["ccr-1"] = 26471,
     };
 
     private readonly DirectoryInfo _scratch = TestFolder.Create();

@@ -7,42 +7,43 @@ using Npgsql;
 namespace Ccr.Released.Tests;
 
 /// <summary>
-/// The PostgreSQL or MariaDB server of release 84610335. It runs at its original address. MariaDB also gets its
-/// original host name and data directory, because an outbox holds the messages of a server that has moved.
+/// A database server of a release. It runs at its original address. MariaDB and MySQL also get their original host
+/// name and data directory, because an outbox holds the messages of a server that has moved.
 /// </summary>
 internal sealed class StoredServer : IAsyncDisposable
 {
-    internal const string Release = "84610335", PostgreSql = "postgresql", MariaDb = "mariadb";
+    internal const string Release = "84610335", PostgreSql = "postgresql", MariaDb = "mariadb", MySql = "mysql";
     internal const string Programs = "checkpoints xz setpriv /usr/lib/postgresql/15/bin/postgres mariadbd";
 
-    private const string Top = $"ccr-released-{Release}", Bin = "/usr/lib/postgresql/15/bin";
-    private const string StartMariaDb = $"""
-        mount --rbind . /var/tmp && hostname db && exec mariadbd --no-defaults --user=root \
-        --datadir=/var/tmp/{Top}/mariadb/server --socket=server.sock --bind-address=127.0.0.2 --port=26502 \
-        --skip-name-resolve --innodb-log-file-size=4M --innodb-buffer-pool-size=16M --tmpdir=/var/tmp
-        """;
+    private const string Bin = "/usr/lib/postgresql/15/bin";
 
     private static readonly string[] User =
         Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] : [];
 
     private readonly DirectoryInfo _scratch = TestFolder.Create();
     private readonly Stack<string> _mounts = [];
-    private readonly string _engine;
+    private readonly ServerArchive _archive;
     private ServiceProcess? _process;
 
-    private StoredServer(string engine) => _engine = engine;
+    private StoredServer(ServerArchive archive) => _archive = archive;
 
-    internal bool IsPostgreSql => _engine == PostgreSql;
+    internal bool IsPostgreSql => _archive.Engine == PostgreSql;
 
     /// <summary>The beginning of the names of Ccr's tables.</summary>
     internal string Prefix => IsPostgreSql ? "ccr." : "ccr_";
 
+    private string Top => $"ccr-released-{_archive.Release}";
+
+    /// <summary>Starts a server of release 84610335.</summary>
+    internal static Task<StoredServer> StartAsync(string engine, Func<StoredServer, Task>? prepare = null) =>
+        StartAsync(new ServerArchive(Release, engine), prepare);
+
     /// <summary>Unpacks an archive, and starts its server.</summary>
-    /// <param name="engine">The name of the archive.</param>
+    /// <param name="archive">The server's files and settings.</param>
     /// <param name="prepare">Runs between the unpacking and the server's start.</param>
-    internal static async Task<StoredServer> StartAsync(string engine, Func<StoredServer, Task>? prepare = null)
+    internal static async Task<StoredServer> StartAsync(ServerArchive archive, Func<StoredServer, Task>? prepare = null)
     {
-        StoredServer server = new(engine);
+        StoredServer server = new(archive);
         try
         {
             await server.UnpackAsync();
@@ -58,7 +59,7 @@ internal sealed class StoredServer : IAsyncDisposable
     }
 
     /// <summary>The path of a file of the archive.</summary>
-    internal string PathOf(string name) => Path.Combine(_scratch.FullName, Top, _engine, name);
+    internal string PathOf(string name) => Path.Combine(_scratch.FullName, Top, _archive.Name, name);
 
     /// <summary>Mounts a file of the archive on another of its paths. That needs root.</summary>
     internal async Task MountAsync(string option, string source, string target)
@@ -73,7 +74,7 @@ internal sealed class StoredServer : IAsyncDisposable
     }
 
     internal string TextOf(string database) =>
-        $"Host=127.0.0.2;Port={(IsPostgreSql ? 26501 : 26502)};Username=shop;Database={database}";
+        $"Host={_archive.Host};Port={_archive.Port};Username=shop;Database={database}";
 
     /// <summary>Names the application, and adds those databases.</summary>
     internal CcrBuilder Configure(CcrBuilder ccr, string application, params string[] databases)
@@ -102,7 +103,7 @@ internal sealed class StoredServer : IAsyncDisposable
 
     /// <summary>Counts the prepared branches of all applications.</summary>
     internal async Task<int> PreparedAsync() =>
-        (await ReadAsync(IsPostgreSql ? "SELECT gid FROM pg_prepared_xacts" : "XA RECOVER")).Count;
+        (await ReadAsync(IsPostgreSql ? "SELECT gid FROM pg_prepared_xacts" : "XA RECOVER", _archive.Database)).Count;
 
     /// <summary>Starts a replica, and waits until it has ended that many branches.</summary>
     internal async Task RecoverAsync(int branches, Action<CcrBuilder> configure)
@@ -126,7 +127,7 @@ internal sealed class StoredServer : IAsyncDisposable
     {
         using StringWriter output = new();
         int code = await CommandLine.RunAsync(
-            [.. arguments, "--store", TextOf("orders"), "--kind", _engine],
+            [.. arguments, "--store", TextOf("orders"), "--kind", _archive.Engine],
             new Terminal(output, output, TextReader.Null, interactive: false), CancellationToken.None);
         return (code, output.ToString());
     }
@@ -136,7 +137,8 @@ internal sealed class StoredServer : IAsyncDisposable
         if (IsPostgreSql && _process is { HasExited: false })
         {
             // SIGKILL would leave the server's shared memory behind.
-            await Archive.RunAsync([.. User, $"{Bin}/pg_ctl", "stop", "-s", "-m", "immediate", "-D", PathOf("server")]);
+            await Archive.RunAsync(
+                [.. User, $"{Bin}/pg_ctl", "stop", "-s", "-m", "immediate", "-D", PathOf(_archive.Data)]);
         }
 
         _process?.Dispose();
@@ -150,19 +152,32 @@ internal sealed class StoredServer : IAsyncDisposable
 
     private async Task UnpackAsync()
     {
-        await Archive.UnpackAsync(_engine, _scratch.CreateSubdirectory(Top).FullName, Release);
+        await Archive.UnpackAsync(_archive.Name, _scratch.CreateSubdirectory(Top).FullName, _archive.Release);
         if (Environment.IsPrivilegedProcess)
         {
             await Archive.RunAsync("chown", "-R", "nobody:nogroup", _scratch.FullName);
         }
     }
 
+    private string MySqlScript()
+    {
+        string program = _archive.Engine == MariaDb ? "mariadbd --no-defaults --innodb-log-file-size=4M"
+            : $"'{Prerequisites.Find("mysql-server-8.4/bin/mysqld")}' --no-defaults --innodb-redo-log-capacity=8M "
+                + "--mysqlx=OFF --skip-log-bin";
+        return $"""
+            mount --rbind . /var/tmp && hostname db && exec {program} --user=root --tmpdir=/var/tmp \
+            --datadir=/var/tmp/{Top}/{_archive.Name}/{_archive.Data} --socket=server.sock \
+            --port={_archive.Port} --skip-name-resolve --innodb-buffer-pool-size=16M \
+            --bind-address={_archive.Host} {string.Join(' ', _archive.Settings)}
+            """;
+    }
+
     private async Task LaunchAsync()
     {
         string[] command = IsPostgreSql
-            ? [$"{Bin}/postgres", "-D", PathOf("server"), "-h", "127.0.0.2", "-p", "26501", "-k", "",
-                "--max_prepared_transactions=100", "--shared_buffers=8MB"]
-            : ["unshare", "--map-root-user", "--mount", "--uts", "sh", "-c", StartMariaDb];
+            ? [$"{Bin}/postgres", "-D", PathOf(_archive.Data), "-h", _archive.Host, "-p", $"{_archive.Port}",
+                "-k", "", "--max_prepared_transactions=100", "--shared_buffers=8MB", .. _archive.Settings]
+            : ["unshare", "--map-root-user", "--mount", "--uts", "sh", "-c", MySqlScript()];
         string log = Path.Combine(_scratch.FullName, "log");
         _process = ServiceProcess.Start(
             [.. User, "env", "-u", "TMPDIR", "-C", _scratch.FullName, "PATH=/usr/bin:/bin:/usr/sbin", .. command],
