@@ -5,9 +5,8 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Ccr.Usings;
 
 /// <summary>
-/// Makes "using Ccr;" enough. Released types cannot move to that namespace, and importing theirs would break a program
-/// that has its own Outbox. So a type gets a global alias only if the program uses its name, and that name means
-/// nothing. A program that compiles without this generator gets nothing from it.
+/// Keeps programs of release 0.4.0 compiling that import only the namespace Ccr (ADR 41). A type gets a global alias if
+/// the program uses its name, and neither the C# files nor a Razor component give that name a meaning.
 /// </summary>
 [Generator(LanguageNames.CSharp)]
 internal sealed class UsingsGenerator : IIncrementalGenerator
@@ -35,11 +34,19 @@ internal sealed class UsingsGenerator : IIncrementalGenerator
         IncrementalValueProvider<ImmutableArray<(string Directive, bool IsNeeded)>> uses = context.SyntaxProvider
             .CreateSyntaxProvider(static (node, _) => IsCandidate(node), Examine)
             .Where(static use => use.Directive.Length > 0).Collect();
-        context.RegisterSourceOutput(uses, static (output, all) =>
+
+        // A component's class has its file's name. Another generator writes that class, so this one cannot see it.
+        IncrementalValueProvider<ImmutableArray<(string Directive, bool IsNeeded)>> components = context
+            .AdditionalTextsProvider
+            .Where(static file => file.Path.EndsWith(".razor", StringComparison.OrdinalIgnoreCase))
+            .Select(static (file, _) => Path.GetFileNameWithoutExtension(file.Path))
+            .Where(Types.ContainsKey).Select(static (name, _) => (AliasOf(name), false)).Collect();
+        context.RegisterSourceOutput(uses.Combine(components), static (output, all) =>
         {
             string[] lines =
             [
-                .. all.GroupBy(use => use.Directive).Where(same => same.All(use => use.IsNeeded))
+                .. all.Left.Concat(all.Right).GroupBy(use => use.Directive)
+                    .Where(same => same.All(use => use.IsNeeded))
                     .Select(same => $"global using {same.Key};\n").OrderBy(line => line, StringComparer.Ordinal),
             ];
             if (lines.Length > 0)
@@ -52,6 +59,8 @@ internal sealed class UsingsGenerator : IIncrementalGenerator
     private static Dictionary<string, string> ByName(params (string Owner, string Names)[] groups) =>
         groups.SelectMany(group => group.Names.Split(' '), (group, name) => (group.Owner, Name: name))
             .ToDictionary(one => one.Name, one => one.Owner);
+
+    private static string AliasOf(string name) => $"{name} = global::{Types[name]}.{name}";
 
     private static bool IsCandidate(SyntaxNode node) => node is IdentifierNameSyntax name && name.Parent switch
     {
@@ -82,7 +91,7 @@ internal sealed class UsingsGenerator : IIncrementalGenerator
             return ("", false);
         }
 
-        string alias = $"{name} = global::{Types[name]}.{name}";
+        string alias = AliasOf(name);
         bool isTaken = use.Node.Parent is NameEqualsSyntax
             || (meaning is INamespaceOrTypeSymbol && !SymbolEqualityComparer.Default.Equals(meaning, own))
             || model.Compilation.ContainsSymbolsWithName(name, SymbolFilter.Type | SymbolFilter.Namespace, cancel);

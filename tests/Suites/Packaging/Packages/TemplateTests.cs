@@ -46,6 +46,18 @@ public sealed class TemplateTests : IDisposable
         Assert.Contains("warning CCR102", await terminal.RunAsync($"{Add("Ccr.Analyzers")}\ndotnet build"));
     }
 
+    [Fact]
+    public async Task A_Blazor_page_may_have_the_name_of_a_type_of_Ccr()
+    {
+        Shell terminal = await ProjectAsync("razorclasslib", "Ccr.Runtime");
+
+        Assert.Contains("0 Error(s)", await terminal.RunAsync("""
+            echo '@namespace Pages' >Outbox.razor
+            echo 'using Pages; class Menu { Microsoft.AspNetCore.Components.IComponent Of(Outbox o) => o; }' >Menu.cs
+            dotnet build
+            """));
+    }
+
     private static string Add(string id) => $"dotnet add package {id} --version {Checkout.Version} --no-restore";
 
     private async Task<Shell> ProjectAsync(string template, params string[] packages)

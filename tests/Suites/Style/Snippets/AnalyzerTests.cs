@@ -41,8 +41,8 @@ public sealed class AnalyzerTests
     public async Task A_statement_gets_its_warning(string rule, string statements)
     {
         Compilation code = UserCode.Compile($$"""
-            using System.Data.Common; using System.Transactions; using Ccr; using Dapper;
-            using Microsoft.EntityFrameworkCore; using Npgsql;
+            using System.Data.Common; using System.Transactions; using Ccr; using Ccr.Client; using Dapper;
+            using Ccr.Resources.Xa; using Microsoft.EntityFrameworkCore; using Npgsql;
             class Shop(NpgsqlConnection injected, CcrRuntime ccr, ICcrRunner runner, NpgsqlDataSource source)
             {
                 async Task SellAsync(NpgsqlConnection own, DbContext db) { {{statements}} }
@@ -56,7 +56,7 @@ public sealed class AnalyzerTests
     public async Task The_handler_of_a_consumer_is_work()
     {
         Compilation code = UserCode.Compile($$"""
-            using Ccr; using Dapper; using Npgsql;
+            using Ccr; using Ccr.Messaging; using Dapper; using Npgsql;
             class Billing(NpgsqlConnection injected, ICcrOutbox outbox) : IRabbitMqHandler
             {
                 public async Task HandleAsync(ReceivedMessage message, CancellationToken cancel)

@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using Ccr.Analyzers;
-using Ccr.Usings;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.Diagnostics;
 
 namespace Ccr.Snippets;
 
-/// <summary>Compiles C# as a web project does that has Ccr's packages, with the generator and the analyzers.</summary>
+/// <summary>Compiles C# as a web project does that has Ccr's packages, but without the source generator.</summary>
 internal static class UserCode
 {
     private static readonly string[] UsualUsings =
@@ -27,17 +26,12 @@ internal static class UserCode
     public static ImmutableArray<DiagnosticAnalyzer> Analyzers { get; } =
         [new WorkAnalyzer(), new ScopeAnalyzer(), new BeginAnalyzer()];
 
-    /// <summary>The generator's output, if any, is the tree after those of the files.</summary>
     public static Compilation Compile(params string[] files)
     {
         string usings = string.Concat(UsualUsings.Select(name => $"global using {name};"));
-        CSharpCompilation plain = CSharpCompilation.Create(
+        return CSharpCompilation.Create(
             "Copied", files.Prepend(usings).Select(text => CSharpSyntaxTree.ParseText(text)), References,
             new(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
-        CSharpGeneratorDriver.Create(new UsingsGenerator())
-            .RunGeneratorsAndUpdateCompilation(plain, out Compilation whole, out ImmutableArray<Diagnostic> failures);
-        Assert.Empty(failures);
-        return whole;
     }
 
     public static IEnumerable<Diagnostic> ErrorsOf(Compilation code) => code.GetDiagnostics()
