@@ -109,11 +109,16 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
     {
         try
         {
-            text = ConnectionUrl.ToConnectionString(text, kind.Name);
+            text = DriverKeywords.Assign(driver.CreateConnectionStringBuilder()!, text, kind.Name);
         }
         catch (ArgumentException e)
         {
-            throw new CommandFailedException(ExitCodes.Usage, $"{subject} has a wrong connection string. {e.Message}");
+            throw new CommandFailedException(
+                ExitCodes.Usage,
+                $"{subject} has a wrong connection string. {e.Message}"
+                + (driver is NpgsqlFactory && ConnectionUrl.KindOf(text) is null
+                    ? " MariaDB and MySQL need --kind."
+                    : ""));
         }
 
         try

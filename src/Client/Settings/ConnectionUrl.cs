@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Ccr.Client.Settings;
 
 /// <summary>
-/// Turns a database URL, as in DATABASE_URL, into the keywords that ADO.NET drivers take. No message repeats a part of
-/// the URL, since a password with an unescaped character can end up in any part.
+/// Turns a database URL, as in DATABASE_URL, or libpq's words into the keywords that ADO.NET drivers take. No message
+/// repeats a part of the text, since a password with an unescaped character can end up in any part.
 /// </summary>
 internal static partial class ConnectionUrl
 {
@@ -36,13 +36,11 @@ internal static partial class ConnectionUrl
         ["gssencmode"] = "GSS Encryption Mode",
         ["krbsrvname"] = "Kerberos Service Name",
         ["requireauth"] = "Require Auth",
-        ["targetsessionattrs"] = "Target Session Attributes",
+        ["targetsessionattrs"] = LibpqSettings.Target,
         ["schema"] = "Search Path",
         ["currentschema"] = "Search Path",
         ["searchpath"] = "Search Path",
     };
-
-    public static bool IsUrl(string text) => Scheme().IsMatch(text);
 
     /// <summary>The kind of database that a URL names; null for any other text.</summary>
     public static string? KindOf(string? text) => Scheme().Match(text ?? "").Groups[1].Value.ToUpperInvariant() switch
@@ -52,17 +50,40 @@ internal static partial class ConnectionUrl
         _ => null,
     };
 
-    /// <summary>The connection string for a URL; any other text as it is.</summary>
+    /// <summary>The connection string for a URL or for libpq's words; any other text as it is.</summary>
     /// <param name="text">What the user gave.</param>
     /// <param name="kind">The kind that the database is said to have.</param>
-    /// <exception cref="ArgumentException">The URL cannot be used; the message gives the right form.</exception>
+    /// <exception cref="ArgumentException">The text cannot be used; the message gives the right form.</exception>
     public static string ToConnectionString(string text, string kind)
     {
-        if (Scheme().Match(text) is not { Success: true } scheme)
+        string keywords = Scheme().Match(text) is { Success: true } scheme ? FromUrl(text, scheme, kind)
+            : kind is not (MySql or "mariadb") && LibpqWords.Read(text) is { } words ? FromWords(words)
+            : text;
+        DriverKeywords.RejectMisplacedPassword(keywords, text);
+        return keywords;
+    }
+
+    private static string FromWords(Dictionary<string, string> words)
+    {
+        words.Remove("host", out string? host);
+        words.Remove("hostaddr", out string? address);
+        if ((host is null) == (address is null))
         {
-            return text;
+            throw new ArgumentException("It must have a value for either host or hostaddr, and not for both.");
         }
 
+        DbConnectionStringBuilder settings = new() { ["Host"] = host ?? address };
+        foreach ((string name, string value) in words)
+        {
+            Set(settings, name, value, PostgreSql);
+        }
+
+        LibpqSettings.Translate(settings);
+        return settings.ConnectionString;
+    }
+
+    private static string FromUrl(string text, Match scheme, string kind)
+    {
         string named = KindOf(text) ?? throw new ArgumentException(
             $"It is a URL of an unknown kind: write {Form}, or Host=...;Database=...;Username=...;Password=....");
         if (kind is PostgreSql or MySql && kind != named)
@@ -85,6 +106,11 @@ internal static partial class ConnectionUrl
         {
             string[] pair = [.. parameter.Split('=', 2).Select(Uri.UnescapeDataString)];
             Set(settings, pair is [[_, ..] name, _] ? name : throw Malformed(), pair[1], named);
+        }
+
+        if (named == PostgreSql)
+        {
+            LibpqSettings.Translate(settings);
         }
 
         return settings.ConnectionString;

@@ -90,13 +90,12 @@ internal static class ManagerPart
         try
         {
             DbProviderFactory driver = all.Drivers[all.Kinds.Find(database.Kind)!.Name];
-            driver.CreateConnectionStringBuilder()!.ConnectionString =
-                ConnectionUrl.ToConnectionString(database.Connection, database.Kind);
+            DriverKeywords.Assign(driver.CreateConnectionStringBuilder()!, database.Connection, database.Kind);
             return true;
         }
         catch (ArgumentException)
         {
-            return false; // the driver's message may quote the password
+            return false;
         }
     }
 }

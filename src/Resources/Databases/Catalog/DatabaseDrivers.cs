@@ -151,7 +151,7 @@ internal sealed class DatabaseDrivers(DatabasesOptions options)
                 return definition.Connection;
             }
 
-            builder.ConnectionString = ConnectionUrl.ToConnectionString(definition.Connection, definition.Kind);
+            DriverKeywords.Assign(builder, definition.Connection, definition.Kind);
             Tune(builder, session, database);
             return builder.ConnectionString;
         }

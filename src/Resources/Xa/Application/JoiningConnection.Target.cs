@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client.Settings;
 
 namespace Ccr.Resources.Xa;
 
@@ -72,6 +73,11 @@ internal partial class JoiningConnection
         {
             throw new InvalidOperationException(
                 $"The connection to {Database} is open: close it before you change its connection string.");
+        }
+
+        if (other is not null && _database.Local is null)
+        {
+            DriverKeywords.RejectMisplacedPassword(other, other);
         }
 
         Close();

@@ -65,7 +65,7 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPh
             }
             else
             {
-                settings.ConnectionString = connectionString = ConnectionUrl.ToConnectionString(connectionString, Kind);
+                connectionString = DriverKeywords.Assign(settings, connectionString, Kind);
                 settings[TwoPhase!.EnlistSettingOf(Package)!] = false;
             }
 
@@ -77,10 +77,9 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPh
         catch (Exception e) when (e is ArgumentException or FormatException)
         {
             // The driver's message is left out where it may repeat a URL with a password.
-            string why = !e.Message.Contains("://", StringComparison.Ordinal) ? e.Message
-                : Local is not null ? "Write Data Source=..., and not a URL."
-                : ConnectionUrl.IsUrl(connectionString) ? e.Message
-                : "Write only a URL, or Host=...;Database=...;Username=...;Password=....";
+            string why = Local is not null && e.Message.Contains("://", StringComparison.Ordinal)
+                ? "Write Data Source=..., and not a URL."
+                : e.Message;
             throw new ArgumentException($"{Package} cannot parse the connection string of '{name}'. {why}");
         }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
+using Ccr.Client.Settings;
 
 namespace Ccr.Resources.Xa;
 
@@ -84,7 +85,11 @@ internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
     };
 
     /// <inheritdoc/>
-    internal override void Configure(DbConnectionStringBuilder settings) => settings["Enlist"] = false;
+    internal override void Configure(DbConnectionStringBuilder settings)
+    {
+        DriverKeywords.RejectMisplacedPassword(settings.ConnectionString, settings.ConnectionString);
+        settings["Enlist"] = false;
+    }
 
     /// <inheritdoc/>
     internal override string SessionKeyOf(XaDatabase database) => SqlServerTarget.Of(database).SessionKey;
