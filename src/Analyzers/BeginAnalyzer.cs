@@ -9,8 +9,6 @@ namespace Ccr.Analyzers;
 [DiagnosticAnalyzer(LanguageNames.CSharp)]
 internal sealed class BeginAnalyzer : DiagnosticAnalyzer
 {
-    private static readonly string[] Writes = ["SaveChanges", "ExecuteUpdate", "ExecuteDelete", "ExecuteSql"];
-
     public override ImmutableArray<DiagnosticDescriptor> SupportedDiagnostics =>
         ImmutableArray.Create(Rules.NotAmbient);
 
@@ -38,7 +36,7 @@ internal sealed class BeginAnalyzer : DiagnosticAnalyzer
             calls.LastOrDefault(one => one.TargetMethod.IsOfCcr("CommitAsync", "TransCloseAsync"));
         bool opens = calls.Any(one => one.TargetMethod.IsOfCcr("OpenAsync"));
         foreach (IInvocationOperation write in calls.TakeWhile(one => one != commit && !Joins(one.TargetMethod))
-            .Where(one => IsWrite(one.TargetMethod) && !(opens && UsesLaterContext(one, begin))))
+            .Where(one => Statements.IsEfCoreWrite(one.TargetMethod) && !(opens && UsesLaterContext(one, begin))))
         {
             context.ReportDiagnostic(
                 Diagnostic.Create(Rules.NotAmbient, write.Syntax.GetLocation(), write.TargetMethod.Name));
@@ -50,11 +48,6 @@ internal sealed class BeginAnalyzer : DiagnosticAnalyzer
 
     private static bool Joins(IMethodSymbol method) =>
         method.IsOfCcr("Enter", "EnterNothing") || method.Name == "SetDbConnection";
-
-    private static bool IsWrite(IMethodSymbol method) =>
-        Writes.Any(name => method.Name.StartsWith(name, StringComparison.Ordinal))
-        && (method.IsIn("Microsoft.EntityFrameworkCore")
-            || method.ContainingType.Inherits("Microsoft.EntityFrameworkCore.DbContext"));
 
     /// <summary>A context that is created after BeginAsync may have the transaction's own connection.</summary>
     private static bool UsesLaterContext(IOperation write, IOperation begin) =>

@@ -21,6 +21,16 @@ internal static class Rules
         "CCR104", "A context writes after BeginAsync",
         "{0} commits on its own, because the transaction of BeginAsync is not ambient. Use RunAsync");
 
+    public static DiagnosticDescriptor DriverConnection { get; } = Warning(
+        "CCR105", "A driver's connection writes in a request handler or after Enter",
+        "'{0}' does not join the transaction here, so its writes commit on their own. Get the connection from "
+        + "OpenAsync, or use CcrAmbient.EnterNothing() if that is meant");
+
+    public static DiagnosticDescriptor NeverEnlists { get; } = Warning(
+        "CCR106", "A connection that never enlists writes in a transaction",
+        "'{0}' is from Source or has Enlist=false, so its writes commit on their own. Get the connection from "
+        + "OpenAsync, or use a scope with Suppress if that is meant");
+
     private static DiagnosticDescriptor Warning(string id, string title, string message) => new(
         id, title, message, "Reliability", DiagnosticSeverity.Warning, isEnabledByDefault: true,
         $"The page {id}.md has the fix. It is in the package Ccr.Analyzers, and in docs/analyzers of the manual.");

@@ -23,7 +23,7 @@ internal sealed class ScopeAnalyzer : DiagnosticAnalyzer
     {
         IObjectCreationOperation scope = (IObjectCreationOperation)context.Operation;
         if (scope.Type is { Name: "TransactionScope" } type && type.IsIn("System.Transactions")
-            && !scope.Arguments.Any(MayFlow) && StatementsIn(scope).Any(Awaits))
+            && !scope.Arguments.Any(MayFlow) && scope.StatementsUntilDisposed().Any(Awaits))
         {
             context.ReportDiagnostic(Diagnostic.Create(Rules.NoAsyncFlow, scope.Syntax.GetLocation()));
         }
@@ -32,33 +32,6 @@ internal sealed class ScopeAnalyzer : DiagnosticAnalyzer
     private static bool MayFlow(IArgumentOperation argument) =>
         argument.Parameter?.Type.Name == "TransactionScopeAsyncFlowOption"
         && argument.Value is not IFieldReferenceOperation { Field.Name: "Suppress" };
-
-    /// <summary>The body of its using statement, or what follows its declaration until it is disposed of.</summary>
-    private static IEnumerable<IOperation> StatementsIn(IOperation scope)
-    {
-        ISymbol? variable = null;
-        for (IOperation at = scope; at.Parent is { } parent; at = parent)
-        {
-            variable ??= (at as IVariableDeclaratorOperation)?.Symbol;
-            if (parent is IUsingOperation statement && statement.Resources == at)
-            {
-                return [statement.Body];
-            }
-
-            if (parent is IBlockOperation block)
-            {
-                return variable is null ? [] : block.Operations.SkipWhile(one => one != at).Skip(1)
-                    .TakeWhile(one => !Disposes(one, variable));
-            }
-        }
-
-        return [];
-    }
-
-    private static bool Disposes(IOperation statement, ISymbol scope) =>
-        statement is IExpressionStatementOperation { Operation: IInvocationOperation call }
-        && call.TargetMethod.Name == "Dispose"
-        && SymbolEqualityComparer.Default.Equals(call.Instance.Variable(), scope);
 
     private static bool Awaits(IOperation statement) =>
         !Symbols.IsFunction(statement) && statement.Below(Symbols.IsFunction).Append(statement).Any(

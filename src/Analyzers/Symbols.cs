@@ -15,8 +15,14 @@ internal static class Symbols
         names.Contains(method.Name) && method.IsIn("Ccr")
         && method.ContainingAssembly.Name.StartsWith("Ccr.", StringComparison.Ordinal);
 
-    public static bool Inherits(this ITypeSymbol? type, string name) =>
-        type?.BaseType is { } parent && (parent.ToDisplayString() == name || parent.Inherits(name));
+    public static bool Inherits(this ITypeSymbol? type, string name) => type?.BaseType.IsA(name) == true;
+
+    /// <summary>True for the type with this full name, and for one that inherits or implements it.</summary>
+    public static bool IsA(this ITypeSymbol? type, string name) => type is not null
+        && (type.AllInterfaces.Append(type).Any(
+                one => name.EndsWith(one.Name, StringComparison.Ordinal)
+                    && $"{one.ContainingNamespace}.{one.Name}" == name)
+            || type.BaseType.IsA(name));
 
     /// <summary>The operation below conversions, awaits and ConfigureAwait.</summary>
     public static IOperation? Plain(this IOperation? operation) => operation switch
@@ -24,18 +30,37 @@ internal static class Symbols
         IConversionOperation conversion => conversion.Operand.Plain(),
         IAwaitOperation awaited => awaited.Operation.Plain(),
         IInvocationOperation { TargetMethod.Name: "ConfigureAwait", Instance: { } task } => task.Plain(),
+        IConditionalAccessInstanceOperation => operation.Ancestors().OfType<IConditionalAccessOperation>()
+            .First(one => !one.Operation.DescendantsAndSelf().Contains(operation)).Operation.Plain(),
         _ => operation,
     };
 
-    /// <summary>The variable, field or own property that an operation names.</summary>
+    /// <summary>The variable, field or property that an operation names.</summary>
     public static ISymbol? Variable(this IOperation? operation) => operation switch
     {
         ILocalReferenceOperation local => local.Local,
         IParameterReferenceOperation parameter => parameter.Parameter,
-        IMemberReferenceOperation { Instance: null or IInstanceReferenceOperation } member
-            and (IFieldReferenceOperation or IPropertyReferenceOperation) => member.Member,
+        IMemberReferenceOperation member and (IFieldReferenceOperation or IPropertyReferenceOperation) => member.Member,
         _ => null,
     };
+
+    public static bool Names(this IOperation? operation, ISymbol variable) =>
+        SymbolEqualityComparer.Default.Equals(operation.Variable()?.OriginalDefinition, variable.OriginalDefinition);
+
+    public static IOperation? Receiver(IOperation operation) =>
+        (operation as IInvocationOperation)?.Instance ?? (operation as IMemberReferenceOperation)?.Instance;
+
+    public static IEnumerable<IOperation> Ancestors(this IOperation operation)
+    {
+        for (IOperation? at = operation.Parent; at is not null; at = at.Parent)
+        {
+            yield return at;
+        }
+    }
+
+    /// <summary>The lambda, local function or method that an operation is in.</summary>
+    public static IOperation Function(this IOperation operation) =>
+        operation.Ancestors().FirstOrDefault(IsFunction) ?? operation.Root();
 
     /// <summary>All operations below one, except those at and below an operation that is skipped.</summary>
     public static IEnumerable<IOperation> Below(this IOperation root, Func<IOperation, bool> isSkipped)
@@ -56,4 +81,30 @@ internal static class Symbols
 
     public static bool IsFunction(IOperation operation) =>
         operation is IAnonymousFunctionOperation or ILocalFunctionOperation;
+
+    /// <summary>The body of its using statement, or what follows its declaration until it is disposed of.</summary>
+    public static IEnumerable<IOperation> StatementsUntilDisposed(this IOperation scope)
+    {
+        ISymbol? variable = null;
+        for (IOperation at = scope; at.Parent is { } parent; at = parent)
+        {
+            variable ??= (at as IVariableDeclaratorOperation)?.Symbol;
+            if (parent is IUsingOperation statement && statement.Resources == at)
+            {
+                return [statement.Body];
+            }
+
+            if (parent is IBlockOperation block)
+            {
+                return variable is null ? [] : block.Operations.SkipWhile(one => one != at).Skip(1)
+                    .TakeWhile(one => !Disposes(one, variable));
+            }
+        }
+
+        return [];
+    }
+
+    private static bool Disposes(IOperation statement, ISymbol scope) =>
+        statement is IExpressionStatementOperation { Operation: IInvocationOperation call }
+        && call.TargetMethod.Name == "Dispose" && call.Instance.Names(scope);
 }
