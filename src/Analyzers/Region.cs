@@ -77,7 +77,7 @@ internal sealed class Region
     {
         ILocalFunctionOperation or INameOfOperation or IEventAssignmentOperation => true,
         IArgumentOperation { Parent: IInvocationOperation call } =>
-            call.TargetMethod.IsOfCcr("RunAsync", "ReadAsync", "AfterCommit"),
+            call.TargetMethod.IsOfCcr("RunAsync", "ReadAsync", "RunInSavepointAsync", "AfterCommit"),
 
         // The program's own method may pass the function to RunAsync.
         IDelegateCreationOperation => Kind != RegionKind.Work

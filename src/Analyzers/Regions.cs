@@ -64,7 +64,7 @@ internal static class Regions
         .Any(one => one.Variable()?.Name == name);
 
     private static bool TakesWork(IMethodSymbol method, string parameter) =>
-        (parameter == "work" && method.IsOfCcr("RunAsync", "ReadAsync"))
+        (parameter == "work" && method.IsOfCcr("RunAsync", "ReadAsync", "RunInSavepointAsync"))
         || (parameter == "handle" && method.IsOfCcr(".ctor"));
 
     private static bool TakesHandler(IMethodSymbol method, string parameter) =>

@@ -23,10 +23,14 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
     {
         services.AddScoped<RetryTracker>();
         services.AddScoped<IResettableService>(static context => context.GetRequiredService<RetryTracker>());
+        services.AddScoped<ContextTracker>();
+        services.Insert(0, ServiceDescriptor.Scoped<IResettableService>( // before EF Core forgets the entities
+            static context => context.GetRequiredService<ContextTracker>()));
         services.AddScoped<ILocalViewListener>(static context =>
         {
             LocalViewListener listener = new();
             listener.RegisterView(context.GetRequiredService<RetryTracker>().OnStateChanged);
+            listener.RegisterView(context.GetRequiredService<ContextTracker>().OnStateChanged);
             return listener;
         });
     }

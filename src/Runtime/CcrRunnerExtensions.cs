@@ -32,10 +32,36 @@ public static class CcrRunnerExtensions
             };
         }
 
+        return await CommitIfAsync(
+            attempt => ccr.RunAsync(attempt, options, cancellationToken), work, commitIf,
+            "The commitIf of an inner RunAsync has not accepted its result, which rolls back the outer transaction "
+            + "too. To undo only a part, use a savepoint: call RunInSavepointAsync.").ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Runs the work as <see cref="CcrRuntime.RunInSavepointAsync"/> does, and returns its result. Its changes are also
+    /// rolled back, without an exception, if <paramref name="commitIf"/> does not accept that result.
+    /// </summary>
+    public static async Task<T> RunInSavepointAsync<T>(
+        this ICcrRunner ccr, Func<CancellationToken, Task<T>> work, Func<T, bool> commitIf,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(ccr);
+        ArgumentNullException.ThrowIfNull(work);
+        ArgumentNullException.ThrowIfNull(commitIf);
+        return await CommitIfAsync(
+            part => ccr.RunInSavepointAsync(part, cancellationToken), work, commitIf,
+            "The commitIf of RunInSavepointAsync has not accepted its result.").ConfigureAwait(false);
+    }
+
+    private static async Task<T> CommitIfAsync<T>(
+        Func<Func<CancellationToken, Task>, Task> run, Func<CancellationToken, Task<T>> work, Func<T, bool> commitIf,
+        string declined)
+    {
         T result = default!;
         try
         {
-            await ccr.RunAsync(AttemptAsync, options, cancellationToken).ConfigureAwait(false);
+            await run(AttemptAsync).ConfigureAwait(false);
         }
         catch (DeclinedException)
         {
@@ -49,12 +75,10 @@ public static class CcrRunnerExtensions
             result = await work(cancel).ConfigureAwait(false);
             if (!commitIf(result))
             {
-                throw new DeclinedException();
+                throw new DeclinedException(declined);
             }
         }
     }
 
-    private sealed class DeclinedException() : Exception(
-        "The commitIf of an inner RunAsync has not accepted its result, which rolls back the outer transaction too. "
-        + "To undo only a part, use a savepoint: call BeginTransaction on the connection.");
+    private sealed class DeclinedException(string message) : Exception(message);
 }

@@ -15,7 +15,7 @@ public sealed partial class CcrRuntime
     /// Callbacks run in order, on the thread pool, and outside any transaction. A scope or RunAsync returns after them,
     /// unless a database's commit was left to recovery. An exception is logged, and does not change the outcome. In a
     /// service that has joined its caller's transaction, callbacks also wait for the caller and its other services.
-    /// A rollback to a savepoint does not remove a callback.
+    /// RunInSavepointAsync discards the callbacks of a work that it undoes. A connection's own savepoint does not.
     /// </remarks>
     /// <exception cref="InvalidOperationException">There is no transaction here.</exception>
     /// <exception cref="TransactionAbortedException">The transaction has ended.</exception>

@@ -24,6 +24,10 @@ public interface ICcrRunner
     Task<T> RunAsync<T>(
         Func<CancellationToken, Task<T>> work, CcrRunOptions? options, CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="CcrRuntime.RunInSavepointAsync"/>
+    Task RunInSavepointAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement ICcrRunner.RunInSavepointAsync.");
+
     /// <inheritdoc cref="CcrRuntime.AfterCommit(Func{Task})"/>
     void AfterCommit(Func<Task> callback);
 

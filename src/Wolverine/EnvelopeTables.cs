@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Security.Cryptography;
 using System.Text;
+using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.DependencyInjection;
 using Wolverine;
@@ -26,6 +27,15 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
 
     /// <summary>True if the message was stored in a savepoint that was rolled back.</summary>
     public bool IsUndone(Envelope envelope) => _isUndone.TryGetValue(envelope, out Func<bool>? isUndone) && isUndone();
+
+    /// <summary>RunInSavepointAsync also undoes a message that is not durable.</summary>
+    public void NoteSavepoint(Envelope envelope)
+    {
+        if (Savepoint.Current is { } savepoint)
+        {
+            _isUndone[envelope] = () => savepoint.IsUndone;
+        }
+    }
 
     public Task AddIncomingAsync(Envelope envelope) =>
         StoreAsync(envelope, DatabasePersistence.BuildIncomingStorageCommand([envelope], Store));

@@ -36,7 +36,8 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
     public static void Attach(MessageBus bus, string database, object transaction, Envelope first)
     {
         TransactionOutbox outbox = new(bus, database, transaction);
-        outbox._tables.Ccr.AfterCommit(outbox.SendAsync);
+        Savepoint.Outside(() => outbox._tables.Ccr.AfterCommit(outbox.SendAsync));
+        outbox._tables.NoteSavepoint(first);
         outbox._envelopes.Add(first);
         bus.EnlistInOutbox(outbox);
         outbox.Saving?.SavedChanges += outbox.OnSaved;
@@ -67,6 +68,7 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
             bool isOwn = !_isDetached && _transaction.Equals(transaction);
             if (isOwn)
             {
+                _tables.NoteSavepoint(envelope);
                 _envelopes.Add(envelope);
             }
 

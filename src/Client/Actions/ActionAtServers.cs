@@ -93,6 +93,7 @@ internal sealed class ActionAtServers(AtomicAction action)
     /// <exception cref="CcrManagerLostException">The session broke: the action is rolled back.</exception>
     public async Task<RequestContext> ContextAsync(string server, CancellationToken cancellation)
     {
+        Savepoint.NoteRequest(action.Id);
         ServerPlace place = await _extending.GetAsync(new Extension(this, server), cancellation).ConfigureAwait(false);
         return RequestProof.Context(action.Id, place);
     }

@@ -113,6 +113,7 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     public ActionRequest BeginRequest()
     {
+        Savepoint.NoteRequest(Id);
         State.BeginRequest();
         return new ActionRequest(this);
     }

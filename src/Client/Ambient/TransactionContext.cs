@@ -1,5 +1,6 @@
 using System.Data;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 
 namespace Ccr.Client;
 
@@ -12,6 +13,8 @@ internal abstract partial class TransactionContext
     /// <summary>The same object for all code and all requests in this transaction.</summary>
     public abstract object Identity { get; }
 
+    public abstract AtomicActionId Id { get; }
+
     /// <summary>The isolation level that all databases of the transaction are known to have.</summary>
     public abstract IsolationLevel Isolation { get; }
 
@@ -20,6 +23,8 @@ internal abstract partial class TransactionContext
 
     /// <summary>This process's branch in a database, or null.</summary>
     public abstract IApplicationBranch? Find(string database);
+
+    public abstract IApplicationBranch[] ListBranches();
 
     /// <summary>Makes the whole transaction rollback-only.</summary>
     /// <param name="why">The reason that the root gets.</param>
@@ -35,11 +40,21 @@ internal abstract partial class TransactionContext
 
         public override object Identity => action;
 
+        public override AtomicActionId Id => action.Id;
+
         public override IsolationLevel Isolation => action.Isolation;
 
         public override LineLog Lines => action.Client.Lines;
 
         public override IApplicationBranch? Find(string database) => action.Find(database);
+
+        public override IApplicationBranch[] ListBranches()
+        {
+            lock (action.State.Lock)
+            {
+                return [.. action.Enlisted.All];
+            }
+        }
 
         public override void ForbidCommit(Refusal why, Exception? error = null) => action.State.CanOnlyRollBack(why);
 
@@ -56,11 +71,15 @@ internal abstract partial class TransactionContext
 
         public override object Identity => branch;
 
+        public override AtomicActionId Id => branch.Action;
+
         public override IsolationLevel Isolation => IsolationLevel.Unspecified;
 
         public override LineLog Lines => branch.ServerOptions.Warnings;
 
         public override IApplicationBranch? Find(string database) => branch.Find(database);
+
+        public override IApplicationBranch[] ListBranches() => branch.Work.ListBranches();
 
         public override void ForbidCommit(Refusal why, Exception? error = null)
         {

@@ -21,7 +21,7 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
     private static readonly TimeSpan WaitMax = TimeSpan.FromHours(1);
 
     private readonly Lock _lock = new();
-    private List<(Func<Task> Call, Activity? Span)>? _waiting = [];
+    private List<(Func<Task> Call, Activity? Span, Savepoint? In)>? _waiting = [];
 
     /// <summary>The enlisted branches when the commit began. The commit forgets them as they end.</summary>
     public IReadOnlyList<IApplicationBranch> Branches { get; set; } = [];
@@ -44,7 +44,7 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
         lock (_lock)
         {
             (_waiting ?? throw new InvalidOperationException($"{action} has ended: call AfterCommit before that."))
-                .Add((callback, Activity.Current));
+                .Add((callback, Activity.Current, Savepoint.Of(action)));
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
             }
         }
 
-        foreach ((Func<Task> call, Activity? span) in Take() ?? [])
+        foreach ((Func<Task> call, Activity? span, _) in Take() ?? [])
         {
             await CallAsync(call, span).ConfigureAwait(false);
         }
@@ -190,10 +190,11 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
         }
     }
 
-    private List<(Func<Task> Call, Activity? Span)>? Take()
+    private List<(Func<Task> Call, Activity? Span, Savepoint? In)>? Take()
     {
         lock (_lock)
         {
+            _waiting?.RemoveAll(static one => one.In is { IsUndone: true });
             return Interlocked.Exchange(ref _waiting, null);
         }
     }

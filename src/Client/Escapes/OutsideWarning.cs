@@ -30,6 +30,12 @@ internal static class OutsideWarning
     /// <summary>A scope in an entered action is a transaction of its own.</summary>
     public const string SeparateScope = "separate-scope";
 
+    /// <summary>A DbContext has unsaved changes at the commit.</summary>
+    public const string Unsaved = "unsaved-changes";
+
+    /// <summary>A tracked change may have survived the rollback of a savepoint.</summary>
+    public const string NotUndone = "not-undone";
+
     /// <summary>Call it before work that joins the entered transaction.</summary>
     /// <param name="target">The database or service.</param>
     public static void IfScopeIsIgnored(string target)

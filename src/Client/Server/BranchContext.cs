@@ -84,8 +84,11 @@ public sealed class BranchContext
 
     /// <summary>Adds another Server to the transaction, below this branch.</summary>
     /// <exception cref="CcrRefusedException">That Server could not begin its branch. Roll this branch back.</exception>
-    public Task<ServerPlace> TransOpenSubAsync(string server, CancellationToken cancellation = default) =>
-        _owner.TransOpenSubAsync(this, server, cancellation);
+    public Task<ServerPlace> TransOpenSubAsync(string server, CancellationToken cancellation = default)
+    {
+        Savepoint.NoteRequest(Action);
+        return _owner.TransOpenSubAsync(this, server, cancellation);
+    }
 
     /// <summary>Adds another Server below this branch, and returns the context for requests to it.</summary>
     /// <exception cref="CcrRefusedException">That Server could not begin its branch. Roll this branch back.</exception>

@@ -95,6 +95,14 @@ internal sealed class EnlistedWork(BranchContext context)
         }
     }
 
+    public IApplicationBranch[] ListBranches()
+    {
+        lock (_lock)
+        {
+            return [.. _all.Select(one => one.Branch)];
+        }
+    }
+
     public IApplicationBranch? Find(string database)
     {
         lock (_lock)
@@ -124,6 +132,7 @@ internal sealed class EnlistedWork(BranchContext context)
     /// <summary>Prepares all, side by side; orders that come meanwhile wait.</summary>
     public async ValueTask<BranchVote> PrepareAsync(Action<EnlistedBelow> forget, CancellationToken cancellation)
     {
+        UnitOfWork.WarnOfUnsaved(Context, Context.ServerOptions.Warnings);
         EnlistedBranches? branches;
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_lock)

@@ -79,11 +79,11 @@ public sealed class Outbox : ICcrOutbox
             if (isFirst)
             {
                 connection.FinalStatement = root is null ? null : () => UpdateOf(written, relay, root);
-                _runtime.AfterCommit(() =>
+                Savepoint.Outside(() => _runtime.AfterCommit(() =>
                 {
                     written.CheckStatements(connection.Statements.Count);
                     relay.Committed(written);
-                });
+                }));
             }
         }
         catch (DbException e) when (MessageSql.IsMissingTable(e))

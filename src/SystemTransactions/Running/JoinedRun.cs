@@ -38,6 +38,11 @@ internal static class JoinedRun
         {
             throw new TransactionAbortedException(ErrorMessages.Over, e); // the attempt has disposed of its transaction
         }
+        catch (Exception e) when (Savepoint.Current is { } savepoint)
+        {
+            savepoint.InnerFailure ??= e; // only that savepoint has to roll back
+            throw;
+        }
         catch (Exception e)
         {
             Refusal why = new(

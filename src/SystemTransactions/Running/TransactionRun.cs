@@ -151,6 +151,7 @@ internal sealed class TransactionRun(
             await WorkAsync(transaction, scope, fence).ConfigureAwait(false);
             await CommitAsync(transaction, scope).ConfigureAwait(false);
             fence.End(hasCommitted: true);
+            UnitOfWork.WarnOfUnsaved(transaction.TransactionInformation, owner.Lines);
             _committed = scope;
             return false;
         }

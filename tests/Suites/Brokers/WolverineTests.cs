@@ -60,6 +60,29 @@ public sealed class WolverineTests(WolverineShop shop) : IClassFixture<Wolverine
     }
 
     [Fact]
+    public async Task A_message_is_sent_although_the_first_one_of_its_transaction_was_undone()
+    {
+        (IMessageBus bus, int undone, int kept) = (Bus, shop.NextId(), shop.NextId());
+        CcrRuntime ccr = shop.Application.Services.GetRequiredService<CcrRuntime>();
+
+        await ccr.RunAsync(async cancel =>
+        {
+            await Assert.ThrowsAsync<FormatException>(() => ccr.RunInSavepointAsync(
+                async _ =>
+                {
+                    await bus.SendAsync(new Shipped(undone));
+                    throw new FormatException();
+                },
+                cancel));
+            await bus.SendAsync(new Shipped(kept));
+        });
+
+        await shop.UntilArrivedAsync(kept, 1);
+        await DrainAsync();
+        Assert.Empty(shop.Arrived(undone));
+    }
+
+    [Fact]
     public async Task A_message_that_is_recovered_again_has_no_second_effect()
     {
         int id = shop.NextId();

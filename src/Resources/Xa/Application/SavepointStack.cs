@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -10,6 +11,12 @@ internal sealed class SavepointStack(string database)
 {
     private readonly List<XaTransaction> _open = [];
     private List<DbConnection>? _lent;
+
+    /// <summary>Set once RunInSavepointAsync has used the session.</summary>
+    public UnitOfWork? Unit { get; set; }
+
+    /// <summary>The latest transaction that is open. It may be read outside a turn.</summary>
+    public XaTransaction? Innermost => Array.FindLast(_open.ToArray(), static one => one is { HasEnded: false });
 
     /// <summary>The statements of a lent connection are not seen, so one that is in use counts as working.</summary>
     public void Push(XaTransaction part)
@@ -46,6 +53,7 @@ internal sealed class SavepointStack(string database)
     /// <summary>A connection executes a statement.</summary>
     public void Executes(IStatementOwner? owner)
     {
+        Unit?.NoteWork();
         foreach (XaTransaction part in _open)
         {
             part.CoversOthers |= part.Owner != owner;

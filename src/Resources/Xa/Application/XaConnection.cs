@@ -238,12 +238,21 @@ public class XaConnection : DbConnection, IStatementOwner
     /// <summary>The connection of another database of a <see cref="SharedSession"/>.</summary>
     internal XaConnection ForDatabase(string name) => new(this, name);
 
-    internal IsolationLevel LevelOfPart(IsolationLevel asked) =>
-        _branch.Where.Local?.SettingAgainstSavepoints(Inner) is { } setting
-            ? throw new InvalidOperationException(
-                $"BeginTransaction on {_name} needs a savepoint, which {setting} rules out. Remove that setting, or "
-                + "the call: the work is already in a transaction.")
-            : _branch.LevelOfPart(asked);
+    internal IsolationLevel LevelOfPart(IsolationLevel asked)
+    {
+        RequireSavepoints("BeginTransaction");
+        return _branch.LevelOfPart(asked);
+    }
+
+    internal void RequireSavepoints(string call)
+    {
+        if (_branch.Where.Local?.SettingAgainstSavepoints(Inner) is { } setting)
+        {
+            throw new InvalidOperationException(
+                $"{call} on {_name} needs a savepoint, which {setting} rules out. Remove that setting, or "
+                + "the call: the work is already in a transaction.");
+        }
+    }
 
     /// <summary>Not from Npgsql's cache of commands, which only one thread may use.</summary>
     internal static DbCommand CreateCommandOn(DbConnection session)

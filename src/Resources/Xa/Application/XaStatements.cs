@@ -225,7 +225,8 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
         return idle < IdleTransactionTimeout ? true : throw new InvalidOperationException(
             $"Another connection to {database} has a transaction, and both share one session, so nothing was executed. "
-            + "Commit or roll back that transaction first, or do this work on its connection.");
+            + "Commit or roll back that transaction first, or do this work on its connection. To undo the work of "
+            + "several connections, use RunInSavepointAsync.");
     }
 
     /// <summary>
@@ -271,6 +272,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         _reader = null;
         if (by is not null)
         {
+            (branch is null ? null : Savepoint.Of(branch.Name.Action))?.ThrowIfUndone();
             _savepoints?.Executes(by.Owner);
         }
 

@@ -14,7 +14,7 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class XaBranch
-    : IDecidingBranch, IBlockingBranch, IRegisteredBranch, IObservableBranch, ISessionBranch
+    : IDecidingBranch, IBlockingBranch, IRegisteredBranch, IObservableBranch, ISessionBranch, ISavepointBranch
 {
     private readonly BranchKind _kind;
 
@@ -122,6 +122,7 @@ public sealed partial class XaBranch
             // The branch's session is tagged by now. A replica that terminates the polling session terminates it too.
             await (action?.AtManager.Standalone?.ShowProcessAsync(database.Name, cancellation) ?? Task.CompletedTask)
                 .ConfigureAwait(false);
+            await (Savepoint.Of(name.Action)?.AddNewAsync(branch) ?? Task.CompletedTask).ConfigureAwait(false);
             return ticket.Branch = branch;
         }
         catch (Exception e)
@@ -210,6 +211,9 @@ public sealed partial class XaBranch
 
     Task<bool> IObservableBranch.IsFinishedAsync() => PreparedCheck.IsGoneAsync(
         Where, found => Name.Action.Equals(found.Managed?.Action) && Branch.Equals(found.Managed?.Branch));
+
+    Task<IBranchSavepoint> ISavepointBranch.SaveAsync(Savepoint savepoint) =>
+        new BranchSavepoint(Connection).SaveAsync(savepoint);
 
     void ISessionBranch.NoteError(Exception error) => NoteError(error);
 

@@ -124,12 +124,15 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
 
         if (IsRollback(statement))
         {
-            _last = _applied is null ? _last : null; // it may bring back the values of any connection
+            RollsBack();
             return default; // after an error, the session accepts no other statement
         }
 
         return SwitchAsync(next, effects, isCertain, SessionOf(blocks, cancel));
     }
+
+    /// <summary>A rollback to a savepoint may bring back the values of any connection.</summary>
+    public void RollsBack() => _last = _applied is null ? _last : null;
 
     /// <summary>After a statement that may have set something: a lent connection may set the same next.</summary>
     public ValueTask<bool> ExecutedAsync(bool blocks, CancellationToken cancel) =>

@@ -95,6 +95,7 @@ public sealed class WorkAnalyzerTests
         await Task.Factory.StartNew(async () => await store.KeepAsync()); // CCR103
         await Task.WhenAny(store.KeepAsync(), Task.Delay(1)); // CCR103
         async void Fire() => await store.KeepAsync(); Fire(); // CCR103
+        await ccr.RunInSavepointAsync(async _ => { store.KeepAsync(); }); // CCR103
         return store.KeepAsync(); // CCR103
         return await db.SaveChangesAsync();
         List<Task> all = []; all.Add(store.KeepAsync()); foreach (Task t in all) await t;

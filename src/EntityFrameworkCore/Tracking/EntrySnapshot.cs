@@ -1,0 +1,104 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.ChangeTracking;
+using Microsoft.EntityFrameworkCore.ChangeTracking.Internal;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Update;
+
+namespace Ccr.EntityFrameworkCore;
+
+/// <summary>An entity at a savepoint, with all that its change tracker knows about it.</summary>
+[SuppressMessage("Usage", "EF1001", Justification = "The public API attaches no owned or join entity by its type.")]
+internal sealed class EntrySnapshot
+{
+    private readonly bool _hasModifiedCollection;
+    private readonly object _entity;
+    private readonly IEntityType _type;
+    private readonly EntityState _state;
+    private readonly ObjectSnapshot _members;
+    private readonly string[] _loaded;
+    private readonly List<(IProperty Property, object? Value)> _shadows = [], _temporaries = [], _originals = [];
+    private readonly List<IProperty> _modified = [];
+
+    public EntrySnapshot(IUpdateEntry entry)
+    {
+        EntityEntry open = entry.ToEntityEntry();
+        (_entity, _type, _state) = (open.Entity, entry.EntityType, entry.EntityState);
+        _members = new(_entity, _type);
+        _hasModifiedCollection = _state == EntityState.Modified && _type.GetFlattenedComplexProperties()
+            .Any(one => ObjectSnapshot.IsCollection(one)
+                && (one.DeclaringType is IComplexType || open.Member(one.Name).IsModified)); // a nested one may be
+        _loaded = [.. ObjectSnapshot.NavigationsOf(_type).Where(((InternalEntityEntry)entry).IsLoaded)
+            .Select(one => one.Name)];
+        foreach (IProperty property in _type.GetFlattenedProperties())
+        {
+            if (entry.HasTemporaryValue(property))
+            {
+                _temporaries.Add((property, entry.GetCurrentValue(property)));
+            }
+            else if (!ObjectSnapshot.IsInObject(property))
+            {
+                _shadows.Add((property, property.GetValueComparer().Snapshot(entry.GetCurrentValue(property))));
+            }
+
+            if (_state != EntityState.Added && Differs(entry, property))
+            {
+                _originals.Add((property, entry.GetOriginalValue(property)));
+            }
+
+            if (entry.IsModified(property))
+            {
+                _modified.Add(property);
+            }
+        }
+    }
+
+    /// <summary>EF Core would create a second join entity if both of its ends were attached before it.</summary>
+    private bool IsJoin => _type.GetForeignKeys().Any(key => key.GetReferencingSkipNavigations().Any());
+
+    /// <summary>Compares with the original value. An entity that notifies of its changes may have none.</summary>
+    public static bool Differs(IUpdateEntry entry, IProperty property) =>
+        (entry.EntityType.GetChangeTrackingStrategy() != ChangeTrackingStrategy.ChangingAndChangedNotifications
+            || property.IsConcurrencyToken)
+        && !property.GetValueComparer().Equals(entry.GetCurrentValue(property), entry.GetOriginalValue(property));
+
+    public static EntrySnapshot[] OfAll(IStateManager entries)
+    {
+        _ = entries.Context.ChangeTracker.HasChanges(); // detects changes, unless the program has turned that off
+        return [.. entries.Entries.Select(entry => new EntrySnapshot(entry))];
+    }
+
+    /// <summary>The change tracker must be empty, so that EF Core cascades none of the resets.</summary>
+    public static void RestoreAll(IStateManager entries, EntrySnapshot[] all)
+    {
+        Array.ForEach(all, one => one._members.Restore());
+        foreach (EntrySnapshot one in all.OrderBy(one => (one._state != EntityState.Deleted, !one.IsJoin)))
+        {
+            one.Attach(entries.GetOrCreateEntry(one._entity, one._type));
+        }
+
+        Array.ForEach(all, one => one._members.Restore()); // attaching puts a deleted entity back into collections
+    }
+
+    private void Attach(InternalEntityEntry inner)
+    {
+        IUpdateEntry entry = inner;
+        EntityEntry open = entry.ToEntityEntry();
+        _shadows.ForEach(one => inner[one.Property] = one.Value);
+        _temporaries.ForEach(one => inner.SetTemporaryValue(one.Property, one.Value, setModified: false));
+
+        // Modified marks all members. It is the only way to mark a complex collection with the API of EF Core 8.
+        open.State = _state == EntityState.Modified && !_hasModifiedCollection ? EntityState.Unchanged : _state;
+        _modified.ForEach(entry.SetPropertyModified);
+        _originals.ForEach(one => entry.SetOriginalValue(one.Property, one.Value));
+        foreach (IProperty same in _type.GetFlattenedProperties().Except(_modified).Where(entry.IsModified))
+        {
+            if (!Differs(entry, same))
+            {
+                inner.SetPropertyModified(same, isModified: false);
+            }
+        }
+
+        Array.ForEach(_loaded, name => open.Navigation(name).IsLoaded = true);
+    }
+}

@@ -1,0 +1,51 @@
+using System.Collections;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Update;
+
+namespace Ccr.EntityFrameworkCore;
+
+/// <summary>Finds changes without DetectChanges, which raises the program's events and changes its entities.</summary>
+internal static class UnsavedChanges
+{
+    /// <summary>It serves only a warning, so it never throws.</summary>
+    public static bool AreIn(IEnumerable<IUpdateEntry> entries)
+    {
+        try
+        {
+            return entries.Any(static entry => AreIn(entry, isNew: static _ => false));
+        }
+        catch (Exception)
+        {
+            return false; // the program's getter or comparer has failed, or a late task is using the context
+        }
+    }
+
+    /// <param name="entry">A tracked entity.</param>
+    /// <param name="isNew">Tells whether an entity that it refers to counts as a change.</param>
+    public static bool AreIn(IUpdateEntry entry, Func<object, bool> isNew) =>
+        entry.EntityState != EntityState.Unchanged
+        || entry.EntityType.GetFlattenedProperties().Any(property => EntrySnapshot.Differs(entry, property))
+        || entry.EntityType.GetComplexProperties().Any(one => HasOtherCount(entry, one))
+        || ObjectSnapshot.NavigationsOf(entry.EntityType).Any(one => IsChanged(entry, one, isNew));
+
+    private static bool HasOtherCount(IUpdateEntry entry, IComplexProperty collection) =>
+        ObjectSnapshot.IsCollection(collection)
+        && (entry.GetCurrentValue(collection) as IList)?.Count != (entry.GetOriginalValue(collection) as IList)?.Count;
+
+    private static bool IsChanged(IUpdateEntry entry, INavigationBase navigation, Func<object, bool> isNew)
+    {
+        if (navigation.FieldInfo is null
+            || entry.EntityType.GetChangeTrackingStrategy() != ChangeTrackingStrategy.Snapshot)
+        {
+            return false; // a getter may load lazily, and a notification has already changed a state
+        }
+
+        HashSet<object> now = new(
+            Targets(navigation.FieldInfo.GetValue(entry.ToEntityEntry().Entity)), ReferenceEqualityComparer.Instance);
+        return now.Any(isNew) || !now.SetEquals(Targets(entry.GetRelationshipSnapshotValue(navigation)));
+
+        IEnumerable<object> Targets(object? value) => value is null ? []
+            : ObjectSnapshot.IsCollection(navigation) ? ((IEnumerable)value).Cast<object>() : [value];
+    }
+}

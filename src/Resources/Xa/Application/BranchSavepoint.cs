@@ -1,0 +1,67 @@
+using System.Data.Common;
+using Ccr.Client;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// The SQL savepoint of RunInSavepointAsync in one branch. Unlike an <see cref="XaTransaction"/>, it covers all
+/// connections that share the session. Its statements are never cancelled, because that would fail the branch.
+/// </summary>
+internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoint
+{
+    private readonly string _name = connection.NewPart();
+    private XaTransaction? _around;
+
+    private XaStatements Statements => connection.Statements;
+
+    /// <summary>False if a transaction of BeginTransaction has only its begin or only its end in the work.</summary>
+    private bool IsNested => Statements.Savepoints.Innermost == _around;
+
+    public async Task<IBranchSavepoint> SaveAsync(Savepoint savepoint)
+    {
+        connection.RequireSavepoints("RunInSavepointAsync");
+        Statements.Savepoints.Unit = savepoint.Unit;
+        await ExecuteAsync("SAVEPOINT", () =>
+        {
+            _around = Statements.Savepoints.Innermost;
+            Statements.Undone.Save(_name, Statements.Count);
+        }).ConfigureAwait(false);
+        return this;
+    }
+
+    /// <summary>An overlapping transaction has released the savepoint, or would lose its own with it.</summary>
+    public Task ReleaseAsync() =>
+        IsNested ? ExecuteAsync("RELEASE SAVEPOINT", () => Statements.Undone.Release(_name)) : Task.CompletedTask;
+
+    public async Task RollBackAsync()
+    {
+        if (!IsNested)
+        {
+            throw new InvalidOperationException(
+                "A transaction of BeginTransaction overlaps the work. Begin and end it either inside or outside.");
+        }
+
+        await ExecuteAsync("ROLLBACK TO SAVEPOINT", () =>
+        {
+            Statements.Undone.RollBack(_name, Statements.Count);
+            Statements.Settings?.RollsBack();
+        }).ConfigureAwait(false);
+        await ReleaseAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Runs for the connection that has an open transaction, because any other would wait for it.</summary>
+    private async Task ExecuteAsync(string verb, Action inTurn)
+    {
+        using DbCommand command = connection.CreateDriverCommand();
+        string? text = command.CommandText = connection.Savepoint(verb, _name);
+        await Statements.RunAsync(
+            command,
+            (own, cancel) =>
+            {
+                inTurn();
+                return text is null ? Task.FromResult(0) : own.ExecuteNonQueryAsync(cancel);
+            },
+            Statements.Savepoints.Innermost?.Owner ?? connection, by: null, CancellationToken.None)
+            .ConfigureAwait(false);
+    }
+}

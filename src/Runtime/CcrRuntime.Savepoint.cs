@@ -1,0 +1,63 @@
+using System.Runtime.ExceptionServices;
+using System.Transactions;
+using Ccr.Client;
+using Ccr.SystemTransactions;
+
+namespace Ccr;
+
+/// <content>Partial rollback.</content>
+public sealed partial class CcrRuntime
+{
+    /// <summary>
+    /// Runs the work as a nested transaction. If it throws, only its own changes are rolled back, the exception is
+    /// rethrown, and the current transaction can still commit. Outside a transaction, this is RunAsync.
+    /// </summary>
+    /// <remarks>
+    /// The rollback covers all databases of this process, the outbox, the callbacks of AfterCommit, and the tracked
+    /// changes of contexts with UseCcr. Entities that the work has loaded or added are detached.
+    /// </remarks>
+    /// <param name="work">It may call this method again, and RunAsync.</param>
+    /// <param name="cancellationToken">Is passed to the work.</param>
+    /// <exception cref="TransactionAbortedException">
+    /// The work has failed and cannot be undone, as after a call to a service. The whole transaction then rolls back.
+    /// </exception>
+    public async Task RunInSavepointAsync(
+        Func<CancellationToken, Task> work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        if (!TransactionContext.IsActive)
+        {
+            await RunAsync(work, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        // An error that leaves this RunAsync prevents the commit.
+        Exception? undone = await RunAsync(
+            async _ => await (await NewSavepointAsync().ConfigureAwait(false)).RunAsync(work, cancellationToken)
+                .ConfigureAwait(false),
+            CancellationToken.None).ConfigureAwait(false);
+        if (undone is not null)
+        {
+            ExceptionDispatchInfo.Throw(undone);
+        }
+    }
+
+    private async Task<SavepointRun> NewSavepointAsync()
+    {
+        Transaction? scope = TransactionContext.Scope; // null in a handler's RunAsync, which checks drivers itself
+        TransactionContext transaction = scope is null || TransactionContext.Request is not null
+            ? TransactionContext.Current!
+            : (await Transactions.ActionAsync(scope).ConfigureAwait(false)).Context;
+        if (TransactionContext.Entered is { } entered && entered.Identity != transaction.Identity)
+        {
+            throw new InvalidOperationException(
+                "A TransactionScope and CcrAmbient.Enter name different transactions here, and a savepoint covers only "
+                + "one. Use RunAsync instead of BeginAsync.");
+        }
+
+        UnitOfWork unit = UnitOfWork.Current ?? throw new TransactionAbortedException(ErrorMessages.Over);
+        return new(
+            new Savepoint(transaction.Id, unit), transaction,
+            () => scope is not null && EnlistedDrivers.Count(scope) is { All: > 0 });
+    }
+}
