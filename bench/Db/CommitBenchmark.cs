@@ -21,7 +21,7 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
 
     public static CommitBenchmark Service => new(
         "db-service", "RunAsync with a call to a service, against the last release and separate commits",
-        new("ccr-call", $"{Released}call", 1.2), new("ccr-call", "call", null));
+        new("ccr-call", $"{Released}call", 1.0), new("ccr-call", "call", null));
 
     public static CommitBenchmark LastRelease => new(
         "db-release", "RunAsync over two databases, against the last release",

@@ -31,7 +31,7 @@ internal sealed class IdleBeforeBenchmark : IBenchmark
         {
             report.Add(new Figure(
                 $"{what} of {Replicas} idle replicas at both servers", now, what, $"before: {then}",
-                Math.Round((double)now / then, 2), "0.7 or less", now > 0 && now <= 0.7 * then));
+                Math.Round((double)now / then, 2), "1.1 or less", now > 0 && now <= 1.1 * then));
         }
     }
 

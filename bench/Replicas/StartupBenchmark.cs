@@ -8,7 +8,7 @@ namespace Ccr.Bench.Replicas;
 internal sealed class StartupBenchmark : IBenchmark
 {
     private const string Release = ReleaseBuild.Last;
-    private const double TimeTarget = 0.85, MemoryTarget = 1.1;
+    private const double TimeTarget = 1.1, MemoryTarget = 1.1;
     private const int PollMs = 10, IdleMs = 1_000;
 
     public string Name => "replicas-startup";

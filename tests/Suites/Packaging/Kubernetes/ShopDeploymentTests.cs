@@ -3,39 +3,26 @@ using Xunit.Abstractions;
 
 namespace Ccr.Kubernetes;
 
-/// <summary>Planned changes of deploy/kubernetes/shop. This version may fail no request.</summary>
+/// <summary>Planned changes of deploy/kubernetes/shop. No request may fail.</summary>
 [Trait("Category", "Long")]
 public sealed class ShopDeploymentTests(ShopCluster cluster, ITestOutputHelper output) : ShopTest(cluster, output)
 {
-    /// <summary>
-    /// That release has random ports, so the limit on ports comes after the update. When one of its two billing
-    /// replicas stops, the handlers of its open branches throw. A caller sees the exception's text or the status 500.
-    /// </summary>
     [Fact]
-    public async Task A_rolling_update_from_the_last_release_fails_only_the_open_branches_of_old_replicas()
+    public async Task A_rolling_update_from_the_last_release_fails_no_request()
     {
-        string released = await ReleaseBuild.OfAsync(ReleaseBuild.Last, "samples/Replicas", "Replicas.dll");
+        string released = await ReleaseBuild.OfAsync(ReleaseBuild.Last, "samples/KubernetesShop", "KubernetesShop.dll");
         await Cluster.LoadAsync($"released={released}");
         await Cluster.DeployAsync();
         await Cluster.ScaleToZeroAsync("deployment shop billing", ShopCluster.Replicas);
         await Cluster.RunAsync("""
-            nft delete table ports
             kubectl set image deployment shop billing '*=localhost/released:dev'
-            kubectl set env deployment shop billing Ccr__Ports- Logging__LogLevel__Default=Warning
             kubectl scale deployment shop --replicas 3; kubectl scale deployment billing --replicas 2
             """);
         await Cluster.SettleAsync();
 
-        string[] failures = await DuringAsync(
-            async _ =>
-            {
-                await Cluster.DeployAsync();
-                await Cluster.LimitPortsAsync();
-            },
-            haveReceipts: false);
+        string[] failures = await DuringAsync(_ => Cluster.DeployAsync());
 
-        Assert.All(failures, failure => Assert.Matches(@"billing failed: Ccr is no longer running|: 500 \(", failure));
-        Assert.InRange(failures.Length, 0, 2 * Customers.Clients);
+        Assert.Empty(failures);
         Assert.DoesNotContain("released", await Cluster.RunAsync("kubectl get pods -o jsonpath={..image}"));
     }
 

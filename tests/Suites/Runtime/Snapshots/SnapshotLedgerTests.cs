@@ -127,7 +127,7 @@ public sealed class SnapshotLedgerTests(Servers servers, ITestOutputHelper outpu
     private static Db At(Db original, PostgreSqlCluster server, TcpProxy gate) =>
         original with { Gate = gate, AskAsync = sql => server.ScalarAsync(sql, original.Own) };
 
-    /// <summary>Repeats a step. One replica decides in the log, and one is of the last release.</summary>
+    /// <summary>Repeats a step. One replica decides in the log, and one is of release 0.3.0.</summary>
     private static async Task UnderFaultsAsync(Db[] databases, int steps, Func<int, Task> step)
     {
         Ledger ledger = new(databases[0], databases[1]);

@@ -7,7 +7,7 @@ namespace Ccr.Kubernetes;
 /// <summary>Clients that order through the Service, and keep a ledger of the responses. They never retry.</summary>
 public sealed class Customers : IDisposable
 {
-    public const int Clients = 4;
+    private const int Clients = 4;
 
     private readonly ShopCluster _cluster;
     private readonly HttpClient _http;
@@ -55,8 +55,7 @@ public sealed class Customers : IDisposable
     }
 
     /// <summary>Stops. No order is split, no response was wrong, and nothing stays prepared.</summary>
-    /// <param name="haveReceipts">False if some orders went to a version without an outbox.</param>
-    public async Task AssertWholeAsync(bool haveReceipts = true)
+    public async Task AssertWholeAsync()
     {
         await StopAsync();
         await Until.TrueAsync(
@@ -67,7 +66,7 @@ public sealed class Customers : IDisposable
         string[] orders = await OwnAsync("orders", "entries"), receipts = await OwnAsync("accounts", "receipts");
         Assert.Equal(orders, await OwnAsync("stock", "entries"));
         Assert.Equal(orders, await OwnAsync("accounts", "entries"));
-        Assert.Equal(haveReceipts ? orders : orders.Intersect(receipts), receipts);
+        Assert.Equal(orders, receipts);
         Assert.DoesNotContain(_ledger, one => one.Status == HttpStatusCode.OK && !orders.Contains(one.Id));
         Assert.DoesNotContain(_ledger, one => one.Status == HttpStatusCode.Conflict && orders.Contains(one.Id));
     }

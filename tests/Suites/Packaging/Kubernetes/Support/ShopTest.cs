@@ -10,14 +10,14 @@ public abstract class ShopTest(ShopCluster cluster, ITestOutputHelper output) : 
     protected ITestOutputHelper Output => output;
 
     /// <summary>The shop has to work again afterwards, without a person. Returns the failed requests.</summary>
-    protected async Task<string[]> DuringAsync(Func<Customers, Task> happen, bool haveReceipts = true)
+    protected async Task<string[]> DuringAsync(Func<Customers, Task> happen)
     {
         using Customers customers = await Customers.StartAsync(cluster);
         await customers.AreServedAsync();
         await happen(customers);
         await cluster.SettleAsync();
         await customers.AreServedAsync();
-        await customers.AssertWholeAsync(haveReceipts);
+        await customers.AssertWholeAsync();
         output.WriteLine(customers.Summary);
         return customers.Failures;
     }

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Runs the built samples of the release $1 in their directory. ReleasedSampleTests sources it, and defines "soon".
-# The shop on MariaDB, EfCoreOrder, NpgsqlOrphan, MakeTransfers, Replicas, Tenants and MassTransitOutbox are
-# only built.
+# The shop on MariaDB, EfCoreOrder, NpgsqlOrphan, MakeTransfers, Replicas, Tenants, MassTransitOutbox and
+# KubernetesShop are only built.
 release=$1
 node=$HOME/$release/node
 export XDG_DATA_HOME=$HOME/$release/data DOTNET_TieredPGO=0
