@@ -8,7 +8,7 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
     public const string File = "tests/costs.tsv";
 
     /// <summary>Budgets, in minutes on two idle cores. With the build and the lint they add up to CI's 30.</summary>
-    public const double QuickMinutes = 2, IntegrationMinutes = 7;
+    public const double QuickMinutes = 2, IntegrationMinutes = 8;
 
     /// <summary>The budget for long tests in one CI run. The changed areas get what the slice leaves of it.</summary>
     public const double LongMinutes = 9;
