@@ -258,7 +258,13 @@ internal sealed class ReplicaLinks : IDisposable
     /// <summary>Under the lock. True when the roster has changed, and was sent on all links.</summary>
     private bool TellChanges()
     {
-        if (Own?.Current is not { } roster || roster == (_told ?? new Roster([], [])))
+        Roster? roster = Own?.Current;
+        if (roster is { Services.Count: > 0 } && _links.All.Any(link => link.Phase == LinkPhase.Up))
+        {
+            _options.Network!.NoteOffer();
+        }
+
+        if (roster is null || roster == (_told ?? new Roster([], [])))
         {
             return false;
         }

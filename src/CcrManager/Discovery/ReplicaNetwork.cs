@@ -21,6 +21,7 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     private volatile OwnRoster? _own;
     private volatile Tuple<int, string>? _forwarded;
     private volatile bool _isForwardedExpected;
+    private long _offeredAt = long.MinValue;
 
     /// <inheritdoc/>
     public ApplicationCertificate? Certificate { get; init; }
@@ -80,6 +81,13 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     public bool TakesBranches =>
         HasStarted() && !IsUnavailable() && !IsDrained && (!_isForwardedExpected || _forwarded is not null)
         && WhyUnreachable is null;
+
+    /// <inheritdoc/>
+    public TimeSpan SinceOffered =>
+        Volatile.Read(ref _offeredAt) is not long.MinValue and var at ? time.GetElapsedTime(at) : TimeSpan.MaxValue;
+
+    /// <summary>A linked peer has a roster that offers this replica's service.</summary>
+    public void NoteOffer() => Volatile.Write(ref _offeredAt, time.GetTimestamp());
 
     /// <summary>Completes the options of a manager that is about to start.</summary>
     public void Configure(CcrManagerOptions options, bool isAdopted)

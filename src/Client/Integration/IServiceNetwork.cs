@@ -19,6 +19,9 @@ internal interface IServiceNetwork
     /// <summary>The address on which this process listens for other replicas.</summary>
     IPAddress ListenAddress { get; }
 
+    /// <summary>How long ago a linked caller last had this replica's offer of its service.</summary>
+    TimeSpan SinceOffered { get; }
+
     /// <summary>The response to a discovery request; null while this replica accepts no new branches.</summary>
     /// <param name="isUrgent">A transaction waits for it, so the log store must be chosen now.</param>
     /// <param name="cancellation">Ends the wait.</param>

@@ -105,7 +105,8 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
         // The web server has stopped, but other replicas still forward the requests of open branches.
         long since = _time.GetTimestamp();
         while (Router is { IsListening: true } && _time.GetElapsedTime(since) < DrainMax && Server is { } running
-            && (running.HasBranches || _time.GetElapsedTime(Volatile.Read(ref _begunAt)) < DrainQuiet))
+            && (running.HasBranches || _time.GetElapsedTime(Volatile.Read(ref _begunAt)) < DrainQuiet
+                || Router.Network.SinceOffered < DrainQuiet))
         {
             await Task.Delay(DrainPause, _time).ConfigureAwait(false);
         }
