@@ -27,7 +27,7 @@ internal sealed class BranchWork : IBranchOwner
 
     public CcrServerOptions Options => _options;
 
-    public bool HasBranches => _table.All.Count > 0;
+    public bool HasBranches => _table.All.Count > 0 || _enlisted.HasUnfinished;
 
     public bool TryEnter(
         AtomicActionId action, long incarnation, [NotNullWhen(true)] out BranchRequest? request,

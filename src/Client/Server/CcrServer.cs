@@ -40,7 +40,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
     public ManagerIdentity? Manager =>
         Volatile.Read(ref _session) is { IsLost: false } session ? session.Identity : null;
 
-    /// <summary>True while a branch has neither voted "no change" nor ended.</summary>
+    /// <summary>True while a branch is open, or a database branch below it has not ended.</summary>
     internal bool HasBranches => _work.HasBranches;
 
     /// <summary>Starts a Server without waiting for the manager. To wait, await <see cref="Registered"/>.</summary>

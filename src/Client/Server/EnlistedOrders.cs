@@ -18,6 +18,8 @@ internal sealed class EnlistedOrders(CcrServerOptions options)
     // Rolled back with the Server's own branch: the order for it mostly follows, and is answered as it ended.
     private readonly ConcurrentQueue<BranchKey> _ended = new();
 
+    public bool HasUnfinished => _byKey.Any(one => !one.Value.End.IsCompleted);
+
     /// <summary>Unique in the action: the manager's number of the Server's branch, and a number below it.</summary>
     public static BranchId NewBranch(BranchContext context)
     {
