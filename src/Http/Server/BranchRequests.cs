@@ -143,6 +143,12 @@ internal sealed class BranchRequests(AnswerSpace space)
         /// <summary>What it was answered; null where that was not kept.</summary>
         public IKeptAnswer? Answer { get; private set; }
 
+        /// <summary>True once the request has got its turn.</summary>
+        public bool HasBegun { get; set; }
+
+        /// <summary>True if the request was cancelled while it waited for its turn, so a retry may run.</summary>
+        public bool IsAbandoned => Ended.IsCompleted && !HasBegun && Refused is null;
+
         /// <summary>Its caller waits for no answer any more.</summary>
         public bool IsForgotten { get; set; }
 
@@ -155,7 +161,7 @@ internal sealed class BranchRequests(AnswerSpace space)
 
         private static Run OverBefore()
         {
-            Run run = new();
+            Run run = new() { HasBegun = true };
             run.End(null, null);
             return run;
         }

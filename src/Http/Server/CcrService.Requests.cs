@@ -126,7 +126,7 @@ public sealed partial class CcrService
         BranchRequests.Run? run = requests.Enter(number, target, out bool isFirst);
         while (run is not null && !isFirst && await RunsAgainAsync(run, answer, either).ConfigureAwait(false))
         {
-            run = requests.Enter(number, ++target, out isFirst); // the attempt after that provisional answer
+            run = requests.Enter(number, ++target, out isFirst); // the attempt after that provisional or abandoned one
         }
 
         if (run is null)
@@ -144,13 +144,17 @@ public sealed partial class CcrService
         Refusal? refused = null;
         try
         {
-            return refused = await InTurnAsync(
-                branch, answer is null ? work : (b, stop) => answer.RecordAsync(() => work(b, stop)), either, callers)
-                .ConfigureAwait(false);
+            return refused = await InTurnAsync(branch, BeginAsync, either, callers).ConfigureAwait(false);
         }
         finally
         {
             requests.Ended(run, refused, answer?.Kept);
+        }
+
+        Task BeginAsync(BranchContext entered, CancellationToken stop)
+        {
+            run.HasBegun = true;
+            return answer?.RecordAsync(() => work(entered, stop)) ?? work(entered, stop);
         }
     }
 
@@ -158,7 +162,7 @@ public sealed partial class CcrService
         BranchRequests.Run earlier, IAnswerRecorder? answer, CancellationToken cancellation)
     {
         await earlier.Ended.WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return earlier.Answer is { } kept && answer?.RunsAgainAfter(kept) == true;
+        return earlier.IsAbandoned || (earlier.Answer is { } kept && answer?.RunsAgainAfter(kept) == true);
     }
 
     private static UInt128 TargetOf(IAnswerRecorder? answer) => answer is null
