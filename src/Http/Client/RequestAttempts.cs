@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 
@@ -25,6 +26,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     private bool _hasSucceeded;
     private bool _isOver;
     private volatile Refusal? _effectOutside;
+    private volatile HttpStatusCode _confirmedStatus;
 
     /// <summary>True when the message is an attempt of the request that the calling async method sends.</summary>
     public static bool IsOfCurrent(HttpRequestMessage message) => Current.Value?.IsAttempt(message) == true;
@@ -63,7 +65,12 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
         }
         finally
         {
-            if (response.IsSuccessStatusCode && !response.Headers.Contains(ResponseMarks.Header))
+            // A final status holds for every attempt, also for one whose query a hedging handler has cancelled.
+            if (KindOf(response) == ResponseKind.Final)
+            {
+                _confirmedStatus = response.StatusCode;
+            }
+            else if (response.IsSuccessStatusCode && response.StatusCode != _confirmedStatus)
             {
                 _effectOutside = call.SucceededOutside(
                     $"{(int)response.StatusCode}",
