@@ -26,7 +26,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     private CcrServer? _server;
     private LocationKeeper? _place;
     private NodeName _node;
-    private long _incarnation, _begunAt;
+    private long _incarnation, _activeAt;
 
     /// <summary>Made by the container; see AddCcrService.</summary>
     public CcrService(IOptions<CcrServiceOptions> options, TimeProvider time, ILogger<CcrService> logger)
@@ -105,7 +105,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
         // The web server has stopped, but other replicas still forward the requests of open branches.
         long since = _time.GetTimestamp();
         while (Router is { IsListening: true } && _time.GetElapsedTime(since) < DrainMax && Server is { } running
-            && (running.HasBranches || _time.GetElapsedTime(Volatile.Read(ref _begunAt)) < DrainQuiet
+            && (running.HasBranches || _time.GetElapsedTime(Volatile.Read(ref _activeAt)) < DrainQuiet
                 || Router.Network.SinceOffered < DrainQuiet))
         {
             await Task.Delay(DrainPause, _time).ConfigureAwait(false);
@@ -141,7 +141,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     /// <inheritdoc/>
     ValueTask<Refusal?> IBranchResource.BeginAsync(BranchContext branch, CancellationToken cancellation)
     {
-        Volatile.Write(ref _begunAt, _time.GetTimestamp());
+        Volatile.Write(ref _activeAt, _time.GetTimestamp());
         branch.Tag = new BranchRequests(_answers);
         return new((Refusal?)null);
     }
@@ -150,6 +150,9 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     ValueTask<BranchVote> IBranchResource.PrepareAsync(BranchContext branch, CancellationToken cancellation)
     {
         (branch.Tag as BranchRequests)?.Over();
+
+        // The manager also needs this session for a branch that has only read, until the services below have voted.
+        Volatile.Write(ref _activeAt, _time.GetTimestamp());
         return branch.PrepareAddedAsync(cancellation);
     }
 
