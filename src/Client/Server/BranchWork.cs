@@ -189,6 +189,7 @@ internal sealed class BranchWork : IBranchOwner
                 await _orders.EndAsync(session, slot, commit: true).ConfigureAwait(false);
                 break;
             case RollbackBranch:
+                _enlisted.RollBackPrepared(session, slot.Context);
                 await _orders.EndAsync(session, slot, commit: false).ConfigureAwait(false);
                 break;
             case CommitOnePhase:

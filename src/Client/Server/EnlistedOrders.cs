@@ -56,6 +56,23 @@ internal sealed class EnlistedOrders(CcrServerOptions options)
         _ = RolledBackAsync(context);
     }
 
+    /// <summary>
+    /// The manager has ordered the rollback of the Server's own branch. It ignores an Enlist that has crossed this
+    /// order, so a prepared branch below may get no order of its own.
+    /// </summary>
+    public void RollBackPrepared(ManagerSession session, BranchContext context)
+    {
+        foreach ((BranchKey key, EnlistedBelow enlisted) in _byKey)
+        {
+            if (enlisted.IsPrepared && enlisted.Session == session && key.Action == context.Action
+                && enlisted.Work.Context.Branch == context.Branch)
+            {
+                _ = enlisted.Work.EndAsync(enlisted, commit: false, options);
+                _ended.Enqueue(key);
+            }
+        }
+    }
+
     /// <summary>What is not prepared is undone; what is, the manager sees to.</summary>
     public void SessionLost(ManagerSession session)
     {
