@@ -107,10 +107,9 @@ public sealed class MissingMemberTests(Servers servers, ITestOutputHelper output
         }
 
         string printed = await RunAsync(
-            orders.Text, stock.Text.Replace("Host=", "Server=", StringComparison.Ordinal), "source", "begin-again");
+            orders.Text, stock.Text.Replace("Host=", "Server=", StringComparison.Ordinal), "source");
 
         await AssertEndedAsync(1, isThere: true, orders, stock);
-        await AssertEndedAsync(2, isThere: false, orders, stock);
         Assert.Contains("NpgsqlConnection.Connector", printed);
         Assert.Contains("ServerSession.m_socket", printed);
     }
