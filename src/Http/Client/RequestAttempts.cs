@@ -70,7 +70,8 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
             {
                 _confirmedStatus = response.StatusCode;
             }
-            else if (response.IsSuccessStatusCode && response.StatusCode != _confirmedStatus)
+            else if (response.IsSuccessStatusCode && KindOf(response) == ResponseKind.Unknown
+                && response.StatusCode != _confirmedStatus)
             {
                 _effectOutside = call.SucceededOutside(
                     $"{(int)response.StatusCode}",
