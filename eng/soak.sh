@@ -69,7 +69,7 @@ mkdir -p "$results"
 
 # layer, group of tests, environment; the long layers last
 layers=(
-  "simulator Simulation/Simulator CCR_SIM_SEEDS=$(part 300000)"
+  "simulator Simulation/Simulator CCR_SIM_SEEDS=$(part 300000) CCR_SIM_NEW_SEEDS=$(part 1500)"
   "model Simulation/Model CCR_MODEL=$depth"
   "explorer Simulation/Explorer CCR_EXPLORER_DEPTH=$depth"
   "mutations Simulation/Mutations -"

@@ -35,17 +35,19 @@ Option<string> plan = new("--plan")
     Description = "run only the seeds whose first line has these texts, such as 'Failover, outbox'",
     DefaultValueFactory = _ => "",
 };
+Option<bool> services = new("--services") { Description = "run several applications that call each other" };
 Option<bool> coverage = new("--coverage") { Description = "print how often each kind of event has occurred" };
 Option<DirectoryInfo?> transcripts = new("--transcripts") { Description = "write those of failed seeds there" };
 RootCommand root = new("Runs replicas of an AddCcr application under the faults that a seed draws.")
 {
-    seeds, jobs, untilFailure, plan, coverage, transcripts,
+    seeds, jobs, untilFailure, plan, services, coverage, transcripts,
 };
 root.SetAction(async (parsed, cancel) =>
 {
     (int first, int last) = parsed.GetValue(seeds);
     SeedResult[] results = await Workers.RunAsync(
-        first, last, Math.Max(1, parsed.GetValue(jobs)), parsed.GetValue(untilFailure), parsed.GetValue(plan)!);
+        first, last, Math.Max(1, parsed.GetValue(jobs)), parsed.GetValue(untilFailure), parsed.GetValue(plan)!,
+        parsed.GetValue(services));
     Console.Write(first == last ? results.FirstOrDefault()?.Transcript : "");
     foreach (IGrouping<string, long> count in (parsed.GetValue(coverage) ? results : []).SelectMany(one => one.Counts)
         .GroupBy(one => one.Key, one => one.Value).OrderBy(one => one.Key, StringComparer.Ordinal))

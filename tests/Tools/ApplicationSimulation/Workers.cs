@@ -11,14 +11,27 @@ internal static class Workers
 {
     public const string Argument = "--worker";
 
+    /// <summary>A child is replaced after so many seeds, because its memory grows with each one.</summary>
+    private const int SeedsPerChild = 300;
+
     /// <summary>Returns the results in the order of their seeds. A single or failed seed has a transcript.</summary>
     /// <exception cref="InvalidOperationException">A child has ended abnormally.</exception>
     public static async Task<SeedResult[]> RunAsync(
-        int first, int last, int jobs, bool endsAtFailure = false, string plan = "")
+        int first, int last, int jobs, bool endsAtFailure = false, string plan = "", bool hasServices = false)
     {
         List<SeedResult>[] all = await Task.WhenAll(Enumerable.Range(first, Math.Min(jobs, last - first + 1))
-            .Select(start => RunChildAsync(start, last, jobs, endsAtFailure, isWritten: first == last, plan)));
+            .Select(RunJobAsync));
         return [.. all.SelectMany(one => one).OrderBy(one => one.Seed)];
+
+        async Task<List<SeedResult>> RunJobAsync(int start)
+        {
+            List<SeedResult> done =
+                await RunChildAsync(start, last, jobs, endsAtFailure, isWritten: first == last, plan, hasServices);
+            return done.Count < SeedsPerChild || done[^1].Seed > last - jobs
+                || (endsAtFailure && done[^1].Failure is not null)
+                ? done
+                : [.. done, .. await RunJobAsync(done[^1].Seed + jobs)];
+        }
     }
 
     /// <summary>The child's main program. It continues in the rewritten copy of this assembly.</summary>
@@ -29,30 +42,34 @@ internal static class Workers
     public static void RunSeeds(string[] arguments)
     {
         (int first, int last, int step) = (int.Parse(arguments[0]), int.Parse(arguments[1]), int.Parse(arguments[2]));
+        bool hasServices = bool.Parse(arguments[6]);
+
+        // Each container would compile its factories, and a seed has many short-lived containers.
+        AppContext.SetSwitch("Microsoft.Extensions.DependencyInjection.DisableDynamicEngine", true);
         CapturedPool.Capture();
-        for (long seed = first; seed <= last; seed += step)
+        for (long seed = first, left = SeedsPerChild; seed <= last && left > 0; seed += step)
         {
-            if (!Plan.Matches((int)seed, arguments[5]))
+            if (!Plan.Draw(new Random((int)seed), hasServices).Matches(arguments[5]))
             {
                 continue;
             }
 
-            SeedResult result = Script.Run((int)seed, isWritten: bool.Parse(arguments[4]));
+            SeedResult result = Script.Run((int)seed, hasServices, isWritten: bool.Parse(arguments[4]));
             result = result.Failure is null ? result
-                : result with { Transcript = Script.Run((int)seed, isWritten: true).Transcript };
+                : result with { Transcript = Script.Run((int)seed, hasServices, isWritten: true).Transcript };
             Console.WriteLine(JsonSerializer.Serialize(result));
-            seed = result.Failure is not null && bool.Parse(arguments[3]) ? last : seed;
+            left = result.Failure is not null && bool.Parse(arguments[3]) ? 0 : left - 1;
         }
     }
 
     private static async Task<List<SeedResult>> RunChildAsync(
-        int first, int last, int step, bool endsAtFailure, bool isWritten, string plan)
+        int first, int last, int step, bool endsAtFailure, bool isWritten, string plan, bool hasServices)
     {
         ProcessStartInfo start = new(
             "dotnet",
             [
                 typeof(Workers).Assembly.Location, Argument, $"{first}", $"{last}", $"{step}", $"{endsAtFailure}",
-                $"{isWritten}", plan,
+                $"{isWritten}", plan, $"{hasServices}",
             ])
         {
             RedirectStandardOutput = true,

@@ -1,5 +1,5 @@
-using Ccr.ApplicationSimulation;
 using Ccr.ApplicationSimulation.World;
+using static Ccr.Simulation.Tests.ApplicationSeeds;
 
 namespace Ccr.Simulation.Tests;
 
@@ -29,12 +29,5 @@ public sealed class ApplicationTests
     [Fact]
     [Trait("Category", "Long")]
     public async Task Two_hundred_seeds_hold_and_reach_every_kind_of_event() =>
-        Assert.Empty(s_required.Except((await HoldAsync(21, 220, jobs: 2)).SelectMany(one => one.Counts.Keys)));
-
-    private static async Task<SeedResult[]> HoldAsync(int first, int last, int jobs)
-    {
-        SeedResult[] results = await Workers.RunAsync(first, last, jobs);
-        Assert.Empty(results.Where(one => one.Failure is not null).Select(one => $"seed {one.Seed}: {one.Failure}"));
-        return results;
-    }
+        Assert.Empty(s_required.Except(await EventsAsync(21, 220, hasServices: false)));
 }

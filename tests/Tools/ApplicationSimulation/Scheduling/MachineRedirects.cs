@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Ccr.ApplicationSimulation.Driver;
@@ -35,6 +36,15 @@ public static class MachineRedirects
 
     [Replaces(typeof(Task))]
     public static Task WaitAsync(this Task task, TimeSpan timeout) => task.WaitAsync(timeout, SimulatedTime.Instance);
+
+    /// <summary>A source that was created without a clock would start a real timer.</summary>
+    [Replaces(typeof(CancellationTokenSource))]
+    public static void CancelAfter(this CancellationTokenSource source, TimeSpan delay)
+    {
+        TimerOf(source) ??= SimulatedTime.Instance.CreateTimer(
+            _ => source.Cancel(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        source.CancelAfter(delay);
+    }
 
     [Replaces(typeof(Random), "get_Shared")]
     [Replaces(typeof(Random), ".ctor")]
@@ -91,6 +101,9 @@ public static class MachineRedirects
         socket.SafeHandle.Dispose();
         return ((ModelConnection.LinkSocket)socket).Link.IsClosedByServer;
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_timer")]
+    private static extern ref ITimer? TimerOf(CancellationTokenSource source);
 
     /// <summary>It has no state, because a library may keep it from one seed to the next.</summary>
     private sealed class SeededRandom : Random

@@ -51,10 +51,17 @@ internal sealed class Scheduler(int seed)
     {
         SimulatedProcess process = new(name);
         _processes.Add(process);
-        Post(process, 0, () => main().ContinueWith(
-            ended => _ = process.IsDead || (Failure ??= $"Exception in {name}: {ended.Exception}") is null,
-            default, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default));
+        Post(process, 0, () => Watch(main()));
         return process;
+    }
+
+    /// <summary>Fails the run if this task of the current process throws.</summary>
+    public void Watch(Task task)
+    {
+        SimulatedProcess process = Current!;
+        task.ContinueWith(
+            ended => _ = process.IsDead || (Failure ??= $"Exception in {process.Name}: {ended.Exception}") is null,
+            default, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
     }
 
     /// <summary>Runs until the script has ended, and then kills all processes.</summary>

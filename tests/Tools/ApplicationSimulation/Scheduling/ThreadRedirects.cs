@@ -88,6 +88,12 @@ public static class ThreadRedirects
             || (cancel.IsCancellationRequested ? throw new OperationCanceledException(cancel) : false);
     }
 
+    [Replaces(typeof(SemaphoreSlim))]
+    public static Task<bool> WaitAsync(this SemaphoreSlim semaphore, int timeoutMs, CancellationToken cancel) =>
+        timeoutMs <= 0
+            ? semaphore.WaitAsync(timeoutMs, cancel)
+            : WaitAsync(semaphore, TimeSpan.FromMilliseconds(timeoutMs), cancel);
+
     [Replaces(typeof(ManualResetEventSlim))]
     public static bool Wait(this ManualResetEventSlim signal, int timeoutMs) =>
         Scheduler.WaitUntil(() => signal.IsSet, timeoutMs);

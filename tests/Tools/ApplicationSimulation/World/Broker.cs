@@ -10,25 +10,25 @@ internal sealed class Broker(Deployment world)
 {
     private const string Reliable = "queue", Unreliable = "webhook";
 
-    private int _delaysLeft = world.Plan is { Scenario: Scenario.Ordinary, Trap: Trap.None } ? 7 : 0;
+    private int _delaysLeft = world.Plan is { Scenario: Scenario.Ordinary, Trap: Trap.None, Services: null } ? 7 : 0;
     private string? _delayedId;
     private long _troubleUntilUs;
     private bool _isSilent;
 
     private Random Random => world.Random;
 
-    public static OutboxMessage MessageOf(long attempt, string? key) =>
-        new(attempt % 3 == 0 ? Unreliable : Reliable, BitConverter.GetBytes(attempt))
+    public static OutboxMessage MessageOf(long row, string? key) =>
+        new(row % 3 == 0 ? Unreliable : Reliable, BitConverter.GetBytes(row))
         {
             Key = key,
-            Type = attempt % 4 == 0 ? "event" : null,
+            Type = row % 4 == 0 ? "event" : null,
         };
 
     public async Task<IReadOnlyList<RejectedMessage>> TakeAsync(
         string replica, IReadOnlyList<OutboxMessage> messages, CancellationToken cancel)
     {
         await Deployment.PauseAsync(Random.Seconds(0, 0.01));
-        if (world.HasFaults && messages.Any(one => one.Destination == Unreliable))
+        if (world is { HasFaults: true, Plan.Services: null } && messages.Any(one => one.Destination == Unreliable))
         {
             await MakeTroubleAsync(cancel);
         }
@@ -38,9 +38,9 @@ internal sealed class Broker(Deployment world)
         OutboxMessage? delayed = messages.FirstOrDefault(one => one.Id == _delayedId && _delaysLeft > 0);
         foreach (OutboxMessage message in isLost ? [] : messages.Where(one => !ReferenceEquals(one, delayed)))
         {
-            long attempt = BitConverter.ToInt64(message.Body.Span);
-            world.Transcript.Event(replica, "message delivered", $"attempt {attempt}");
-            world.Ledger.Delivered(attempt);
+            long row = BitConverter.ToInt64(message.Body.Span);
+            world.Transcript.Event(replica, "message delivered", $"attempt {row}");
+            world.Ledger.Delivered(row);
         }
 
         _delaysLeft -= delayed is null || fails ? 0 : 1;

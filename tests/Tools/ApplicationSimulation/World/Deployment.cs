@@ -1,6 +1,8 @@
 using Ccr.ApplicationSimulation.Driver;
+using Ccr.ApplicationSimulation.Network;
 using Ccr.ApplicationSimulation.Scheduling;
 using Ccr.ApplicationSimulation.Servers;
+using Ccr.ApplicationSimulation.Services;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.ApplicationSimulation.World;
@@ -13,15 +15,22 @@ internal sealed class Deployment : IServerClock
 
     private readonly Dictionary<Server, long> _hangsUntilUs = [];
     private readonly List<Replica> _replicas = [];
+    private readonly Dictionary<ApplicationPlan, int> _sizes;
     private bool _hasChangedHistory, _hasCalledOperator;
 
-    public Deployment(int seed, bool isWritten)
+    public Deployment(int seed, bool hasServices, bool isWritten)
     {
         (Scheduler, Random) = (new Scheduler(seed), new Random(seed));
-        (Plan, Transcript) = (new Plan(Random), new Transcript(Scheduler, isWritten));
+        (Plan, Transcript) = (Plan.Draw(Random, hasServices), new Transcript(Scheduler, isWritten));
         (Ledger, Faults) = (new Ledger(Scheduler.Fail), new Faults(this));
         Servers = [.. Plan.Databases.Select(CreateServer)];
-        Size = Plan.Replicas;
+        _sizes = Plan.Applications.ToDictionary(one => one, one => one.Replicas);
+        Switchboard.Instance = Network = new Switchboard(Scheduler, Random)
+        {
+            ReusesPorts = Plan.Services is { ReusesPorts: true },
+            Sending = new ConnectionFaults(this).AtMessage,
+        };
+        Balancer = hasServices ? new Balancer(this) : null;
     }
 
     public Scheduler Scheduler { get; }
@@ -41,8 +50,9 @@ internal sealed class Deployment : IServerClock
 
     public List<Replica> Replicas => _replicas.FindAll(one => !one.Process.IsDead && !one.IsStaging);
 
-    /// <summary>How many replicas the supervisor keeps running.</summary>
-    public int Size { get; set; }
+    public Switchboard Network { get; }
+
+    public Balancer? Balancer { get; }
 
     public Broker Broker => field ??= new Broker(this);
 
@@ -65,17 +75,33 @@ internal sealed class Deployment : IServerClock
 
     void IServerClock.Schedule(TimeSpan delay, Action act) => After((long)delay.TotalMicroseconds, act);
 
-    public void Supervise()
+    /// <summary>An application that has no running replica, or null.</summary>
+    public ApplicationPlan? Absent => Plan.Applications.Find(one => !ReplicasOf(one).Exists(replica => replica.IsIdle));
+
+    public List<Replica> ReplicasOf(ApplicationPlan application) =>
+        Replicas.FindAll(one => one.Application == application);
+
+    public void Supervise(ApplicationPlan application)
     {
-        if (Replicas.Count(one => !one.Process.IsFrozen) < Size && Replicas.Count <= Size)
+        (List<Replica> running, int size) = (ReplicasOf(application), _sizes[application]);
+        if (running.Count(one => !one.Process.IsFrozen) < size && running.Count <= size)
         {
-            Start();
+            Start(application);
         }
 
-        After(Random.Seconds(0.1, _replicas.Count < Size ? 0.5 : 6), Supervise);
+        After(Random.Seconds(0.1, StartsOf(application) < size ? 0.5 : 6), () => Supervise(application));
     }
 
-    public void Start(Server? clone = null) => _replicas.Add(new Replica(this, $"replica{_replicas.Count + 1}", clone));
+    /// <summary>Sets how many replicas the supervisor keeps running, and stops the others.</summary>
+    public void Scale(ApplicationPlan application, int size) =>
+        ReplicasOf(application).Skip(_sizes[application] = size).ToList().ForEach(one => one.Stop());
+
+    public Replica Start(ApplicationPlan application, Server? clone = null)
+    {
+        string name = $"{(Plan.Services is null ? "replica" : application.Name)}{StartsOf(application) + 1}";
+        _replicas.Add(new Replica(this, application, name, clone));
+        return _replicas[^1];
+    }
 
     /// <param name="replica">It stops at once, and its connections stay open.</param>
     /// <param name="forUs">Null: until the script thaws it.</param>
@@ -116,6 +142,8 @@ internal sealed class Deployment : IServerClock
             Transcript.Count("statements for standalone branches");
         }
     }
+
+    private int StartsOf(ApplicationPlan application) => _replicas.Count(one => one.Application == application);
 
     private Server CreateServer(DatabasePlan database, int index)
     {

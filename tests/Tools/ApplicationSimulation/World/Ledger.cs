@@ -1,4 +1,5 @@
 using Ccr.ApplicationSimulation.Servers;
+using Ccr.ApplicationSimulation.Services;
 
 namespace Ccr.ApplicationSimulation.World;
 
@@ -16,16 +17,17 @@ internal sealed record Call(int Number, List<Server> Writes)
     public List<Attempt> Attempts { get; } = [];
 
     public Told Told { get; set; }
+
+    /// <summary>True if its work calls all services, waits for no lock, and never fails on purpose.</summary>
+    public bool IsPlain { get; set; }
 }
 
 internal sealed record Attempt(Call Call, long Number)
 {
-    public string? Key { get; set; }
+    /// <summary>The rows that it inserts into the tables effects. Those of services are added as it runs.</summary>
+    public List<(Server Server, long Id)> Rows { get; } = Call.Writes.ConvertAll(server => (server, Number));
 
-    /// <summary>0 without a message. Those of one key are numbered while the key is locked.</summary>
-    public long Message { get; set; }
-
-    public bool IsDelivered { get; set; }
+    public List<ServiceCall> Requests { get; } = [];
 
     public override string ToString() => $"attempt {Number} of call {Call.Number}";
 }
@@ -37,7 +39,8 @@ internal sealed class Ledger(Action<string> fail)
     private readonly List<Attempt> _attempts = [];
     private readonly Dictionary<(Server, long), Effect?> _beforeRestore = [];
     private readonly Dictionary<string, long> _lastOfKey = [];
-    private long _messages;
+    private readonly Dictionary<long, Message> _messages = [];
+    private long _lastRow;
 
     private enum Effect
     {
@@ -47,7 +50,9 @@ internal sealed class Ledger(Action<string> fail)
     }
 
     public Attempt? Undelivered =>
-        _attempts.Find(one => one is { Message: > 0, IsDelivered: false } && IsCommitted(one));
+        _messages.Values.FirstOrDefault(one => !one.IsDelivered && IsCommitted(one.Attempt))?.Attempt;
+
+    public List<ServiceCall> Requests { get; } = [];
 
     /// <summary>The attempts whose callers have been told of their commit.</summary>
     public List<Attempt> Returned =>
@@ -66,32 +71,59 @@ internal sealed class Ledger(Action<string> fail)
         return _attempts[^1];
     }
 
-    public void Sent(Attempt attempt, string? key) => (attempt.Key, attempt.Message) = (key, ++_messages);
-
-    public void Delivered(long number)
+    /// <summary>Adds a row to an attempt, and returns its ID.</summary>
+    public long Write(Attempt attempt, Server server)
     {
-        Attempt attempt = _attempts[(int)number - 1];
-        if (!attempt.IsDelivered && !IsCommitted(attempt))
+        attempt.Rows.Add((server, ++_lastRow));
+        return _lastRow;
+    }
+
+    public ServiceCall Request(Attempt attempt)
+    {
+        Requests.Add(new ServiceCall(attempt, Requests.Count + 1));
+        attempt.Requests.Add(Requests[^1]);
+        return Requests[^1];
+    }
+
+    public void Sent(Attempt attempt, long row, string? key) => _messages.Add(row, new(attempt, key, _messages.Count));
+
+    public void CalledBack(Attempt attempt)
+    {
+        if (!IsCommitted(attempt))
+        {
+            fail($"Callback: one of {attempt} has run, and its effects are {Describe(attempt)}.");
+        }
+    }
+
+    public void Delivered(long row)
+    {
+        if (_messages.GetValueOrDefault(row) is not { Attempt: var attempt } message)
+        {
+            fail($"Outbox: the message of row {row} has arrived, and its SendAsync has not returned.");
+            return;
+        }
+
+        if (!message.IsDelivered && !IsCommitted(attempt))
         {
             fail($"Outbox: the message of {attempt} has arrived, and its effects are {Describe(attempt)}.");
         }
 
-        if (attempt is { IsDelivered: false, Key: { } key })
+        if (message is { IsDelivered: false, Key: { } key })
         {
-            if (_lastOfKey.GetValueOrDefault(key) > attempt.Message)
+            if (_lastOfKey.GetValueOrDefault(key) > message.Order)
             {
                 fail($"Order: the message of {attempt} has arrived after a later one of its key.");
             }
 
-            _lastOfKey[key] = attempt.Message;
+            _lastOfKey[key] = message.Order;
         }
 
-        attempt.IsDelivered = true;
+        message.IsDelivered = true;
     }
 
     /// <summary>True if a recent attempt has committed in this server, and not yet in another one.</summary>
     public bool IsHalfCommitted(Server server) => _attempts.TakeLast(6)
-        .Any(one => EffectOf(one, server) == Effect.Committed && EffectsOf(one).Contains(Effect.Pending));
+        .Any(one => EffectOf((server, one.Number)) == Effect.Committed && EffectsOf(one).Contains(Effect.Pending));
 
     /// <summary>A commit that the restore loses still counts. A branch that it removes has no outcome.</summary>
     public void BeforeRestore(Server server)
@@ -99,18 +131,18 @@ internal sealed class Ledger(Action<string> fail)
         foreach (Attempt attempt in _attempts)
         {
             _beforeRestore[(server, attempt.Number)] =
-                EffectOf(attempt, server) is not Effect.Pending and var effect ? effect : null;
+                EffectOf((server, attempt.Number)) is not Effect.Pending and var effect ? effect : null;
         }
     }
 
-    /// <param name="seen">The attempts that a reader has seen in each database.</param>
+    /// <param name="seen">The rows that a reader has seen in each database.</param>
     /// <param name="returned">Those that had returned before its call.</param>
     public void CheckSnapshot(Dictionary<Server, HashSet<long>> seen, List<Attempt> returned)
     {
         foreach (Attempt attempt in _attempts)
         {
-            List<Server> read = attempt.Call.Writes.FindAll(seen.ContainsKey);
-            List<Server> missing = read.FindAll(one => !seen[one].Contains(attempt.Number));
+            List<(Server Server, long Id)> read = attempt.Rows.FindAll(one => seen.ContainsKey(one.Server));
+            List<Server> missing = [.. from one in read where !seen[one.Server].Contains(one.Id) select one.Server];
             if (missing.Count > 0 && (missing.Count < read.Count || returned.Contains(attempt)))
             {
                 fail($"Snapshot: {attempt} has committed, and a reader has not seen it in {missing[0].Database}.");
@@ -137,22 +169,33 @@ internal sealed class Ledger(Action<string> fail)
             {
                 fail($"Answer: the caller of {attempt} was told {call.Told}, and its effects are {Describe(attempt)}.");
             }
+            else if ((hasCommitted || (isLast && call.Told == Told.Committed))
+                && attempt.Requests.Find(one => one.Violation is not null) is { } request)
+            {
+                fail($"{request.Violation}, and the attempt has committed.");
+            }
         }
     }
 
     private bool IsCommitted(Attempt attempt) => EffectsOf(attempt).TrueForAll(one => one == Effect.Committed);
 
-    private List<Effect?> EffectsOf(Attempt attempt) => attempt.Call.Writes.ConvertAll(one => EffectOf(attempt, one));
+    private List<Effect?> EffectsOf(Attempt attempt) => attempt.Rows.ConvertAll(EffectOf);
 
     private string Describe(Attempt attempt) =>
-        string.Join(", ", attempt.Call.Writes.Select(one => $"{EffectOf(attempt, one)} in {one.Database}"));
+        string.Join(", ", attempt.Rows.Select(one => $"{EffectOf(one)} in {one.Server.Database}"));
 
-    private Effect? EffectOf(Attempt attempt, Server server) =>
-        _beforeRestore.TryGetValue((server, attempt.Number), out Effect? before) ? before
-        : server.Storage.Tables["effects"].Rows.GetValueOrDefault($"{attempt.Number}") switch
+    private Effect? EffectOf((Server Server, long Id) row) =>
+        _beforeRestore.TryGetValue(row, out Effect? before) ? before
+        : row.Server.Storage.Tables["effects"].Rows.GetValueOrDefault($"{row.Id}") switch
         {
             { Committed: not null } => Effect.Committed,
             { Owner: not null } => Effect.Pending,
             _ => Effect.Absent,
         };
+
+    /// <summary>The messages of one key get their order while that key is locked.</summary>
+    private sealed record Message(Attempt Attempt, string? Key, long Order)
+    {
+        public bool IsDelivered { get; set; }
+    }
 }

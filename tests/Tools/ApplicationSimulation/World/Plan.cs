@@ -1,3 +1,5 @@
+using Ccr.ApplicationSimulation.Services;
+
 namespace Ccr.ApplicationSimulation.World;
 
 internal enum DatabaseRole
@@ -37,10 +39,27 @@ internal sealed record DatabasePlan(string Name, bool IsPostgreSql, DatabaseRole
     public override string ToString() => $"{Name} ({(IsPostgreSql ? "PostgreSQL" : "MariaDB")}, {Role})";
 }
 
-/// <summary>The application and the kinds of faults that a seed draws. The first database holds the log.</summary>
+/// <summary>An application, and the services that it calls. Its first database holds its log.</summary>
+internal sealed record ApplicationPlan(
+    string Name, List<DatabasePlan> Databases, string? Outbox, int Replicas, string[] Calls)
+{
+    public override string ToString() =>
+        $"{Replicas} {Name} on {string.Join('+', Databases.Select(one => one.IsPostgreSql ? "PostgreSQL" : "MariaDB"))}"
+        + (Outbox is null ? "" : " with an outbox");
+}
+
+/// <summary>The applications and the kinds of faults that a seed draws.</summary>
 internal sealed class Plan
 {
-    public Plan(Random random)
+    private Plan(Random random, ServicePlan services)
+    {
+        (Services, Applications, HasReaders) = (services, services.Applications, services.HasReaders);
+        Databases = [.. Applications.SelectMany(one => one.Databases)];
+        (StatementFaults, Faults) = (services.StatementFaults, DrawFaults(random));
+        Scenario = StatementFaults > 0 && random.Chance(0.2) ? Scenario.Failover : Scenario.Ordinary;
+    }
+
+    private Plan(Random random)
     {
         Scenario = random.Pick(Enum.GetValues<Scenario>());
         double postgreSql = Scenario == Scenario.Failover ? 0.8 : 0.55;
@@ -57,9 +76,9 @@ internal sealed class Plan
         }
 
         Outbox = Scenario != Scenario.Restore && random.Chance(0.45) ? random.Pick(TwoPhase).Name : null;
-        Replicas = random.Next(1, 4);
+        Applications = [new("shop", Databases, Outbox, random.Next(1, 4), [])];
         StatementFaults = random.Pick([0.02, 0.05, 0.12]);
-        Faults = [.. Enum.GetValues<Fault>().Where(_ => random.Chance(0.6)).DefaultIfEmpty(Fault.Kill)];
+        Faults = DrawFaults(random);
         AwaitsCleanup = Scenario is Scenario.Ordinary or Scenario.StoreOutage && random.Chance(0.15);
         Trap = random.Pick([.. Enum.GetValues<Trap>().Where(Allows), Trap.None]);
         HasConcurrentCalls = Outbox is not null && random.Chance(0.5);
@@ -87,7 +106,10 @@ internal sealed class Plan
     /// <summary>Each replica also calls ReadAsync.</summary>
     public bool HasReaders { get; }
 
-    public int Replicas { get; }
+    public List<ApplicationPlan> Applications { get; }
+
+    /// <summary>Null if the seed has one application, without services.</summary>
+    public ServicePlan? Services { get; }
 
     /// <summary>The probability of a fault at a statement that prepares, decides or commits.</summary>
     public double StatementFaults { get; }
@@ -101,15 +123,22 @@ internal sealed class Plan
     public Trap Trap { get; }
 
     public override string ToString() =>
-        $"{Scenario}{(HasLongOutage ? " with a long outage" : "")}: {Replicas} replicas, "
+        Services is not null ? $"{Services}{(Scenario == Scenario.Failover ? "; Failover" : "")}" :
+        $"{Scenario}{(HasLongOutage ? " with a long outage" : "")}: {Applications[0].Replicas} replicas, "
         + $"{string.Join(", ", Databases)}; {(DecidesInLog ? "the log decides" : "databases decide")}; "
         + (Outbox is null ? "no outbox" : $"with an outbox: {Outbox}") + (AwaitsCleanup ? "; awaits cleanup" : "")
         + (HasConcurrentCalls ? "; concurrent calls" : "") + (Trap == Trap.None ? "" : $"; trap {Trap}")
         + (HasReaders ? "; with readers" : "");
 
-    /// <summary>True if the description of the seed's plan has each of the texts that commas separate.</summary>
-    public static bool Matches(int seed, string texts) => new Plan(new Random(seed)).ToString() is var plan
+    public static Plan Draw(Random random, bool hasServices) =>
+        hasServices ? new Plan(random, new ServicePlan(random)) : new Plan(random);
+
+    /// <summary>True if the plan's description has each of the texts that commas separate.</summary>
+    public bool Matches(string texts) => ToString() is var plan
         && texts.Split(',', StringSplitOptions.TrimEntries).All(text => plan.Contains(text, StringComparison.Ordinal));
+
+    private static Fault[] DrawFaults(Random random) =>
+        [.. Enum.GetValues<Fault>().Where(_ => random.Chance(0.6)).DefaultIfEmpty(Fault.Kill)];
 
     private bool Allows(Trap trap) => trap switch
     {

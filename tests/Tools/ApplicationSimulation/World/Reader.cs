@@ -1,7 +1,5 @@
 using System.Data.Common;
-using System.Transactions;
 using Ccr.ApplicationSimulation.Servers;
-using Ccr.Client;
 
 namespace Ccr.ApplicationSimulation.World;
 
@@ -28,7 +26,7 @@ internal sealed class Reader(Deployment world, Replica replica, CcrRuntime ccr)
     public async Task CallAsync()
     {
         List<DatabasePlan> read =
-            [.. world.Plan.Databases.OrderBy(_ => world.Random.Next()).Take(world.Random.Next(2, 4))];
+            [.. replica.Application.Databases.OrderBy(_ => world.Random.Next()).Take(world.Random.Next(2, 4))];
         List<Attempt> returned = world.Ledger.Returned;
         using CancellationTokenSource late = new(CallTimeout, TimeProvider.System);
         try
@@ -38,8 +36,7 @@ internal sealed class Reader(Deployment world, Replica replica, CcrRuntime ccr)
                 returned);
             world.Transcript.Event(replica.Name, "snapshot");
         }
-        catch (Exception e) when (e is CcrException or TransactionException or DbException or TimeoutException
-            or OperationCanceledException or InvalidOperationException or IOException)
+        catch (Exception e) when (Workload.IsExpected(e))
         {
             world.Transcript.Event(replica.Name, "no snapshot", e.Message);
         }

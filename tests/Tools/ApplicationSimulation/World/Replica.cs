@@ -2,27 +2,30 @@ using System.Data.Common;
 using Ccr.ApplicationSimulation.Driver;
 using Ccr.ApplicationSimulation.Scheduling;
 using Ccr.ApplicationSimulation.Servers;
+using Ccr.ApplicationSimulation.Services;
 using Ccr.Client;
 using Ccr.Messaging;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.ApplicationSimulation.World;
 
-/// <summary>One process of the application. It starts Ccr with default settings, and runs two callers.</summary>
+/// <summary>One process of an application. It starts Ccr with default settings, and runs its callers.</summary>
 internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
 {
     private readonly Deployment _world;
     private readonly Server? _clone;
-    private bool _isStopping;
 
     /// <param name="world">Its surroundings.</param>
+    /// <param name="application">What it runs.</param>
     /// <param name="name">Its name in the transcript.</param>
     /// <param name="clone">Takes the place of its original. Such a replica runs no transactions.</param>
-    public Replica(Deployment world, string name, Server? clone = null)
+    public Replica(Deployment world, ApplicationPlan application, string name, Server? clone = null)
     {
         (_world, _clone, Network) = (world, clone, new ReplicaNetwork(world, this));
+        (Application, Host) = (application, world.Plan.Services is null ? null : new ServiceHost(world, this));
         Process = world.Scheduler.StartProcess(name, RunAsync);
     }
 
@@ -31,6 +34,13 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     public SimulatedProcess Process { get; }
 
     public ReplicaNetwork Network { get; }
+
+    public ApplicationPlan Application { get; }
+
+    /// <summary>Null in a seed without services, where Ccr runs without a host.</summary>
+    public ServiceHost? Host { get; }
+
+    public bool IsStopping { get; private set; }
 
     public bool IsStaging => _clone is not null;
 
@@ -42,19 +52,20 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     bool IMessageSender.AcceptsConcurrentCalls => _world.Plan.HasConcurrentCalls;
 
     /// <summary>It exits in an orderly way after its current transactions.</summary>
-    public void Stop() => _isStopping = true;
+    public void Stop() => IsStopping = true;
 
     /// <param name="isMachineLost">True if the servers never learn that its connections are closed.</param>
     public void Kill(bool isMachineLost)
     {
         Network.Close(isMachineLost);
+        _world.Network.Remove(Process, isMachineLost);
         _world.Scheduler.Kill(Process);
     }
 
     Task<IReadOnlyList<RejectedMessage>> IMessageSender.SendAsync(
         IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken)
     {
-        if (_clone?.Database == _world.Plan.Outbox)
+        if (_clone?.Database == Application.Outbox)
         {
             _world.Scheduler.Fail($"Outbox: {Name} has sent a message from a clone.");
         }
@@ -76,7 +87,8 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
 
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
-    ILogger ILoggerFactory.CreateLogger(string categoryName) => this;
+    ILogger ILoggerFactory.CreateLogger(string categoryName) =>
+        categoryName.StartsWith("Microsoft.", StringComparison.Ordinal) ? NullLogger.Instance : this;
 
     void ILoggerFactory.AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
 
@@ -89,7 +101,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         CcrRuntime ccr;
         try
         {
-            ccr = await CcrRuntime.StartAsync(Configure);
+            ccr = await (Host?.StartAsync(Configure) ?? CcrRuntime.StartAsync(Configure));
         }
         catch (Exception e) when (e is CcrException or IOException)
         {
@@ -98,11 +110,13 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
             return;
         }
 
-        await Task.WhenAll(CallAsync(ccr), CallAsync(ccr), ReadAsync(ccr), ScanAsync(ccr.Setup.Recovery.Catalog));
-        IsIdle = !_isStopping;
-        if (_isStopping)
+        await (Host is null
+            ? Task.WhenAll(CallAsync(ccr), CallAsync(ccr), ReadAsync(ccr), ScanAsync(ccr.Setup.Recovery.Catalog))
+            : Task.WhenAll(Host.Workload.RunCallersAsync(), ReadAsync(ccr)));
+        IsIdle = !IsStopping;
+        if (IsStopping)
         {
-            await ccr.DisposeAsync();
+            await (Host?.StopAsync() ?? ccr.DisposeAsync().AsTask());
             Kill(isMachineLost: false);
         }
     }
@@ -110,7 +124,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     private async Task CallAsync(CcrRuntime ccr)
     {
         Workload workload = new(_world, this, ccr);
-        while (!IsStaging && !_isStopping && _world.TakesCalls)
+        while (!IsStaging && !IsStopping && _world.TakesCalls)
         {
             await workload.CallAsync();
             await Deployment.PauseAsync(_world.Random.Seconds(0, _world.Plan.HasReaders ? 1.5 : 4));
@@ -119,7 +133,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
 
     private async Task ReadAsync(CcrRuntime ccr)
     {
-        while (_world is { Plan.HasReaders: true, TakesCalls: true } && !_isStopping)
+        while (_world is { Plan.HasReaders: true, TakesCalls: true } && !IsStopping && Application.Databases.Count > 1)
         {
             await new Reader(_world, this, ccr).CallAsync();
             await Deployment.PauseAsync(_world.Random.Seconds(0, 2));
@@ -129,7 +143,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     /// <summary>Keeps a scan of each database under way, as frequent health probes do.</summary>
     private async Task ScanAsync(DatabaseCatalog catalog)
     {
-        while (_world is { Plan.Trap: Trap.SlowScans, HasFaults: true } && !_isStopping)
+        while (_world is { Plan.Trap: Trap.SlowScans, HasFaults: true } && !IsStopping)
         {
             using CancellationTokenSource late = new(TimeSpan.FromSeconds(5), catalog.Time);
             await ((Task)Task.WhenAll(catalog.Configured.Where(one => one.Name != _world.Plan.Outbox)
@@ -141,10 +155,10 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
 
     private void Configure(CcrBuilder ccr)
     {
-        ccr.UseName("shop").UseLoggerFactory(this);
-        _world.Plan.Databases.ForEach(database => Add(ccr, database));
+        ccr.UseName(Application.Name).UseLoggerFactory(this);
+        Application.Databases.ForEach(database => Add(ccr, database));
         _ = _world.Plan.DecidesInLog ? ccr.DecideInLog().UseLogInDatabase(_world.Plan.Databases[0].Name) : ccr;
-        _ = _world.Plan.Outbox is { } outbox ? ccr.AddOutbox(outbox, this) : ccr;
+        _ = Application.Outbox is { } outbox ? ccr.AddOutbox(outbox, this) : ccr;
     }
 
     /// <summary>It does what AddPostgreSql and AddMariaDb do, with the model's data sources.</summary>

@@ -1,5 +1,6 @@
 using Ccr.ApplicationSimulation.Scheduling;
 using Ccr.ApplicationSimulation.Servers;
+using Ccr.ApplicationSimulation.Services;
 using static Ccr.ApplicationSimulation.World.Deployment;
 
 namespace Ccr.ApplicationSimulation.World;
@@ -27,11 +28,11 @@ internal sealed class Script(Deployment world)
 
     private IEnumerable<Server> Originals => world.Servers.Take(Plan.Databases.Count);
 
-    public static SeedResult Run(int seed, bool isWritten)
+    public static SeedResult Run(int seed, bool hasServices, bool isWritten)
     {
-        Deployment world = new(seed, isWritten);
+        Deployment world = new(seed, hasServices, isWritten);
         world.Transcript.Explain("plan", $"{world.Plan}");
-        world.Transcript.Count($"scenario {world.Plan.Scenario}");
+        world.Transcript.Count($"scenario {world.Plan.Services?.Scenario ?? (Enum)world.Plan.Scenario}");
         try
         {
             world.Scheduler.Run(new Script(world).RunAsync);
@@ -48,16 +49,18 @@ internal sealed class Script(Deployment world)
 
     private async Task RunAsync()
     {
-        world.Supervise();
+        ServiceScript? services = Plan.Services is null ? null : new(world, Plan.Services);
+        Plan.Applications.ForEach(world.Supervise);
         (Plan.HasReaders ? world.Servers : []).ForEach(server => Reader.WatchPauses(world, server));
-        await PauseAsync(Random.Seconds(Plan.Scenario == Scenario.Ordinary ? 0 : 1, 3));
-        (world.HasFaults, world.Scheduler.Preemption) = (true, Random.Pick([0, 0.0005, 0.003]));
+        await (services?.StartAsync() ?? PauseAsync(Random.Seconds(Plan.Scenario == Scenario.Ordinary ? 0 : 1, 3)));
+        world.HasFaults = true;
+        world.Scheduler.Preemption = Plan.Services is { IsHarmless: true } ? 0 : Random.Pick([0, 0.0005, 0.003]);
         if (Plan.HasLongOutage)
         {
             BeginOutage();
         }
 
-        await Task.WhenAll(ScenarioAsync(), PauseAsync(FaultsUs));
+        await (services?.ScenarioAsync() ?? Task.WhenAll(ScenarioAsync(), PauseAsync(FaultsUs)));
         (world.HasFaults, world.TakesCalls, world.Scheduler.Preemption) = (false, false, 0);
         world.Transcript.Event("script", "end of faults");
         if (Plan.HasLongOutage)
@@ -73,6 +76,12 @@ internal sealed class Script(Deployment world)
             world.Replicas.FindAll(one => one.Process.IsFrozen).ForEach(one => world.Scheduler.Thaw(one.Process));
             await PauseAsync(Second);
             await AwaitAsync("Liveness", WhyUnsettled, RecoveryUs);
+        }
+
+        if (services is not null && !world.NeedsOperator)
+        {
+            await services.CheckProgressAsync();
+            await AwaitAsync("Liveness", () => WhyUnsettled() ?? services.WhySlotsStay(), RecoveryUs);
         }
 
         if (Plan.AwaitsCleanup)
@@ -111,7 +120,7 @@ internal sealed class Script(Deployment world)
                 world.Servers.Add(original.Clone("staging", original == world.Servers[0] ? 5432 : 5433));
                 world.ChangesHistory(original, "clone");
                 await PauseAsync(Random.Seconds(0, 5));
-                world.Start(world.Servers[^1]);
+                world.Start(Plan.Applications[0], world.Servers[^1]);
                 break;
             case Scenario.OldDecisions or Scenario.Failover:
                 for (long untilUs = world.Scheduler.NowUs + (40 * Second); world.Scheduler.NowUs < untilUs;)
@@ -123,8 +132,7 @@ internal sealed class Script(Deployment world)
                 break;
             default:
                 await PauseAsync(Random.Seconds(5, 20));
-                world.Size = Random.Next(1, 4);
-                world.Replicas.Skip(world.Size).ToList().ForEach(one => one.Stop());
+                world.Scale(Plan.Applications[0], Random.Next(1, 4));
                 break;
         }
     }

@@ -50,7 +50,7 @@ internal sealed class Traps(Deployment world)
             case Trap.LatePrepare when replica == _victim && prepares && world.Scheduler.NowUs >= _wakesAtUs:
                 world.After(0, () => replica.Kill(isMachineLost: false));
                 return execute;
-            case var _ when !world.HasFaults:
+            case var _ when !world.HasFaults || world.Plan.StatementFaults == 0:
                 return null;
             case Trap.None when Has("; SAVEPOINT ccr_snapshot") && Random.Chance(0.4):
                 DisturbSnapshot(replica, link);

@@ -13,7 +13,12 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
 
     private Random Random => world.Random;
 
-    public async Task CallAsync()
+    /// <summary>True for the exceptions that an application has to expect from a transaction.</summary>
+    public static bool IsExpected(Exception e) => e is CcrException or TransactionException or DbException
+        or TimeoutException or OperationCanceledException or InvalidOperationException or IOException
+        or HttpRequestException;
+
+    public Task CallAsync()
     {
         // A one-phase database has to be opened first.
         List<DatabasePlan> opened = [.. world.Plan.Databases
@@ -22,16 +27,20 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
             .ThenBy(_ => Random.Next())];
         List<Server> writes = [.. opened.Where((_, i) => i == 0 || Random.Chance(0.92)).Select(world.ServerOf)];
         bool sends = writes.Exists(one => one.Database == world.Plan.Outbox) && Random.Chance(0.7);
-        Call call = world.Ledger.Begin(writes);
+        return RunAsync(world.Ledger.Begin(writes), (attempt, cancel) => WorkAsync(attempt, opened, sends, cancel));
+    }
+
+    /// <summary>Runs the work in RunAsync, and records its attempts and what the caller is told.</summary>
+    public async Task RunAsync(Call call, Func<Attempt, CancellationToken, Task> work)
+    {
         using CancellationTokenSource late = new(CallTimeout, TimeProvider.System);
         string why = "";
         try
         {
-            await ccr.RunAsync(cancel => WorkAsync(call, opened, sends, cancel), late.Token);
+            await ccr.RunAsync(cancel => work(Begin(call), cancel), late.Token);
             call.Told = Told.Committed;
         }
-        catch (Exception e) when (e is CcrException or TransactionException or DbException or TimeoutException
-            or OperationCanceledException or InvalidOperationException or IOException)
+        catch (Exception e) when (IsExpected(e))
         {
             call.Told = e is CcrOutcomeUnknownException or TransactionInDoubtException ? Told.Unknown : Told.RolledBack;
             why = $"{e.GetType().Name}: {e.Message}";
@@ -40,17 +49,23 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
         world.Transcript.Event(replica.Name, $"told {call.Told}", $"call {call.Number} {why}");
     }
 
-    private static async Task ExecuteAsync(DbConnection connection, string sql, CancellationToken cancel)
+    public static async Task ExecuteAsync(DbConnection connection, string sql, CancellationToken cancel)
     {
         await using DbCommand command = connection.CreateCommand();
         command.CommandText = sql;
         await command.ExecuteNonQueryAsync(cancel);
     }
 
-    private async Task WorkAsync(Call call, List<DatabasePlan> opened, bool sends, CancellationToken cancel)
+    private Attempt Begin(Call call)
     {
         Attempt attempt = world.Ledger.Begin(call);
         world.Transcript.Event(replica.Name, call.Attempts.Count == 1 ? "first attempt" : "retry", $"{attempt}");
+        return attempt;
+    }
+
+    private async Task WorkAsync(Attempt attempt, List<DatabasePlan> opened, bool sends, CancellationToken cancel)
+    {
+        Call call = attempt.Call;
         bool ignoresErrors = Random.Chance(0.3);
         foreach (DatabasePlan database in opened)
         {
@@ -86,7 +101,7 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
         {
             string? key = Random.Pick<string?>([null, "a", "b"]);
             await ccr.Outbox.SendAsync(Broker.MessageOf(attempt.Number, key), cancel);
-            world.Ledger.Sent(attempt, key);
+            world.Ledger.Sent(attempt, attempt.Number, key);
         }
 
         await Deployment.PauseAsync(Random.Seconds(0, Random.Chance(0.1) ? 3 : 0.01));

@@ -1,0 +1,117 @@
+using Ccr.ApplicationSimulation.World;
+
+namespace Ccr.ApplicationSimulation.Services;
+
+internal enum ServiceScenario
+{
+    /// <summary>Faults of all kinds, while the numbers of replicas change.</summary>
+    Mixed,
+
+    /// <summary>Only the balancer has faults, and it has many.</summary>
+    Gateway,
+
+    /// <summary>Only the connections between replicas have faults.</summary>
+    Links,
+
+    /// <summary>All replicas of several applications die during a commit. Fewer may come back.</summary>
+    Blackout,
+
+    /// <summary>Replicas are replaced in an orderly way. No transaction may fail.</summary>
+    Rolling,
+
+    /// <summary>The balancer repeats and retries many requests. No transaction may fail.</summary>
+    Repeats,
+}
+
+internal enum Resilience
+{
+    None,
+    Retries,
+    Hedging,
+}
+
+/// <summary>The applications that call each other in a seed, and the faults of their network.</summary>
+internal sealed class ServicePlan
+{
+    public ServicePlan(Random random)
+    {
+        Scenario = random.Pick([.. Enum.GetValues<ServiceScenario>(), ServiceScenario.Mixed, ServiceScenario.Gateway]);
+        IsDiamond = random.Chance(0.5);
+        (HasReaders, AwaitsSlots) = (random.Chance(0.25), random.Chance(0.4));
+        Applications = IsDiamond
+            ? [Draw("shop", "billing", "depot"), Draw("billing", "bank"), Draw("depot", "bank"), Draw("bank")]
+            : [Draw("shop", "billing"), Draw("billing", "bank"), Draw("bank")];
+        Resilience = random.Pick(Enum.GetValues<Resilience>());
+        (RemovesMarks, ReusesPorts, HandlesErrors) = (random.Chance(0.2), random.Chance(0.3), random.Chance(0.3));
+        RemovesMarks &= !IsHarmless || Resilience != Resilience.Retries; // a timeout during the query rolls back
+        HttpFaults = IsHarmless ? [HttpFault.RepeatedRequest, HttpFault.RetriedRequest]
+            : OneOrAll(Enum.GetValues<HttpFault>()[1..]);
+        Handlings = OneOrAll(Enum.GetValues<Handling>());
+        (StatementFaults, RequestFaults, MessageFaults) = Scenario switch
+        {
+            ServiceScenario.Mixed => (random.Pick([0.005, 0.015, 0.04]), 0.04, 0.003),
+            ServiceScenario.Gateway => (0, random.Pick([0.1, 0.3]), 0),
+            ServiceScenario.Repeats => (0, 0.4, 0),
+            ServiceScenario.Links => (0, 0, random.Pick([0.01, 0.03])),
+            _ => (0d, 0d, 0d),
+        };
+
+        // With many kinds of trouble, few attempts meet only one, and a missing rollback would stay hidden.
+        T[] OneOrAll<T>(T[] kinds) => random.Chance(0.3) ? kinds : [random.Pick(kinds)];
+
+        ApplicationPlan Draw(string name, params string[] calls)
+        {
+            List<DatabasePlan> databases = [.. Enumerable.Range(1, random.Chance(HasReaders ? 0.7 : 0.15) ? 2 : 1)
+                .Select(number => new DatabasePlan($"{name}_db{number}", random.Chance(0.6)))];
+            string? outbox = random.Chance(0.25) ? random.Pick(databases).Name : null;
+            return new ApplicationPlan(name, databases, outbox, random.Pick([1, 1, 1, 1, 2, 2, 2, 3]), calls);
+        }
+    }
+
+    public ServiceScenario Scenario { get; }
+
+    /// <summary>True if every transaction has to commit at its first attempt.</summary>
+    public bool IsHarmless => Scenario is ServiceScenario.Rolling or ServiceScenario.Repeats;
+
+    public bool IsDiamond { get; }
+
+    /// <summary>The first application is no service.</summary>
+    public List<ApplicationPlan> Applications { get; }
+
+    public bool HasReaders { get; }
+
+    /// <summary>True if the run goes on until the slots of all dead replicas are free.</summary>
+    public bool AwaitsSlots { get; }
+
+    public HttpFault[] HttpFaults { get; }
+
+    /// <summary>What a quarter of the handlers do.</summary>
+    public Handling[] Handlings { get; }
+
+    public Resilience Resilience { get; }
+
+    /// <summary>True if the balancer removes the header ccr-response.</summary>
+    public bool RemovesMarks { get; }
+
+    public bool ReusesPorts { get; }
+
+    /// <summary>True if the services have UseExceptionHandler, which responds with a 4xx.</summary>
+    public bool HandlesErrors { get; }
+
+    /// <inheritdoc cref="Plan.StatementFaults"/>
+    public double StatementFaults { get; }
+
+    /// <summary>The probability of a fault for each request at the balancer.</summary>
+    public double RequestFaults { get; }
+
+    /// <summary>The probability of a fault for each message between two replicas.</summary>
+    public double MessageFaults { get; }
+
+    public override string ToString() =>
+        $"{Scenario}: {(IsDiamond ? "diamond" : "chain")}; resilience {Resilience}"
+        + (RequestFaults > 0 && HttpFaults is [var fault] ? $"; only {fault}" : "")
+        + (!IsHarmless && Handlings is [var handling] ? $"; handlers {handling}" : "")
+        + (RemovesMarks ? "; marks removed" : "; marks kept") + (ReusesPorts ? "; reused ports" : "")
+        + (HandlesErrors ? "; error middleware" : "") + (HasReaders ? "; with readers" : "")
+        + (AwaitsSlots ? "; awaits free slots" : "") + $"; {string.Join("; ", Applications)}";
+}

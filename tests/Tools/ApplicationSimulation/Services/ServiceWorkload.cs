@@ -1,0 +1,143 @@
+using System.Net;
+using Ccr.ApplicationSimulation.World;
+
+namespace Ccr.ApplicationSimulation.Services;
+
+/// <summary>An application's part of a transaction. The same code runs at the root and in a handler.</summary>
+internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRuntime ccr, IHttpClientFactory clients)
+{
+    private Random Random => world.Random;
+
+    private ApplicationPlan Application => replica.Application;
+
+    /// <summary>Begins transactions at random times, until the replica stops. A service begins fewer.</summary>
+    public async Task RunCallersAsync()
+    {
+        double rate = (Application == world.Plan.Applications[0] ? 0.5 : 0.06) / Application.Replicas;
+        List<Task> calls = [];
+        for (; world.TakesCalls && !replica.IsStopping; await Deployment.PauseAsync(Random.Seconds(0, 0.3)))
+        {
+            if (world.HasFaults && Random.Chance(rate) && calls.Count(one => !one.IsCompleted) < 3)
+            {
+                calls.Add(world.Plan.Services!.IsHarmless ? CommitAsync() : CallAsync(false));
+            }
+        }
+
+        await Task.WhenAll(calls);
+
+        async Task CommitAsync()
+        {
+            if (!await CallAsync(isPlain: true))
+            {
+                world.Scheduler.Fail($"Availability: a transaction of {replica.Name} has failed needlessly.");
+            }
+        }
+    }
+
+    /// <summary>Runs a transaction with its root here. Returns true if its first attempt has committed.</summary>
+    /// <param name="isPlain">See <see cref="Call.IsPlain"/>.</param>
+    public async Task<bool> CallAsync(bool isPlain)
+    {
+        Call call = world.Ledger.Begin([]);
+        call.IsPlain = isPlain;
+        await new Workload(world, replica, ccr).RunAsync(call, async (attempt, cancel) =>
+        {
+            await WorkAsync(attempt, cancel);
+            if (!isPlain && Random.Chance(0.03))
+            {
+                throw new InvalidOperationException("The work has failed.");
+            }
+        });
+        return call is { Told: Told.Committed, Attempts.Count: 1 };
+    }
+
+    public async Task WorkAsync(Attempt attempt, CancellationToken cancel)
+    {
+        bool callsFirst = Random.Chance(0.3);
+        await (callsFirst ? CallServicesAsync(attempt, cancel) : UseDatabasesAsync(attempt, cancel));
+        await (callsFirst ? UseDatabasesAsync(attempt, cancel) : CallServicesAsync(attempt, cancel));
+        if (Random.Chance(0.2))
+        {
+            ccr.AfterCommit(() =>
+            {
+                world.Transcript.Event(replica.Name, "callback", $"{attempt}");
+                world.Ledger.CalledBack(attempt);
+            });
+        }
+
+        await Deployment.PauseAsync(Random.Seconds(0, Random.Chance(0.08) ? 0.7 : 0.005));
+    }
+
+    private async Task UseDatabasesAsync(Attempt attempt, CancellationToken cancel)
+    {
+        bool contends = !attempt.Call.IsPlain && Random.Chance(0.1);
+        foreach (DatabasePlan database in Application.Databases)
+        {
+            if (Random.Chance(0.2))
+            {
+                await ExecuteAsync(database, "SELECT balance FROM accounts", cancel);
+                continue;
+            }
+
+            long row = world.Ledger.Write(attempt, world.ServerOf(database));
+            await ExecuteAsync(database, $"INSERT INTO effects VALUES ({row})", cancel);
+            if (database.Name == Application.Outbox && Random.Chance(0.7))
+            {
+                string? key = contends ? Application.Name : null;
+                await ccr.Outbox.SendAsync(Broker.MessageOf(row, key), cancel);
+                world.Ledger.Sent(attempt, row, key);
+            }
+            else if (contends)
+            {
+                await ExecuteAsync(database, "UPDATE accounts SET balance = balance + 1", cancel);
+            }
+        }
+    }
+
+    private async Task ExecuteAsync(DatabasePlan database, string sql, CancellationToken cancel) =>
+        await Workload.ExecuteAsync(await ccr.OpenAsync(database.Name, cancel), sql, cancel);
+
+    private async Task CallServicesAsync(Attempt attempt, CancellationToken cancel)
+    {
+        bool isParallel = Random.Chance(0.5);
+        double twice = world.Plan.Services!.Scenario == ServiceScenario.Repeats ? 0.35 : 0.15;
+        List<Task> requests = [];
+        foreach (string service in Application.Calls)
+        {
+            for (int left = Random.Chance(twice) ? 2 : attempt.Call.IsPlain || Random.Chance(0.9) ? 1 : 0; left-- > 0;)
+            {
+                requests.Add(RequestAsync(attempt, service, cancel));
+                await (isParallel ? Task.CompletedTask : requests[^1]);
+            }
+        }
+
+        await Task.WhenAll(requests);
+    }
+
+    /// <summary>Many callers ignore every error, so only Ccr can keep their transaction from committing.</summary>
+    private async Task RequestAsync(Attempt attempt, string service, CancellationToken cancel)
+    {
+        ServiceCall request = world.Ledger.Request(attempt);
+        bool ignoresErrors = !attempt.Call.IsPlain && Random.Chance(0.6);
+        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        late.CancelAfter(TimeSpan.FromMilliseconds(ignoresErrors && Random.Chance(0.05) ? Random.Next(60) : 15_000));
+        try
+        {
+            using HttpClient client = clients.CreateClient();
+            using HttpResponseMessage response = await client.PostAsync(
+                $"http://{service}/requests/{request.Number}", new StringContent($"{request.Number}"), late.Token);
+            request.Received = response.StatusCode == HttpStatusCode.OK
+                ? await response.Content.ReadAsStringAsync(CancellationToken.None)
+                : null;
+            _ = ignoresErrors ? response : response.EnsureSuccessStatusCode();
+        }
+        catch (Exception e) when (Workload.IsExpected(e))
+        {
+            world.Transcript.Event(replica.Name, "failed request", $"{request} {e.GetType().Name}: {e.Message}");
+            if (!ignoresErrors)
+            {
+                throw;
+            }
+        }
+    }
+}
