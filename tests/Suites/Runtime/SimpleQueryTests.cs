@@ -90,10 +90,13 @@ public sealed class SimpleQueryTests(Servers servers, ITestOutputHelper output) 
     {
         await using NpgsqlConnection connection = await OpenAsync("SELECT 1");
         NpgsqlSession session = NpgsqlSession.Of(connection)!;
-        SimpleQueries queries = SimpleQueries.Of("DO $$ BEGIN RAISE WARNING 'x'; END $$; SELECT repeat('a', 100000)")
-            .Then(SimpleQueries.Of("SET application_name = 'b'; SELECT NULL, 'c'"));
+        CommitStatement[] queries =
+        [
+            "DO $$ BEGIN RAISE WARNING 'x'; END $$; SELECT repeat('a', 100000)", null,
+            new("SET application_name = 'b'; SELECT NULL, ", "c"),
+        ];
 
-        await session.CommitAsync(connection, queries, blocks: false, CancellationToken.None);
+        await session.SendAsync(connection, queries, oneByOne: true, default, CancellationToken.None);
 
         Assert.Equal([new string('a', 100_000), null, "c"], session.Values);
     }

@@ -75,27 +75,11 @@ public static class DecisionTable
     }
 
     /// <summary>
-    /// The row and the COMMIT, for one round trip. Where the transaction is over, for a statement of the application
-    /// ended it, SAVEPOINT fails, no row is written, and nothing is decided.
-    /// </summary>
-    internal static string Decide(Guid action) => string.Join("; ", DecideBy($"'{action}'"));
-
-    /// <summary>The same, a statement each, with the action as a parameter.</summary>
-    internal static string[] DecideByParameter { get; } = DecideBy("$1");
-
-    /// <summary>
     /// For many actions at a time, a row each from "one": the beginning of a statement, whose end leaves out those
     /// about which somebody has decided, and returns the others.
     /// </summary>
     internal const string DecideMany =
         $"INSERT INTO ccr.decisions (action, committed, forced) SELECT one.action, true, {Forced}";
-
-    private static string[] DecideBy(string action) =>
-    [
-        $"SAVEPOINT {Savepoint}",
-        $"INSERT INTO ccr.decisions (action, committed, forced) SELECT {action}, true, {Forced}",
-        "COMMIT",
-    ];
 
     /// <summary>
     /// What was decided; where nothing was, it is now. Waits for a transaction that has a row of its own and is not

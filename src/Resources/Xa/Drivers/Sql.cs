@@ -77,27 +77,6 @@ internal static class Sql
         return CommitWait.RunAsync(connection, seconds, run, cancel, batch);
     }
 
-    /// <summary>The same for statements that are sent together, and run also when an earlier one fails.</summary>
-    internal static Task CommitEachAsync(DbConnection connection, string[] statements, CancellationToken cancel)
-    {
-        DbBatch batch = BatchOf(connection, statements);
-        DriverTraits.AnswerOneByOne(batch);
-        return CommitAsync(connection, batch, () => batch.ExecuteNonQueryAsync(CancellationToken.None), cancel);
-    }
-
-    internal static DbBatch BatchOf(DbConnection connection, params ReadOnlySpan<string> statements)
-    {
-        DbBatch batch = connection.CreateBatch();
-        foreach (string text in statements)
-        {
-            DbBatchCommand command = batch.CreateBatchCommand();
-            command.CommandText = text;
-            batch.BatchCommands.Add(command);
-        }
-
-        return batch;
-    }
-
     /// <summary>
     /// Where the statements of a batch answer one by one and several fail, Npgsql throws all errors in one.
     /// </summary>

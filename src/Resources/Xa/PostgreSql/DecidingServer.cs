@@ -15,34 +15,45 @@ internal sealed class DecidingServer
     /// <summary>Without standbys, every level but "off" has the same effect: it flushes the local WAL.</summary>
     private const string Flush = "SET LOCAL synchronous_commit = on";
 
-    private const string ShortHead = "INSERT INTO ccr.decisions (action, committed) VALUES ('", ShortTail = "', true)";
-    private const string FullHead = "INSERT INTO ccr.decisions (action, committed, forced) VALUES ('";
-    private const string FullTail = $"', true, {PostgreSqlStandbys.Forced})";
+    private const string ShortHead = "INSERT INTO ccr.decisions (action, committed) VALUES (", ShortTail = ", true)";
+    private const string FullHead = "INSERT INTO ccr.decisions (action, committed, forced) VALUES (";
+    private const string FullTail = $", true, {PostgreSqlStandbys.Forced})";
 
     private volatile bool _hasNoStandbys;
 
-    /// <summary>The row of one decision and its COMMIT, in one round trip.</summary>
-    internal sealed class Commit(DecidingServer server, DbConnection connection, Guid action)
+    /// <summary>
+    /// The row of one decision and its COMMIT, in one round trip. If the application has ended the transaction,
+    /// SAVEPOINT fails, and nothing is decided.
+    /// </summary>
+    internal readonly struct Commit
     {
-        private readonly bool _isShort = server._hasNoStandbys;
-        private NpgsqlSession? _direct;
-        private bool _hasStandbys = true;
+        private readonly DbConnection _connection;
+        private readonly CommitSender _sender;
+        private readonly bool _isShort, _isKept;
 
-        public ValueTask RunAsync(CancellationToken cancel)
+        /// <summary>Null if the standbys are not read.</summary>
+        private readonly DecidingServer? _server;
+
+        public Commit(DecidingServer? server, DbConnection connection, bool keepsStatements)
         {
-            string key = action.ToString();
-            if ((_direct = NpgsqlSession.Of(connection)) is null)
-            {
-                DbBatch batch = _isShort
-                    ? Sql.BatchOf(connection, Savepoint, Flush, ShowStandbys, ShortHead + key + ShortTail, "COMMIT")
-                    : Sql.BatchOf(connection, Savepoint, ShowStandbys, FullHead + key + FullTail, "COMMIT");
-                return new(RunAsync(batch, cancel));
-            }
+            (_connection, _isKept) = (connection, keepsStatements && connection.CanCreateBatch);
+            _server = _isKept || !connection.CanCreateBatch ? null : server;
+            _isShort = _server is { _hasNoStandbys: true };
+            _sender = !_isKept && NpgsqlSession.Of(connection) is { } direct ? direct : new CommandSender();
+        }
 
-            SimpleQueries query = _isShort
-                ? SimpleQueries.Of($"{Savepoint};{Flush};{ShowStandbys};{ShortHead}", key, $"{ShortTail};COMMIT")
-                : SimpleQueries.Of($"{Savepoint};{ShowStandbys};{FullHead}", key, $"{FullTail};COMMIT");
-            return _direct.CommitAsync(connection, query, blocks: false, cancel);
+        public ValueTask RunAsync(Guid action, CancellationToken cancel)
+        {
+            ReadOnlySpan<CommitStatement> statements =
+            [
+                Savepoint,
+                _isShort ? Flush : null,
+                new(_server is null ? null : ShowStandbys) { HasRow = true },
+                _isKept ? new($"{FullHead}$1{FullTail}") { Parameter = action }
+                    : new(_isShort ? ShortHead : FullHead, action.ToString(), _isShort ? ShortTail : FullTail),
+                "COMMIT",
+            ];
+            return _sender.SendAsync(_connection, statements, oneByOne: false, new(Blocks: false, _isKept), cancel);
         }
 
         /// <summary>
@@ -51,28 +62,9 @@ internal sealed class DecidingServer
         /// </summary>
         public bool Finish()
         {
-            _hasStandbys = _direct is null ? _hasStandbys : _direct.Values is not [""];
-            server._hasNoStandbys = !_hasStandbys;
-            return _isShort && _hasStandbys;
-        }
-
-        private Task RunAsync(DbBatch batch, CancellationToken cancel) =>
-            Sql.CommitAsync(connection, batch, () => ExecuteAsync(batch), cancel);
-
-        private async Task ExecuteAsync(DbBatch batch)
-        {
-            DbDataReader reader = await batch.ExecuteReaderAsync(CancellationToken.None).ConfigureAwait(false);
-            await using (reader.ConfigureAwait(false))
-            {
-                do
-                {
-                    if (await reader.ReadAsync(CancellationToken.None).ConfigureAwait(false))
-                    {
-                        _hasStandbys = reader.GetString(0) != "";
-                    }
-                }
-                while (await reader.NextResultAsync(CancellationToken.None).ConfigureAwait(false));
-            }
+            bool hasNoStandbys = _server is not null && _sender.Values is [""];
+            _server?._hasNoStandbys = hasNoStandbys;
+            return _isShort && !hasNoStandbys;
         }
     }
 }

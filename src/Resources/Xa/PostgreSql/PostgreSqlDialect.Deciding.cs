@@ -1,4 +1,3 @@
-using System.Data;
 using System.Data.Common;
 using System.Runtime.CompilerServices;
 using Ccr.Protocol.Messages;
@@ -32,32 +31,21 @@ public sealed partial class PostgreSqlDialect
         bool isCommitted = false;
         try
         {
-            if (use.KeepsStatements && connection.CanCreateBatch)
+            DecidingServer.Commit commit = new(server, connection, use.KeepsStatements);
+            bool mayMissStandbys;
+            try
             {
-                await DecideAsKeptAsync(connection, action, cancel).ConfigureAwait(false);
+                await commit.RunAsync(action, cancel).ConfigureAwait(false);
+                isCommitted = true;
             }
-            else if (server is null || !connection.CanCreateBatch)
+            finally
             {
-                await Sql.CommitAsync(connection, DecisionTable.Decide(action), cancel).ConfigureAwait(false);
+                mayMissStandbys = commit.Finish();
             }
-            else
-            {
-                DecidingServer.Commit commit = new(server, connection, action);
-                bool mayMissStandbys;
-                try
-                {
-                    await commit.RunAsync(cancel).ConfigureAwait(false);
-                    isCommitted = true;
-                }
-                finally
-                {
-                    mayMissStandbys = commit.Finish();
-                }
 
-                if (mayMissStandbys)
-                {
-                    await PostgreSqlStandbys.AwaitAsync(connection, cancel).ConfigureAwait(false);
-                }
+            if (mayMissStandbys)
+            {
+                await PostgreSqlStandbys.AwaitAsync(connection, cancel).ConfigureAwait(false);
             }
 
             return new OnePhaseResult(OnePhaseOutcome.Committed, note, Refusal.None, null);
@@ -102,7 +90,8 @@ public sealed partial class PostgreSqlDialect
         {
             return await Sql.ScalarAsync(
                 connection,
-                $"SELECT 1 FROM pg_catalog.pg_prepared_xacts WHERE gid = {LiteralOf(branch)} AND owner <> current_user",
+                "SELECT 1 FROM pg_catalog.pg_prepared_xacts "
+                    + $"WHERE gid = {SqlText.Literal(branch)} AND owner <> current_user",
                 CancellationToken.None).ConfigureAwait(false) is null;
         }
         catch (Exception e) when (IsOfDriver(e))
@@ -114,16 +103,4 @@ public sealed partial class PostgreSqlDialect
     /// <summary>Undoes the failed insertion. False: something else has failed, and the transaction is lost.</summary>
     private static Task<bool> IsStillOpenAsync(DbConnection connection) =>
         Sql.TryExecuteAsync(connection, $"ROLLBACK TO {DecisionTable.Savepoint}");
-
-    /// <summary>The same by statements that the connection has prepared.</summary>
-    private static async Task DecideAsKeptAsync(DbConnection connection, Guid action, CancellationToken cancel)
-    {
-        DbBatch batch = Sql.BatchOf(connection, DecisionTable.DecideByParameter);
-        DbParameter key = batch.BatchCommands[1].CreateParameter();
-        (key.DbType, key.Value) = (DbType.Guid, action);
-        batch.BatchCommands[1].Parameters.Add(key);
-        await batch.PrepareAsync(cancel).ConfigureAwait(false);
-        await Sql.CommitAsync(connection, batch, () => batch.ExecuteNonQueryAsync(CancellationToken.None), cancel)
-            .ConfigureAwait(false);
-    }
 }

@@ -10,7 +10,7 @@ public sealed partial class PostgreSqlDialect
     /// A query for the transaction's ID and the server's start time, and then PREPARE TRANSACTION or COMMIT. Both take
     /// one round trip.
     /// </summary>
-    private sealed partial class Exchange(DbConnection connection)
+    private sealed class Exchange(DbConnection connection)
     {
         private const string Prepare = "PREPARE TRANSACTION ";
         private const string Standbys = $", {PostgreSqlStandbys.Names}";
@@ -18,7 +18,23 @@ public sealed partial class PostgreSqlDialect
         private const string Settings = $"{Standbys}, current_user, session_user, "
             + "pg_catalog.current_setting('synchronous_commit'), pg_catalog.current_setting('client_min_messages')";
 
+        /// <summary>The text of a timestamp would depend on the session's settings.</summary>
+        private const string Server =
+            $", pg_catalog.encode(pg_catalog.timestamptz_send({PostgreSqlDialect.Life}), 'hex'), "
+            + "pg_catalog.pg_backend_pid()";
+
+        private static readonly long EpochTicks = new DateTime(2000, 1, 1, 0, 0, 0, DateTimeKind.Utc).Ticks;
+
+        /// <summary>By the columns of the session, and then without and with those of the server.</summary>
+        private static readonly string[][] Questions =
+        [
+            [XidQuestion, XidQuestion + Server],
+            [XidQuestion + Standbys, XidQuestion + Standbys + Server],
+            [XidQuestion + Settings, XidQuestion + Settings + Server],
+        ];
+
         private readonly int _backend = DriverTraits.BackendOf(connection);
+        private CommitSender? _sender;
         private ulong _xid;
 
         internal BranchNote Note => new(_backend, _xid);
@@ -41,8 +57,6 @@ public sealed partial class PostgreSqlDialect
 
         internal PreparedSession Session { get; private set; }
 
-        private string SessionColumns => Hints is null ? "" : ReadsSettings ? Settings : Standbys;
-
         /// <summary>
         /// True when the server ended the session in place of an answer to the question: it never read the order. A
         /// pooler may say the same of a session whose last answer it lost, and so does not count.
@@ -55,18 +69,45 @@ public sealed partial class PostgreSqlDialect
         /// <param name="oneByOne">The question gets a response of its own, which a later failure cannot lose.</param>
         /// <param name="use">How the driver is called.</param>
         /// <param name="cancel">Ends the wait.</param>
-        internal ValueTask RunAsync(string? branch, bool oneByOne, DriverUse use, CancellationToken cancel) =>
-            !use.KeepsStatements && IsPlain(branch ?? "")
-            && NpgsqlSession.Of(connection) is { IsInTransaction: true } direct
-                ? RunDirectlyAsync(direct, branch, oneByOne, use.Blocks, cancel)
-                : new ValueTask(new Batch(this, connection, use)
-                    .RunAsync(branch is null ? "COMMIT" : WithName(Prepare, branch), oneByOne, cancel));
-
-        /// <summary>The values are the ID and the <see cref="SessionColumns"/>.</summary>
-        private void Answered(IReadOnlyList<string?> values, long life)
+        internal ValueTask RunAsync(string? branch, bool oneByOne, DriverUse use, CancellationToken cancel)
         {
+            // Several statements form an implicit transaction, which PREPARE accepts. Its success would then not prove
+            // that the branch was open. The direct sender knows that. A batch has the problem since PostgreSQL 18, and
+            // SAVEPOINT fails there.
+            _sender = !use.KeepsStatements && CommitStatement.IsPlain(branch ?? "")
+                && NpgsqlSession.Of(connection) is { IsInTransaction: true } direct ? direct : new CommandSender();
+            bool needsSavepoint = _sender is CommandSender && branch is not null && connection.CanCreateBatch
+                && string.CompareOrdinal(connection.ServerVersion, "18") >= 0;
+            ReadOnlySpan<CommitStatement> statements =
+            [
+                new(Questions[Hints is null ? 0 : ReadsSettings ? 2 : 1][_sender.Life == 0 ? 1 : 0]) { HasRow = true },
+                needsSavepoint ? "SAVEPOINT ccr" : null,
+                branch is null ? "COMMIT" : new CommitStatement(Prepare, branch),
+                Pins ? "BEGIN" : null,
+            ];
+            return _sender.SendAsync(connection, statements, oneByOne, use, cancel);
+        }
+
+        /// <summary>Takes the answer to the question if it has arrived, also after an error.</summary>
+        internal void Finish()
+        {
+            if (_sender is not { Values: [_, ..] values } sender)
+            {
+                return;
+            }
+
+            (Life, _sender) = (sender.Life, null);
+            if (Life == 0)
+            {
+                long microseconds = long.Parse(values[^2]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+                Life = EpochTicks + (microseconds * TimeSpan.TicksPerMicrosecond);
+
+                // A connection without a pooler ends with its server, so it need not be asked again.
+                sender.Life = int.Parse(values[^1]!, CultureInfo.InvariantCulture) == _backend ? Life : 0;
+            }
+
             _xid = values[0] is { } xid ? ulong.Parse(xid, CultureInfo.InvariantCulture) : 0;
-            (IsNumberKnown, Life) = (true, life);
+            IsNumberKnown = true;
             if (Hints is null)
             {
                 return;

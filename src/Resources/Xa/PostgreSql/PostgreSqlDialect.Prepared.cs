@@ -8,6 +8,9 @@ public sealed partial class PostgreSqlDialect
 {
     private const string NoRight = "42501";
 
+    private const string TakeOwnersRole =
+        "SELECT pg_catalog.set_config('role', owner::text, false) FROM pg_catalog.pg_prepared_xacts WHERE gid = ";
+
     /// <inheritdoc/>
     public override async Task<EndResult> CommitPreparedAsync(
         DbConnection connection, string branch, CancellationToken cancel = default)
@@ -70,29 +73,17 @@ public sealed partial class PostgreSqlDialect
     {
         string verb = commits ? "COMMIT PREPARED " : "ROLLBACK PREPARED ";
         bool changesRole = session.HasOtherRole && connection.CanCreateBatch;
-        if (!changesRole && IsPlain(branch) && NpgsqlSession.Of(connection) is { } direct)
-        {
-            SimpleQueries query = SimpleQueries.Of(verb, "'", branch, "'");
-            return direct.CommitAsync(
-                connection, session.IsPinned ? SimpleQueries.Of("ROLLBACK").Then(query) : query, blocks: false, cancel);
-        }
-
-        string end = WithName(verb, branch);
-        if (!changesRole && !session.IsPinned)
-        {
-            return new(Sql.CommitAsync(connection, end, cancel));
-        }
-
-        string[] statements = !changesRole ? [end] :
+        CommitSender sender = !changesRole && CommitStatement.IsPlain(branch)
+            && NpgsqlSession.Of(connection) is { } direct ? direct : new CommandSender();
+        ReadOnlySpan<CommitStatement> statements =
         [
-            "SELECT pg_catalog.set_config('ccr.role', pg_catalog.current_setting('role'), false)",
-            "SELECT pg_catalog.set_config('role', owner::text, false) FROM pg_catalog.pg_prepared_xacts "
-                + $"WHERE gid = {LiteralOf(branch)}",
-            end,
-            "SELECT pg_catalog.set_config('role', pg_catalog.current_setting('ccr.role'), false)",
+            session.IsPinned ? "ROLLBACK" : null,
+            changesRole ? "SELECT pg_catalog.set_config('ccr.role', pg_catalog.current_setting('role'), false)" : null,
+            new(changesRole ? TakeOwnersRole : null, branch),
+            new(verb, branch),
+            changesRole ? "SELECT pg_catalog.set_config('role', pg_catalog.current_setting('ccr.role'), false)" : null,
         ];
-        return new(
-            Sql.CommitEachAsync(connection, session.IsPinned ? ["ROLLBACK", .. statements] : statements, cancel));
+        return sender.SendAsync(connection, statements, oneByOne: true, default, cancel);
     }
 
     private protected override bool IsUnknownBranch(DbException error) => error.SqlState == Undefined;

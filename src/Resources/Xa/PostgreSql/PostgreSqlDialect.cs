@@ -224,15 +224,6 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
         return true;
     }
 
-    // Names of our own need no more than the quotes.
-    private static string WithName(string statement, string gid) =>
-        IsPlain(gid) ? $"{statement}'{gid}'" : statement + SqlText.Literal(gid);
-
-    private static bool IsPlain(string gid) => gid.Length <= XaName.GidOctetsMax
-        && !gid.AsSpan().ContainsAnyExceptInRange(' ', '~') && !gid.AsSpan().ContainsAny('\'', '\\');
-
-    private static string LiteralOf(string gid) => WithName("", gid);
-
     private static string WordsOf(IsolationLevel isolation) => isolation switch
     {
         IsolationLevel.Unspecified => "",

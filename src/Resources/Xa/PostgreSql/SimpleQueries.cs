@@ -11,26 +11,45 @@ internal readonly record struct SimpleQueries(byte[] Messages, int Count)
 {
     private const int HeaderBytes = 5;
 
-    /// <summary>One query from the parts of its text. They must be ASCII, which every client encoding shares.</summary>
-    public static SimpleQueries Of(params ReadOnlySpan<string> parts)
+    /// <summary>Texts and values must be plain ASCII, which every client encoding shares.</summary>
+    /// <param name="statements">At least one has a text.</param>
+    /// <param name="oneByOne">Each statement is a query. Otherwise they are one query.</param>
+    /// <param name="spare">Is overwritten and used, if it has the right length.</param>
+    public static SimpleQueries Of(ReadOnlySpan<CommitStatement> statements, bool oneByOne, byte[]? spare = null)
     {
-        int length = HeaderBytes + 1;
-        foreach (string part in parts)
+        int count = oneByOne ? CommitStatement.CountOf(statements) : 1, length = count * HeaderBytes;
+        foreach (ref readonly CommitStatement one in statements)
         {
-            length += part.Length;
+            length += one.Head is null ? 0 : one.Head.Length + ((one.Value?.Length + 2) ?? 0) + one.Tail.Length + 1;
         }
 
-        byte[] message = new byte[length];
-        message[0] = (byte)'Q';
-        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(1), length - 1);
-        int at = HeaderBytes;
-        foreach (string part in parts)
+        byte[] messages = spare?.Length == length ? spare : new byte[length];
+        int start = 0, at = HeaderBytes;
+        foreach (ref readonly CommitStatement one in statements)
         {
-            at += Encoding.ASCII.GetBytes(part, message.AsSpan(at));
+            if (one.Head is null)
+            {
+                continue;
+            }
+
+            at += Encoding.ASCII.GetBytes(one.Head, messages.AsSpan(at));
+            if (one.Value is not null)
+            {
+                messages[at++] = (byte)'\'';
+                at += Encoding.ASCII.GetBytes(one.Value, messages.AsSpan(at));
+                messages[at++] = (byte)'\'';
+            }
+
+            at += Encoding.ASCII.GetBytes(one.Tail, messages.AsSpan(at));
+            messages[at++] = (byte)';';
+            if (oneByOne || at == length)
+            {
+                (messages[start], messages[at - 1]) = ((byte)'Q', 0);
+                BinaryPrimitives.WriteInt32BigEndian(messages.AsSpan(start + 1), at - start - 1);
+                (start, at) = (at, at + HeaderBytes);
+            }
         }
 
-        return new(message, 1);
+        return new(messages, count);
     }
-
-    public SimpleQueries Then(SimpleQueries next) => new([.. Messages, .. next.Messages], Count + next.Count);
 }

@@ -115,7 +115,7 @@ internal static class DriverTraits
             return false;
         }
 
-        prepend.Invoke(connector, SimpleQueries.Of(query).Messages, Responses);
+        prepend.Invoke(connector, SimpleQueries.Of([query], oneByOne: false).Messages, Responses);
         return true;
     }
 

@@ -14,16 +14,13 @@ namespace Ccr.Resources.Xa;
 /// COMMIT (docs/adr/0042). This uses private members of its versions 8 to 10. Only the connection's current user may
 /// call it.
 /// </summary>
-internal abstract class NpgsqlSession
+internal abstract class NpgsqlSession : CommitSender
 {
     private static readonly ConcurrentDictionary<Type, MethodInvoker?> Connectors = new();
     private static readonly ConditionalWeakTable<object, NpgsqlSession?> Known = [];
 
-    /// <summary>The columns of all rows of the last queries, as far as they have arrived.</summary>
-    public List<string?> Values { get; } = [];
-
-    /// <summary>The start of its server. It stays 0 behind a pooler, where the server can change.</summary>
-    public long Life { get; set; }
+    /// <summary>Npgsql has copied these messages, so the next ones of the same length can overwrite them.</summary>
+    private SimpleQueries _last;
 
     /// <summary>True if a transaction is open. The server reports that with each response.</summary>
     public abstract bool IsInTransaction { get; }
@@ -40,12 +37,12 @@ internal abstract class NpgsqlSession
             ? session
             : null;
 
-    /// <summary>Executes statements that prepare or commit, by the rules of <see cref="CommitWait"/>.</summary>
-    /// <param name="connection">The open connection on this session.</param>
-    /// <param name="queries">They must fit into the smallest buffer of Npgsql, which has 4 KiB.</param>
-    /// <param name="blocks">See <see cref="Sql"/>.</param>
-    /// <param name="cancel">Ends the wait, and closes the connection.</param>
-    public abstract ValueTask CommitAsync(
+    public override ValueTask SendAsync(
+        DbConnection connection, ReadOnlySpan<CommitStatement> statements, bool oneByOne, DriverUse use,
+        CancellationToken cancel) =>
+        CommitAsync(connection, _last = SimpleQueries.Of(statements, oneByOne, _last.Messages), use.Blocks, cancel);
+
+    protected abstract ValueTask CommitAsync(
         DbConnection connection, SimpleQueries queries, bool blocks, CancellationToken cancel);
 
     private static T Bind<T>(NamedMember method, object owner)
@@ -108,7 +105,7 @@ internal abstract class NpgsqlSession
         protected override bool LogsCommands => _commands.IsEnabled(LogLevel.Information);
 
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-        public override async ValueTask CommitAsync(
+        protected override async ValueTask CommitAsync(
             DbConnection connection, SimpleQueries queries, bool blocks, CancellationToken cancel)
         {
             Values.Clear();

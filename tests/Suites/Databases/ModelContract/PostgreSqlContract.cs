@@ -23,6 +23,7 @@ internal static class PostgreSqlContract
 
     public const string Transactions = """
         a: CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL)
+        a: SELECT encode(timestamptz_send('2000-01-01 00:00:01+00'::timestamptz), 'hex') => 00000000000f4240
         # A failed transaction reports no error at COMMIT or PREPARE, and is rolled back.
         a: BEGIN; INSERT INTO t VALUES (1, 0)
         a: INSERT INTO t VALUES (1, 0) => !23505

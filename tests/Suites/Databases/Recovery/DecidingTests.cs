@@ -38,7 +38,7 @@ public sealed class DecidingTests(Clusters clusters) : IClassFixture<Clusters>, 
         await using (orders)
         await using (stock)
         {
-            await orders.RunAsync(DecisionTable.Decide(DecisionTable.KeyOf(name)));
+            await orders.RunAsync(DecisionOf(name));
             await _owner.DieAsync();
             await GoneAsync(stock);
         }
@@ -57,7 +57,7 @@ public sealed class DecidingTests(Clusters clusters) : IClassFixture<Clusters>, 
             await _owner.DieAsync(); // for the manager; its connections are open, and it wakes up later
             await GoneAsync(stock);
             PostgresException late = await Assert.ThrowsAsync<PostgresException>(
-                () => orders.RunAsync(DecisionTable.Decide(DecisionTable.KeyOf(name))));
+                () => orders.RunAsync(DecisionOf(name)));
             Assert.Equal(PostgresErrorCodes.UniqueViolation, late.SqlState);
         }
 
@@ -72,7 +72,7 @@ public sealed class DecidingTests(Clusters clusters) : IClassFixture<Clusters>, 
         await using (orders)
         await using (stock)
         {
-            string decision = DecisionTable.Decide(DecisionTable.KeyOf(name));
+            string decision = DecisionOf(name);
             await orders.RunAsync(decision.Replace("; COMMIT", "", StringComparison.Ordinal));
             await _owner.DieAsync();
             await Until.TrueAsync(
@@ -98,7 +98,7 @@ public sealed class DecidingTests(Clusters clusters) : IClassFixture<Clusters>, 
             await _node.ScanAsync();
             await _node.ScanAsync();
             Assert.True(await clusters.IsPreparedAsync(stock.Gid));
-            await orders.RunAsync(DecisionTable.Decide(DecisionTable.KeyOf(name)));
+            await orders.RunAsync(DecisionOf(name));
             await stock.CommitAsync();
         }
 
@@ -115,7 +115,7 @@ public sealed class DecidingTests(Clusters clusters) : IClassFixture<Clusters>, 
         await using (orders)
         await using (stock)
         {
-            await orders.RunAsync(isDecided ? DecisionTable.Decide(DecisionTable.KeyOf(name)) : "ROLLBACK");
+            await orders.RunAsync(isDecided ? DecisionOf(name) : "ROLLBACK");
             _owner.Enlist(name.Action, new ApplicationBranch("tokyo.stock", name.Branch, $"pid={stock.Pid};xid=0"));
             _owner.Done("tokyo.stock", name, DoneOutcome.HandedOver);
             _owner.RollBackBlindly(name.Action);
@@ -235,6 +235,9 @@ public sealed class DecidingTests(Clusters clusters) : IClassFixture<Clusters>, 
 
         Assert.Equal((0, 0), await ValuesAsync(row));
     }
+
+    private static string DecisionOf(XaName name) =>
+        $"INSERT INTO ccr.decisions (action, committed) VALUES ('{DecisionTable.KeyOf(name)}', true); COMMIT";
 
     private static async Task<AtomicActionId> AddAsync(CcrClient client, int row, params XaDatabase[] databases)
     {

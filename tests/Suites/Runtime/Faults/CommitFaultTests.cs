@@ -39,15 +39,18 @@ public sealed class CommitFaultTests(Servers servers, ITestOutputHelper output) 
     [InlineData("sb")]
     public Task Transfers_with_PostgreSQL_survive_a_fault_at_each_step(string pair) => RunAsync(pair, true);
 
-    /// <summary>Inside a trace, the statements of a commit take another way through the driver.</summary>
+    /// <summary>Inside a trace, commits go through ADO.NET. The other tests use the direct sender.</summary>
     [Theory]
     [Trait("Category", "Long")]
     [Needs("pgbouncer")]
-    [InlineData("pb")]
-    public async Task Traced_transfers_survive_a_lost_connection_at_each_step(string pair)
+    [InlineData("pp")]
+    [InlineData("bb")]
+    [InlineData("sp")]
+    [InlineData("pml")]
+    public async Task Traced_transfers_survive_a_fault_at_each_step(string pair)
     {
         using NpgsqlTrace trace = new();
-        await RunAsync(pair, withOutages: false);
+        await RunAsync(pair, withOutages: true);
         Assert.Contains(trace.Spans, span => span.Contains("PREPARE TRANSACTION", StringComparison.Ordinal));
     }
 

@@ -31,6 +31,9 @@ internal static class Functions
         "substr" => Text(a[0])!.Substring((int)Number(a[1]) - 1, (int)Number(a[2])),
         "hex" => Convert.ToHexString(Encoding.UTF8.GetBytes(Text(a[0])!)),
         "decode" => Convert.FromHexString(Text(a[0])!),
+        "encode" => Convert.ToHexStringLower((byte[])a[0]!),
+        "timestamptz_send" => Convert.FromHexString(
+            $"{(Time(a[0]) - new DateTime(2000, 1, 1)).Ticks / TimeSpan.TicksPerMicrosecond:x16}"),
         "octet_length" => (long)((byte[])a[0]!).Length,
         "to_char" => Text(a[0]),
         "to_seconds" => Time(a[0]).Ticks / TimeSpan.TicksPerSecond,
