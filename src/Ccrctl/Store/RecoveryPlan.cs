@@ -1,5 +1,5 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -68,24 +68,28 @@ internal static class RecoveryPlan
     private static (string Decision, string Reason) DecisionOf(
         StoredSlot slot, AtomicActionId action, PreparedBranch[] branches, Dictionary<Guid, string> decided, int unread)
     {
-        Guid[] keys = [.. branches.Select(one => one.DecidedAt?.Action).OfType<Guid>()];
-        string? decider = keys.Select(decided.GetValueOrDefault).OfType<string>().FirstOrDefault();
-        string missing = branches.Any(one => StoreBranches.EpochOf(one, slot.Row.Log) > slot.Row.Epoch)
-            ? "the store has lost this start of the slot, with any commit record"
-            : "the log has no commit record";
-        return slot.Unfinished.LastOrDefault(one => one.Action.Equals(action)) switch
+        if (slot.Unread is { } why)
         {
-            _ when slot.Unread is { } why => (Wait, why),
-            { Note: [_, ..] note } => (Wait, note),
-            { Outcome: Outcome.Committed } commit =>
-                (Commit, $"the log has a commit record for {string.Join(", ", commit.Branches.Select(one => one.To))}"),
-            { } ready => (Wait, $"in doubt: node {ready.Superior} decides"),
-            null when decider is not null => (Commit, $"the database {decider} has decided"),
-            null when branches.Any(one => OutcomeTable.MayDecide(one.DecidedAt)) =>
-                (Wait, "a one-phase database decides, which only the application can read"),
-            null when keys.Length > 0 && unread > 0 =>
-                (RollBack, $"{missing}; it is committed if a database that was not scanned has decided so"),
-            null => (RollBack, missing),
+            return (Wait, why); // such a slot is not recovered
+        }
+
+        BranchOutcome outcome = BranchOutcome.Of(action, branches, slot.Log, decided);
+        StoredAction? record = outcome.Record is null ? null : StoredAction.Of(slot.Row.Node, outcome.Record);
+        string unless = unread > 0 && branches.Any(one => one.DecidedAt is not null)
+            ? "; it is committed if a database that was not scanned has decided so"
+            : "";
+        return outcome.Kind switch
+        {
+            OutcomeKind.DatabaseCommit => (Commit, $"the database {outcome.Decider} has decided"),
+            OutcomeKind.LogCommit => (
+                Commit, $"the log has a commit record for {string.Join(", ", record!.Branches.Select(one => one.To))}"),
+            OutcomeKind.Held => (Wait, record!.Note),
+            OutcomeKind.InDoubt => (Wait, $"in doubt: node {record!.Superior} decides"),
+            OutcomeKind.OnePhase => (Wait, "a one-phase database decides, which only the application can read"),
+            OutcomeKind.LostStart =>
+                (RollBack, $"the store has lost this start of the slot, with any commit record{unless}"),
+            OutcomeKind.NoCommit => (RollBack, $"the log has no commit record{unless}"),
+            _ => throw new UnreachableException(),
         };
     }
 }

@@ -210,25 +210,27 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
         AtomicActionId? action =
             branch.Managed?.Action ?? (manager is null ? null : branch.Assisted!.Value.ActionAt(manager.Node));
         string verdict = branch.IsForeign ? "foreign"
-            : branch.DecidedAt is { } place && decided.TryGetValue(place.Action, out string? decider)
-                ? $"commit: the database {decider} has decided"
-            : OutcomeTable.MayDecide(branch.DecidedAt)
-                ? $"not known: ccrctl cannot read its one-phase database; the key is {branch.DecidedAt!.Action:N}"
-            : slot is null ? "not known: its log is not in this store"
-            : VerdictOf(slot, action!, manager!.Epoch, branch.DecidedAt is not null);
+            : VerdictOf(BranchOutcome.Of(action, [branch], slot?.Log, decided), branch, slot);
         return new Orphan(
             database, branch.NativeName, branch.Owner, action, branch.Managed?.Branch, manager?.ToString() ?? "",
             branch.Age is { } age ? Math.Max(0, (long)age.TotalMilliseconds) : -1, -1, -1, verdict);
     }
 
-    private static string VerdictOf(StoredSlot slot, AtomicActionId action, uint epoch, bool hasDecider) =>
-        slot.Unread is { } why ? $"not known: {why}"
-        : epoch > slot.Row.Epoch ? "not known: it is from a later start of the slot, so the store is an old copy"
-        : slot.Unfinished.LastOrDefault(one => one.Action.Equals(action)) switch
+    private static string VerdictOf(BranchOutcome outcome, PreparedBranch branch, StoredSlot? slot)
+    {
+        StoredAction? record = outcome.Record is null ? null : StoredAction.Of(slot!.Row.Node, outcome.Record);
+        return outcome.Kind switch
         {
-            { Note: [_, ..] note } => $"held: {note}",
-            { Outcome: Outcome.Committed } => "commit",
-            { } ready => $"in doubt: node {ready.Superior} decides",
-            null => hasDecider ? "no commit record; a database may decide" : "no commit record",
+            OutcomeKind.DatabaseCommit => $"commit: the database {outcome.Decider} has decided",
+            OutcomeKind.LogCommit => "commit",
+            OutcomeKind.Held => $"held: {record!.Note}",
+            OutcomeKind.InDoubt => $"in doubt: node {record!.Superior} decides",
+            OutcomeKind.OnePhase =>
+                $"not known: ccrctl cannot read its one-phase database; the key is {branch.DecidedAt!.Action:N}",
+            OutcomeKind.NoLog => "not known: its log is not in this store",
+            OutcomeKind.Unreadable => $"not known: {slot!.Unread}",
+            OutcomeKind.LostStart => "not known: it is from a later start of the slot, so the store is an old copy",
+            _ => branch.DecidedAt is null ? "no commit record" : "no commit record; a database may decide",
         };
+    }
 }

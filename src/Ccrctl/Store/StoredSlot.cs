@@ -9,6 +9,7 @@ namespace Ccr.Ccrctl.Store;
 internal sealed class StoredSlot
 {
     private readonly List<(long Position, LogRecord Record)> _records = [];
+    private readonly List<LogContent> _live = [];
 
     /// <param name="application">The start of the slot's name.</param>
     /// <param name="row">With its details.</param>
@@ -28,7 +29,8 @@ internal sealed class StoredSlot
         Damage ??= isComplete ? null : $"some of the batches {row.FirstPosition} to {row.Position} are missing";
         LiveRecords live = new();
         _records.ForEach(one => live.Apply(one.Record.Content));
-        Unfinished = [.. live.Snapshot().Select(content => StoredAction.Of(row.Node, content)).OfType<StoredAction>()];
+        _live = live.Snapshot();
+        Unfinished = [.. _live.Select(content => StoredAction.Of(row.Node, content)).OfType<StoredAction>()];
     }
 
     public string Application { get; }
@@ -43,6 +45,8 @@ internal sealed class StoredSlot
 
     /// <summary>Oldest first. It is complete only where <see cref="Unread"/> is null.</summary>
     public IReadOnlyList<StoredAction> Unfinished { get; } = [];
+
+    public SlotRecords Log => new(Row, Unread is null ? _live : null);
 
     /// <summary>Those of a slot in etcd. A slot in a database has them in its row.</summary>
     public IReadOnlyList<DatabaseDefinition> Databases { get; init; } = [];

@@ -115,17 +115,8 @@ internal sealed class FrozenLogs
         name.Equals(database.Name, StringComparison.OrdinalIgnoreCase)
         && (!Fingerprint.IsKnown(place) || Fingerprint.IdentityOf(place) == Fingerprint.IdentityOf(database.Place));
 
-    private static AtomicActionId? ActionOf(LogContent record) => record switch
-    {
-        LogReady ready => ready.Action,
-        LogCommit commit => commit.Action,
-        Heuristic heuristic => heuristic.Action,
-        LogDamage damage => damage.Action,
-        _ => null,
-    };
-
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
-    private static List<LogContent> LiveRecordsOf(SlotRow slot, List<(long Position, byte[] Batch)> batches)
+    internal static List<LogContent> LiveRecordsOf(SlotRow slot, List<(long Position, byte[] Batch)> batches)
     {
         LiveRecords live = new();
         foreach (byte[] batch in slot.BatchesOf(batches))
@@ -167,6 +158,6 @@ internal sealed class FrozenLogs
             }
         }
 
-        return _records[log] = records.ToLookup(ActionOf);
+        return _records[log] = records.ToLookup(BranchOutcome.ActionOf);
     }
 }
