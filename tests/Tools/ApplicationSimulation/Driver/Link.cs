@@ -25,6 +25,8 @@ internal sealed class Link(INetwork network, Server server)
 
     public Server Server => server;
 
+    public NpgsqlConnector Connector => field ??= new(this);
+
     public Session? Session { get; private set; }
 
     /// <summary>The client knows that it is lost.</summary>

@@ -3,6 +3,7 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using Ccr.ApplicationSimulation.Servers;
+using Ccr.ApplicationSimulation.Sql;
 
 namespace Ccr.ApplicationSimulation.Driver;
 
@@ -17,6 +18,8 @@ internal sealed class ModelConnection : DbConnection
     private readonly ModelDataSource _dataSource;
     private Link? _link;
     private bool _hasUnsentBegin;
+
+    static ModelConnection() => NpgsqlConnector.Register();
 
     [SuppressMessage("Usage", "CA1816", Justification = "The finalizer's thread is outside the simulation.")]
     public ModelConnection(ModelDataSource source)
@@ -47,7 +50,7 @@ internal sealed class ModelConnection : DbConnection
 
     public int ProcessID => _link?.Session?.Id ?? 0;
 
-    public NpgsqlConnector? Connector => _link is { IsBroken: false } link ? new NpgsqlConnector(link) : null;
+    public NpgsqlConnector? Connector => _link is { IsBroken: false } link ? link.Connector : null;
 
     /// <summary>What the server has last reported.</summary>
     public bool IsInTransaction { get; private set; }
@@ -79,6 +82,16 @@ internal sealed class ModelConnection : DbConnection
     public async Task<ModelReader> ExecuteAsync(
         string sql, Dictionary<string, object?> parameters, int seconds, bool isOneByOne, CancellationToken cancel)
     {
+        (List<Relation> results, Exception? error) =
+            await SendAsync(sql, parameters, seconds, isOneByOne, cancelsAtServer: true, cancel);
+        return new(results, error, IsPostgreSql);
+    }
+
+    /// <summary>Returns the results that have arrived, and the error that follows them.</summary>
+    public async Task<(List<Relation> Results, Exception? Error)> SendAsync(
+        string sql, Dictionary<string, object?> parameters, int seconds, bool isOneByOne, bool cancelsAtServer,
+        CancellationToken cancel)
+    {
         cancel.ThrowIfCancellationRequested();
         Link link = State == ConnectionState.Open ? _link! : throw new InvalidOperationException("It is not open.");
         Request request = new(_hasUnsentBegin ? $"BEGIN; {sql}" : sql, parameters) { AnswersOneByOne = isOneByOne };
@@ -88,15 +101,16 @@ internal sealed class ModelConnection : DbConnection
         await answer.WaitAsync(timeout, TimeProvider.System, cancel)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool isInterrupted = !answer.IsCompleted;
-        if (isInterrupted)
+        if (isInterrupted && cancelsAtServer)
         {
             link.Cancel();
             await answer.WaitAsync(CancelTimeout, TimeProvider.System, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!answer.IsCompleted)
-            {
-                link.Break();
-            }
+        }
+
+        if (!answer.IsCompleted)
+        {
+            link.Break();
         }
 
         Exception? error = answer.Exception?.InnerException ?? request.Error;
@@ -110,7 +124,7 @@ internal sealed class ModelConnection : DbConnection
         // A server that ends the session sends the results that it has before its error.
         bool hasAll = answer.IsCompletedSuccessfully || error is ServerException { SqlState: not null };
         IsInTransaction = request.EndsInTransaction;
-        return new([.. request.Results.Take(hasAll ? int.MaxValue : isOneByOne ? 1 : 0)], error, IsPostgreSql);
+        return ([.. request.Results.Take(hasAll ? int.MaxValue : isOneByOne ? 1 : 0)], error);
     }
 
     protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
@@ -154,6 +168,7 @@ internal sealed class ModelConnection : DbConnection
         }
 
         await connected;
+        link.Connector.Owner = this;
         return _link = link;
     }
 
@@ -171,11 +186,5 @@ internal sealed class ModelConnection : DbConnection
 
             base.Dispose(disposing);
         }
-    }
-
-    internal sealed class NpgsqlConnector(Link link)
-    {
-        [SuppressMessage("Style", "IDE1006", Justification = "It is the name of Npgsql's field.")]
-        public Socket _socket => new LinkSocket(link);
     }
 }
