@@ -43,6 +43,7 @@ internal sealed class ReplicaNetwork(Deployment world, Replica replica) : INetwo
         if (request is not null && !_isClosed)
         {
             world.Sent(replica, link, request);
+            arrive = OutcomeCheck.Before(world, link, request) + arrive;
             arrive = world.Faults.AtStatement(replica, link, request, arrive);
         }
 
