@@ -33,7 +33,8 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
             _ => $"the detector ended with {code}: {Verdict(said)}",
         };
         bool isFound = code == 1
-            && (fault.Detector != Detector.Application || await IsDueToFaultAsync(by, cancellation));
+            && (fault.Detector is not (Detector.Application or Detector.Services)
+                || await IsDueToFaultAsync(fault.Detector, by, cancellation));
         by += code == 1 && !isFound ? " That is a crash, or the seed fails without this fault too." : "";
         return new Catch(fault, isFound, watch.Elapsed.TotalSeconds, by);
     }
@@ -55,14 +56,16 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
         return line ?? "it said nothing";
     }
 
-    [GeneratedRegex(@"^seed (\d+): (Atomicity|Answer|Once|Liveness|Outage|Cleanup|Outbox|Order|Snapshot|Pause): ")]
+    [GeneratedRegex(
+        @"^seed (\d+): (Atomicity|Answer|Once|Liveness|Outage|Cleanup|Outbox|Order|Snapshot|Pause"
+        + "|Response|Handler|Turn|Callback|Progress|Availability): ")]
     private static partial Regex BrokenRule();
 
     /// <summary>A crash proves nothing. Nor does a seed outside the control that also fails without a fault.</summary>
-    private async Task<bool> IsDueToFaultAsync(string verdict, CancellationToken cancellation) =>
+    private async Task<bool> IsDueToFaultAsync(Detector detector, string verdict, CancellationToken cancellation) =>
         BrokenRule().Match(verdict) is { Success: true, Groups: [_, { Value: var seed }, _] }
         && (int.Parse(seed, CultureInfo.InvariantCulture) <= ApplicationControlSeeds
-            || (await RunAsync([Program("Ccr.ApplicationSimulation"), seed], "", cancellation)).Code == 0);
+            || (await RunAsync([.. Applications(detector), seed], "", cancellation)).Code == 0);
 
     private async Task<(int Code, string Said)> RunAsync(
         string[] arguments, string mutant, CancellationToken cancellation)
@@ -99,14 +102,17 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
     {
         Detector.Simulator => [Program("Ccr.Simulation"), $"1..{seeds}", "--jobs", "1", "--until-failure"],
         Detector.Store => [Program("Ccr.Simulation"), "1..10", "--store", "--until-failure"],
-        Detector.Application =>
+        Detector.Application or Detector.Services =>
         [
-            Program("Ccr.ApplicationSimulation"), $"1..{(fault is null ? ApplicationControlSeeds : 10 * seeds)}",
+            .. Applications(detector), $"1..{(fault is null ? ApplicationControlSeeds : 10 * seeds)}",
             "--jobs", fault is null ? "2" : "1", "--until-failure", "--plan", fault?.Plan ?? "",
         ],
         Detector.Core => [Program("Ccr.Core.Tests"), "Ccr.AtomicActions.Tests."],
         _ => [Program("Ccr.Storage.Tests"), ".Damage."],
     };
+
+    private string[] Applications(Detector detector) =>
+        [Program("Ccr.ApplicationSimulation"), .. detector == Detector.Services ? ["--services"] : (string[])[]];
 
     private string Program(string name) => Path.Combine(tree.Binaries, name, "release", name + ".dll");
 }

@@ -37,7 +37,7 @@ internal static class Page
 
     private static string Name(Detector detector) => detector switch
     {
-        Detector.Simulator or Detector.Store or Detector.Application => "simulator",
+        Detector.Simulator or Detector.Store or Detector.Application or Detector.Services => "simulator",
         Detector.Core => "AtomicActions",
         _ => "LogDamage",
     };

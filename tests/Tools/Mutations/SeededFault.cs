@@ -10,7 +10,7 @@ namespace Ccr.Mutations;
 /// <param name="Changes">Where it is put.</param>
 internal sealed record SeededFault(string Name, string Says, Detector Detector, IReadOnlyList<Change> Changes)
 {
-    /// <summary>Selects the seeds of <see cref="Detector.Application"/> that can show it.</summary>
+    /// <summary>Selects the seeds of the application simulator that can show it.</summary>
     public string Plan { get; init; } = "";
 
     /// <summary>The name of its switch in C#.</summary>
@@ -35,6 +35,9 @@ internal enum Detector
 
     /// <summary>The simulator of whole applications on model databases.</summary>
     Application,
+
+    /// <summary>The same simulator with applications that call each other.</summary>
+    Services,
 
     /// <summary>The tests in Core/AtomicActions, for what few seeds meet.</summary>
     Core,

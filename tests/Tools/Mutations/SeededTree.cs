@@ -108,7 +108,8 @@ internal sealed class SeededTree(string repository, string root)
         IEnumerable<string> projects = detectors.Distinct().Order().Select(detector => detector switch
         {
             Detector.Simulator or Detector.Store => "tests/Tools/Simulation/Ccr.Simulation.csproj",
-            Detector.Application => "tests/Tools/ApplicationSimulation/Ccr.ApplicationSimulation.csproj",
+            Detector.Application or Detector.Services =>
+                "tests/Tools/ApplicationSimulation/Ccr.ApplicationSimulation.csproj",
             Detector.Core => "tests/Suites/Core/Ccr.Core.Tests.csproj",
             _ => "tests/Suites/Storage/Ccr.Storage.Tests.csproj",
         });

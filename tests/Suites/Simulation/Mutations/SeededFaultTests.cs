@@ -42,7 +42,8 @@ public sealed class SeededFaultTests
 
     [Fact]
     [Trait("Category", "Long")]
-    public Task Every_seeded_fault_is_found() => AssertFoundAsync(fault => fault.Detector != Detector.Application);
+    public Task Every_seeded_fault_is_found() =>
+        AssertFoundAsync(fault => fault.Detector is not (Detector.Application or Detector.Services));
 
     internal static async Task AssertFoundAsync(Func<SeededFault, bool> includes, string folder = "mutations")
     {
