@@ -113,7 +113,33 @@ static bool map_droppable(const struct region *region)
                DROPPABLE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, -1, 0) == (long)region->start;
 }
 
-static void map_region(const struct region *region)
+/* True for two parts of one file mapping, as after mprotect. */
+static bool continues(const struct region *before, const struct region *region)
+{
+    uint32_t same = REGION_SHARED | REGION_MAY_WRITE;
+    return before->end == region->start && before->inode == region->inode && before->device == region->device &&
+           before->capture == region->capture && (before->kind & same) == (region->kind & same) &&
+           before->file_offset + (before->end - before->start) == region->file_offset;
+}
+
+/* The last file that was mapped. The kernel merges only parts with the same open file, and mremap needs them merged. */
+struct mapped_file {
+    const struct region *region;
+    int fd;
+};
+
+static int open_or_reuse(const struct region *region, struct mapped_file *last)
+{
+    if (!last->region || !continues(last->region, region)) {
+        if (last->region)
+            RAW(SYS_close, last->fd);
+        last->fd = open_file(region);
+    }
+    last->region = region;
+    return last->fd;
+}
+
+static void map_region(const struct region *region, struct mapped_file *last)
 {
     if ((region->kind & REGION_DROPPABLE) && map_droppable(region))
         return;
@@ -122,7 +148,7 @@ static void map_region(const struct region *region)
     int protection = (int)region->protection;
     int fd = -1;
     if (!anonymous)
-        fd = open_file(region);
+        fd = open_or_reuse(region, last);
     else if (ARENA->in_group && sharing == MAP_SHARED)
         fd = open_common_memory(region);
     if (sharing == MAP_PRIVATE || anonymous)
@@ -135,7 +161,7 @@ static void map_region(const struct region *region)
         at = RAW(SYS_mmap, region->start, length, region->protection, flags, fd, offset);
     if (at != (long)region->start)
         end_restart("a memory region cannot be mapped at its old address", region->start);
-    if (fd >= 0)
+    if (anonymous && fd >= 0)
         RAW(SYS_close, fd);
 }
 
@@ -158,12 +184,15 @@ static void cut_heap_holes(const struct process_state *state)
 void restore_map_memory(const struct process_state *state)
 {
     const struct region *saved = PLAN_AT(SECTION_REGIONS, struct region);
+    struct mapped_file last = {0};
     cut_heap_holes(state);
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_REGIONS, struct region); i++)
         if (saved[i].kind & REGION_SYSTEM_V)
             attach_region(&saved[i]);
         else if (is_mapped_here(state, &saved[i]))
-            map_region(&saved[i]);
+            map_region(&saved[i], &last);
+    if (last.region)
+        RAW(SYS_close, last.fd);
 }
 
 /* A kernel that has no guard pages protects them. */

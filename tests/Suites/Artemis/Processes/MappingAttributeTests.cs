@@ -44,6 +44,27 @@ public sealed class MappingAttributeTests
         }
     }
 
+    [Fact]
+    [Trait("Category", "Integration")]
+    public async Task The_parts_of_a_file_mapping_merge_again_after_a_restart()
+    {
+        await using Scripted script = new();
+        await script.StartAsync(Setup + """
+            MPROTECT = 10
+            with open("mapped", "w+b") as file:
+                file.truncate(3 * 4096); view = mmap.mmap(file.fileno(), 0, mmap.MAP_PRIVATE)
+            view[:] = b"x" * len(view); middle = ctypes.addressof(ctypes.c_char.from_buffer(view)) + 4096
+            call(MPROTECT, middle, 4096, 0)
+            def parts():
+                call(MPROTECT, middle, 4096, 3)
+                with open("/proc/self/maps") as file: return file.read().count("/mapped")
+            """);
+
+        await script.RestartFromNowAsync();
+
+        Assert.Equal("1", await script.AskAsync("parts()"));
+    }
+
     [Theory]
     [Trait("Category", "Long")]
     [InlineData("dp=page(8)", 0, false)]
