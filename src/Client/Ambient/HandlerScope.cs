@@ -17,6 +17,9 @@ internal sealed class HandlerScope(Transaction transaction) : IDisposable
         ? current.Equals(transaction)
         : _hasEnded && CurrentScope.Key == _key;
 
+    /// <summary>True while the work runs, in an inner scope with Suppress or RequiresNew.</summary>
+    public bool IsSuspended => !_hasEnded && !IsCurrent;
+
     private static Transaction? Ambient
     {
         get

@@ -66,8 +66,17 @@ internal abstract partial class TransactionContext
     public static void EnterRun(Subordinate request, HandlerScope run) =>
         Entries.Value = new Entry(request, suppression: null) { Run = run };
 
-    /// <summary>Forgets what was entered, for the rest of the calling asynchronous method.</summary>
-    public static void Clear() => Entries.Value = null;
+    /// <summary>Ends the effect of EnterNothing, for the rest of the calling asynchronous method.</summary>
+    public static void Clear() => Entries.Value = IsEntered ? null : Entries.Value;
+
+    /// <summary>The identities of the transactions that the running code has suspended with an inner scope.</summary>
+    public static IEnumerable<object> FindSuspended()
+    {
+        IEnumerable<object> actions = Scopes?.FindSuspended() ?? [];
+        return Entries.Value is { Run.IsSuspended: true, Context: { } request }
+            ? actions.Append(request.Identity)
+            : actions;
+    }
 
     /// <inheritdoc cref="CcrAmbient.AddSource"/>
     public static void AddSource(Func<AtomicAction?> source)

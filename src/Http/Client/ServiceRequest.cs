@@ -79,6 +79,12 @@ internal abstract class ServiceRequest(string server)
             Watch?.Note(FailureReason.Of(why, server));
         }
 
+        // A handler's request can overlap the commit. The service may then have prepared an earlier attempt's work.
+        if (why.Code == RefusalCode.NotBegun && this is OfBranch)
+        {
+            RollBack(why);
+        }
+
         End(why.Code is RefusalCode.AssociationLost or RefusalCode.EffectOutside || !isByService ? why : null);
         return new CcrRefusedException(why);
     }

@@ -161,7 +161,7 @@ internal sealed class PoolQueue(DriverPool driver)
 
     private async Task WaitAsync(PoolTicket ticket, long began, CancellationToken cancellation)
     {
-        object[] suspended = [.. TransactionContext.Scopes?.FindSuspended() ?? []];
+        object[] suspended = [.. TransactionContext.FindSuspended()];
         bool isLockedByOuter;
         lock (OpenTransaction.Lock)
         {
