@@ -71,7 +71,7 @@ public sealed class CcrTransactions : IAsyncDisposable
     internal AssistedQueue AssistedQueue { get; } = new();
 
     /// <summary>
-    /// Managed mode: returns a connection that is a branch of <see cref="Transaction.Current"/>. Every call for the
+    /// Managed mode: returns a connection that is a branch of <c>Transaction.Current</c>. Every call for the
     /// same database and transaction returns the same connection. Closing it has no effect.
     /// </summary>
     /// <param name="database">Its name.</param>
@@ -92,7 +92,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         Blocking.Run(OpenAsync(database, mode));
 
     /// <summary>
-    /// Assisted mode: declares the databases that drivers will enlist in <see cref="Transaction.Current"/>. Call it
+    /// Assisted mode: declares the databases that drivers will enlist in <c>Transaction.Current</c>. Call it
     /// directly after creating the TransactionScope, before opening a connection.
     /// </summary>
     /// <param name="databases">All their names. A transaction that uses another database is rolled back.</param>

@@ -20,6 +20,7 @@ public sealed partial class NameLookupTests
         ["NpgsqlSession"] = 1, // its own generic class
         ["DriverLoader"] = 4, // a factory of the table, or one that an operator names
         ["ContextInterceptors"] = 1, // another instance of a service that EF Core has made
+        ["BranchAwareConnection"] = 1, // the constructors of a service, which EF Core's container needs too
         ["CheckpointNotice"] = 1, // a function of Ccr's own jacket
         ["JitWarmup"] = 3, // Ccr's own methods
 

@@ -43,8 +43,8 @@ public sealed partial class XaBranch
             return false;
         }
 
-        // A pooler hides the session's number, so the branch's name identifies the statement there.
-        async Task<bool> AskAsync(DbConnection other) => Where is { Dialect: PostgreSqlDialect, Sessions.Pins: true }
+        // A pooler for PostgreSQL hides the session's number, so the branch's name identifies the statement there.
+        async Task<bool> AskAsync(DbConnection other) => Where.Sessions.Pins
             ? await Sql.ScalarAsync(
                 other,
                 "SELECT true FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid() "
