@@ -64,7 +64,7 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
     }
 
     /// <summary>The library has lost its manager, left work to recovery, or has advice.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not repeat work whose outcome is unknown.</remarks>
+    /// <remarks>Follow its advice, or run <c>ccrctl check</c>. Do not repeat work whose outcome is unknown.</remarks>
     [LoggerMessage(EventId = 1010, Message = "{Line}")]
     private static partial void ClientNotice(ILogger logger, LogLevel level, string line, string? OutsideTransaction);
 

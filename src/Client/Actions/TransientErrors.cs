@@ -50,6 +50,12 @@ internal static class TransientErrors
     /// <summary>True if a retry would add to an overload.</summary>
     public static bool IsOverload(Exception error) => CausesOf(error).OfType<PoolTimeoutException>().Any();
 
+    /// <summary>The message, with that of a database's error which a library such as EF Core has wrapped.</summary>
+    public static string MessageOf(Exception error) => CausesOf(error).OfType<DbException>().FirstOrDefault()
+        is { Message: var cause } && !error.Message.Contains(cause, StringComparison.Ordinal)
+        ? $"{error.Message} {cause}"
+        : error.Message;
+
     /// <summary>The error and all its inner exceptions.</summary>
     public static IEnumerable<Exception> CausesOf(Exception? error) => error switch
     {

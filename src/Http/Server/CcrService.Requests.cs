@@ -242,7 +242,7 @@ public sealed partial class CcrService
 
     internal Refusal Failed(Exception e) => e is CcrRefusedException refused
         ? refused.Refusal
-        : new Refusal(RefusalCode.Resource, $"A request to {Name} failed: {e.Message}");
+        : new Refusal(RefusalCode.Resource, $"A request to {Name} failed: {TransientErrors.MessageOf(e)}");
 
     internal Refusal RolledBack(BranchContext branch) => branch.EffectOutside ?? new(RefusalCode.NotBegun,
         $"The branch of {branch.Action} at {Name} was rolled back while the request was running or waiting.");

@@ -10,7 +10,8 @@ internal static class ErrorMessages
 {
     public const string NoScope =
         "There is no Transaction.Current: open a TransactionScope first, with TransactionScopeAsyncFlowOption.Enabled "
-        + "if the code uses await. Or do this work in CcrRuntime.RunAsync.";
+        + "if the code uses await. Or do this work in CcrRuntime.RunAsync. Under Suppress, call RunAsync again, or "
+        + "use CreateConnection.";
 
     public const string AttemptOver =
         "There is no Transaction.Current, because this task was started in an attempt of RunAsync that did not commit. "

@@ -47,7 +47,7 @@ internal static class JoinedRun
         {
             Refusal why = new(
                 TransientErrors.IsConflict(e) ? RefusalCode.Deadlock : RefusalCode.Resource,
-                $"The work of an inner RunAsync failed: {e.Message}");
+                $"The work of an inner RunAsync failed: {TransientErrors.MessageOf(e)}");
             fence?.End(hasCommitted: false);
             entered?.ForbidCommit(why, e);
             PreventCommit(scope, e);

@@ -4,6 +4,7 @@ using System.Runtime.ExceptionServices;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Watching;
+using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using DataIsolation = System.Data.IsolationLevel;
 
@@ -169,7 +170,8 @@ internal sealed class TransactionRun(
             await WaitForServiceReasonAsync(e, scope?.Action).ConfigureAwait(false);
             bool isTransient = IsTransient(e, scope?.Action); // the rollback replaces the action's reason
             bool isRolledBack = scope is null || await IsRolledBackAsync(transaction, scope).ConfigureAwait(false);
-            if (scope?.Action.State.EffectOutside is { } outside && !TransientErrors.HasEffectOutside(e))
+            if (scope?.Action.State.EffectOutside is { } outside
+                && e is not CcrRefusedException { Refusal.Code: RefusalCode.EffectOutside })
             {
                 attempt.Failure = new CcrRefusedException(outside, e);
             }

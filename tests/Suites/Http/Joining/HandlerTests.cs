@@ -49,6 +49,17 @@ public sealed class HandlerTests(World world, ITestOutputHelper output) : Joinin
     }
 
     [Fact]
+    public async Task The_caller_gets_the_databases_error_that_EF_Core_has_wrapped()
+    {
+        await _server.ExecuteAsync("ALTER TABLE t ADD CONSTRAINT positive CHECK (id > 0)", Middle);
+
+        CcrException error = await Assert.ThrowsAsync<CcrRolledBackException>(() => Caller.RunAsync(
+            _ => Record.ExceptionAsync(() => PostAsync(() => Ways.All["UseCcr"](-1)))));
+
+        Assert.Contains("positive", error.Message);
+    }
+
+    [Fact]
     public async Task A_rollback_ends_the_running_statement_and_frees_the_locks()
     {
         using CancellationTokenSource giveUp = new();

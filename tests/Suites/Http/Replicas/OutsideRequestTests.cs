@@ -120,7 +120,7 @@ public sealed class OutsideRequestTests(World world, ITestOutputHelper output) :
             RetriesAll));
 
         await ExpectAsync(row, 0, 1);
-        Assert.False(Assert.IsAssignableFrom<CcrException>(error).IsTransient);
+        Assert.Equal(RefusalCode.EffectOutside, Assert.IsType<CcrRefusedException>(error).Refusal.Code);
         Assert.IsNotAssignableFrom<Xunit.Sdk.XunitException>(error.InnerException);
         Assert.Contains("may have taken effect", error.Message);
         Assert.DoesNotContain("RequireResponseHeader", error.Message);
