@@ -15,13 +15,14 @@ public abstract class CcrException(string message, Exception? inner = null) : Ex
 
 /// <summary>
 /// The transaction was rolled back instead of committed. The message says why. If a database of this process has
-/// rejected the commit, the driver's exception is the inner one.
+/// rejected the commit of RunAsync or CommitAsync, the driver's exception is the inner one.
 /// </summary>
 public sealed class CcrRolledBackException : CcrException
 {
-    internal CcrRolledBackException(CcrOutcome outcome)
-        : base($"The action was rolled back. {outcome.Refusal!.Text}", RefusalCauses.Of(outcome.Refusal)) =>
-        Outcome = outcome;
+    internal CcrRolledBackException(CcrOutcome outcome, bool hasCause = true)
+        : base(
+            $"The action was rolled back. {outcome.Refusal!.Text}",
+            hasCause ? RefusalCauses.Of(outcome.Refusal) : null) => Outcome = outcome;
 
     /// <summary>The outcome, with its reason and any damage.</summary>
     public CcrOutcome Outcome { get; }

@@ -21,7 +21,8 @@ internal sealed class ScopeAnswer(CcrTransactions owner, AtomicAction action, Si
         }
         else
         {
-            Aborted(outcome.Refusal!.Text, new CcrRolledBackException(outcome));
+            // Released programs get this exception from a scope's with GetBaseException, so it stays the innermost.
+            Aborted(outcome.Refusal!.Text, new CcrRolledBackException(outcome, hasCause: !action.IsOfScope));
         }
     }
 
