@@ -51,10 +51,10 @@ internal static class TransientErrors
     public static bool IsOverload(Exception error) => CausesOf(error).OfType<PoolTimeoutException>().Any();
 
     /// <summary>The message, with that of a database's error which a library such as EF Core has wrapped.</summary>
-    public static string MessageOf(Exception error) => CausesOf(error).OfType<DbException>().FirstOrDefault()
-        is { Message: var cause } && !error.Message.Contains(cause, StringComparison.Ordinal)
-        ? $"{error.Message} {cause}"
-        : error.Message;
+    public static string MessageOf(Exception error) => error is not (DbException or CcrException)
+        && CausesOf(error).OfType<DbException>().FirstOrDefault() is { } cause
+            ? $"{error.Message} {cause.Message}"
+            : error.Message;
 
     /// <summary>The error and all its inner exceptions.</summary>
     public static IEnumerable<Exception> CausesOf(Exception? error) => error switch

@@ -1,6 +1,7 @@
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.SystemTransactions;
 
@@ -88,7 +89,7 @@ internal sealed class AmbientScopes : IScopeActions
     {
         CcrTransactions[] live = Volatile.Read(ref s_live);
         (Array.Find(live, one => Serves(one, database)) ?? live.FirstOrDefault())?.Lines
-            .WarnOutside(OutsideWarning.OtherConnection, line);
+            .Write(LogLevel.Warning, line, OutsideWarning.OtherConnection);
     }
 
     private static bool Serves(CcrTransactions transactions, XaDatabase? database) => database is not null

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Ccr.Client;
 using Ccr.Databases.Testing;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -36,8 +37,7 @@ public sealed class CertificateTests(World world, ITestOutputHelper output)
 
         using X509Certificate2 next = Make(null, Authority);
         Mount("depot", next, "depot");
-        await Until.TrueAsync(
-            () => Log.Messages.Any(line => line.Contains(Untrusted, StringComparison.Ordinal)), "the links are closed");
+        await Until.TrueAsync(() => IsUntrustedAsync(caller), "both replicas have closed their links", 90_000);
         await RejectedAsync(caller, nginx.Address, Untrusted);
 
         Mount("shop", next, "shop");
@@ -92,6 +92,14 @@ public sealed class CertificateTests(World world, ITestOutputHelper output)
             () => Log.Messages.Any(line => line.Contains("shop-r1", StringComparison.Ordinal)
                 && line.Contains("certificate of blog", StringComparison.Ordinal)),
             "the service says why", 60_000);
+    }
+
+    /// <summary>Begins a branch without any work. Each replica notices new files at its own time.</summary>
+    private static async Task<bool> IsUntrustedAsync(WebApplication caller)
+    {
+        await using AtomicAction action = await CcrOf(caller).BeginAsync();
+        return await Record.ExceptionAsync(() => action.TransOpenSubAsync("depot")) is { } error
+            && Assert.IsType<CcrRefusedException>(error).Message.Contains(Untrusted, StringComparison.Ordinal);
     }
 
     private static string[] Using(string directory) =>

@@ -79,8 +79,9 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
         FakeBranch bad = await AddAsync(), good = await AddAsync();
         bad.Vote.SetResult(ApplicationVote.Refused(Names.Refusal(RefusalCode.Deadlock)));
         _session.Say(new Prepare(Name, Action, One));
-        Assert.Equal((bad.Branch, DoneOutcome.RolledBack), await DoneAsync());
         Assert.Equal(RefusalCode.Deadlock, (await _session.ExpectAsync<BranchRefused>()).Refusal.Code);
+        _session.Say(new RollbackBranch(Database, Action, bad.Branch));
+        Assert.Equal((bad.Branch, DoneOutcome.RolledBack), await DoneAsync());
         _session.Say(new RollbackBranch(Database, Action, good.Branch));
         Assert.Equal((good.Branch, DoneOutcome.RolledBack), await DoneAsync());
         await good.CallsAsync("Prepare", "Rollback");
