@@ -10,7 +10,9 @@ public sealed class MissingMemberTests(Servers servers, ITestOutputHelper output
 {
     private const string Program = "Ccr.LookupApp";
 
-    private static readonly string Built = ThisBuild.OutputOf(Program, "");
+    /// <summary>The runner may use a precompiled copy of the build, whose assemblies cannot be rewritten.</summary>
+    private static readonly string Built =
+        Path.Combine(ThisBuild.Artifacts, "bin", Program, new DirectoryInfo(AppContext.BaseDirectory).Name);
 
     [Theory]
     [InlineData("NpgsqlConnector", "_socket")]
