@@ -11,6 +11,7 @@ internal sealed class RemoteBranch : NodeBranch
 {
     private readonly SuperiorMachine _machine;
     private readonly AskedServers _asked;
+    private bool _isAskedForVisible;
 
     internal RemoteBranch(
         Lane lane,
@@ -35,6 +36,9 @@ internal sealed class RemoteBranch : NodeBranch
 
     /// <summary>True when nothing is owed either way. A waiting no-change subordinate is told and ends.</summary>
     internal bool Settled => State is SuperiorState.I or SuperiorState.SN;
+
+    /// <summary>The subordinate has said that it has committed. Its confirmation may still be missing.</summary>
+    internal bool IsVisible { get; private set; }
 
     /// <summary>One more Server may be added to this branch.</summary>
     internal bool CanExtend => State is SuperiorState.I0 or SuperiorState.SA;
@@ -77,6 +81,12 @@ internal sealed class RemoteBranch : NodeBranch
     internal void Commit(long after)
     {
         After = after;
+        if (Coordinator.AcceptsVisible && State == SuperiorState.SR && Association is { Peer.ReportsVisible: true })
+        {
+            _isAskedForVisible = true;
+            Association.Send(new AskVisibleData(Association.Number), after);
+        }
+
         Apply(SuperiorEvent.CommitReq);
         if (State == SuperiorState.DC)
         {
@@ -179,7 +189,12 @@ internal sealed class RemoteBranch : NodeBranch
 
     public override void Received(Association association, AssociationMessage data)
     {
-        if (data is not ExtendedData extended || !_asked.Extended(extended))
+        if (data is VisibleData && _isAskedForVisible)
+        {
+            IsVisible = true;
+            Coordinator.Settled();
+        }
+        else if (data is not ExtendedData extended || !_asked.Extended(extended))
         {
             association.Break(RefusalCode.ProtocolError, "Only what was asked for can be extended.");
         }

@@ -123,6 +123,19 @@ internal sealed class Upward : NodeBranch
         }
     }
 
+    /// <summary>Everything below has committed. Returns false if the superior cannot be told so.</summary>
+    internal bool TryTellVisible()
+    {
+        if (State != SubordinateState.UC || Association is not { } association)
+        {
+            return false;
+        }
+
+        association.Send(new VisibleData(association.Number));
+        Lane.Trace(Action, Lane.SelfLabel, association.Peer.Label, "visible");
+        return true;
+    }
+
     /// <summary>An operator decided: the machine only has to allow it.</summary>
     internal void Heuristic() => Apply(SubordinateEvent.HeuristicReq);
 
@@ -215,6 +228,12 @@ internal sealed class Upward : NodeBranch
         if (data is ExtendData extend && State == SubordinateState.UA)
         {
             Coordinator.Extend(extend);
+            return;
+        }
+
+        if (data is AskVisibleData && State == SubordinateState.UR)
+        {
+            Coordinator.AcceptsVisible = true;
             return;
         }
 

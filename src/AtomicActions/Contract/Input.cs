@@ -51,6 +51,9 @@ public sealed record LinkUp(
 {
     /// <summary>The title of a peer that speaks only standard CCR; null for a node.</summary>
     internal AeTitle? PartnerTitle { get; init; }
+
+    /// <inheritdoc cref="LinkHello.ReportsVisible"/>
+    public bool ReportsVisible { get; init; }
 }
 
 /// <summary>The lane is to end one of its own associations as soon as that is idle, with the code Asked.</summary>

@@ -17,6 +17,7 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator)
     private bool _acknowledged;
     private bool _toldRolledBack;
     private bool _openerEnlists;
+    private bool _areVotesAsked;
 
     /// <summary>The session that opened the action, while it is there.</summary>
     internal SessionId? Opener { get; set; }
@@ -39,12 +40,27 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator)
             _waiters.Add((session, close, close.Reference));
             if (coordinator.Phase == ActionPhase.Active)
             {
+                coordinator.AcceptsVisible = close.AcceptsVisible;
                 coordinator.StartVoting();
             }
             else if (coordinator.Phase == ActionPhase.Committing)
             {
                 TellDecided();
+                TellVisible();
             }
+        }
+    }
+
+    /// <summary>
+    /// Other nodes vote while the Client prepares its own branches. The action stays active, so its timeout and the
+    /// loss of its Client still roll it back, and the last vote decides nothing.
+    /// </summary>
+    internal void AskVotes(SessionId session)
+    {
+        if (coordinator is { Phase: ActionPhase.Active, IsInviting: false } && Opener == session)
+        {
+            _areVotesAsked = true;
+            coordinator.Branches.PrepareRemotes();
         }
     }
 
@@ -70,10 +86,11 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator)
     /// <summary>TransOpenSub, from the Client, or from a Server that extends its own branch.</summary>
     internal void OpenSub(SessionId session, TransOpenSub message)
     {
-        if (coordinator.Phase != ActionPhase.Active)
+        if (coordinator.Phase != ActionPhase.Active || _areVotesAsked)
         {
+            ActionPhase phase = coordinator.Phase == ActionPhase.Active ? ActionPhase.Preparing : coordinator.Phase;
             lane.Refuse(session, message.Reference, RefusalCode.WrongState,
-                $"{coordinator.Action} is {coordinator.Phase}: no Server can join it any more.");
+                $"{coordinator.Action} is {phase}: no Server can join it any more.");
             return;
         }
 
@@ -106,6 +123,19 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator)
             lane.Reply(
                 coordinator.Action, session, new DoneCommit(reference, coordinator.Action, []), coordinator.DecidedAt);
             Forgo(session, reference);
+        }
+    }
+
+    /// <summary>Once the commit is visible everywhere, those who accept that are told.</summary>
+    internal void TellVisible()
+    {
+        for (int i = _waiters.Count - 1; i >= 0 && coordinator.IsVisible; i--)
+        {
+            if (_waiters[i] is (var session, { AcceptsVisible: true }, var reference))
+            {
+                _waiters.RemoveAt(i);
+                lane.Reply(coordinator.Action, session, new DoneCommit(reference, coordinator.Action, []));
+            }
         }
     }
 

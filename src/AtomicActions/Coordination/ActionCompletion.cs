@@ -10,9 +10,32 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
 {
     private readonly int _startedFractionUs = lane.NowFractionUs;
 
+    /// <summary>All have committed without damage, and a node below still owes its confirmation (SEM-2).</summary>
+    internal bool IsVisible { get; private set; }
+
+    /// <summary>Tells the Client or the superior as soon as only confirmations are missing.</summary>
+    internal void TellIfVisible()
+    {
+        if (IsVisible || coordinator is not { AcceptsVisible: true, Phase: ActionPhase.Committing }
+            || !coordinator.Branches.AreVisible || records.HasDamage)
+        {
+            return;
+        }
+
+        IsVisible = true;
+        if (coordinator.Up is { } up)
+        {
+            up.TryTellVisible();
+            return;
+        }
+
+        coordinator.Clients.TellVisible();
+        lane.OnVisible?.Invoke(coordinator.Action);
+    }
+
     /// <summary>All have committed, as far as they can.</summary>
     /// <remarks>
-    /// At a leaf the end is forced before it is confirmed. Suppose osaka confirmed, and its record were lost with the
+    /// At a leaf the end is durable before it is confirmed. Suppose osaka confirmed, and its record were lost with the
     /// machine: in doubt again, it would ask tokyo, which has forgotten the action because osaka had confirmed. The
     /// answer would be "unknown", and osaka would call a committed branch rolled back (ccr-standard.md 5).
     /// </remarks>
@@ -28,10 +51,18 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
 
         // An intermediate's log-commit needs no such care: it would only confirm again. A decision by hand has no
         // log-commit, whatever is below (docs/adr/0005).
-        bool isForced = coordinator.DecidedAt == 0 || coordinator.ByHand.Taken is not null;
-        long ended = damage > 0 ? damage : records.Forget(Outcome.Committed, isForced);
+        bool isAwaited = coordinator.DecidedAt == 0 || coordinator.ByHand.Taken is not null;
+
+        // After the notice "visible" no caller waits for the confirmation, so the record joins the next flush.
+        bool isLate = isAwaited && damage == 0 && coordinator.AcceptsVisible && up.TryTellVisible();
+        long ended = damage > 0 ? damage : records.Forget(Outcome.Committed, forced: isAwaited && !isLate);
+        if (isLate)
+        {
+            lane.LateForgetPosition = ended;
+        }
+
         Count(Outcome.Committed);
-        up.Committed(damage > 0 || isForced ? ended : 0);
+        up.Committed(damage > 0 || isAwaited ? ended : 0);
     }
 
     /// <summary>All have rolled back, or are presumed to.</summary>

@@ -15,6 +15,10 @@ internal sealed class ActionRecords(Lane lane, Coordinator coordinator)
     /// <summary>Heuristic damage here and below, each counted once (SEM-4).</summary>
     internal IReadOnlyList<Damage> Damages => _damages;
 
+    /// <summary>Includes damage that a report has brought outside the branches.</summary>
+    internal bool HasDamage =>
+        _damages.Count > 0 || lane.Damages.Find(coordinator.Action, coordinator.Up?.Id) is not null;
+
     /// <summary>From the log: its record is there.</summary>
     internal void Recovered() => IsLogged = _isRecovered = true;
 

@@ -20,6 +20,10 @@ internal sealed class Branches
     /// <summary>None has anything more to say.</summary>
     internal bool AreSettled => _locals.TrueForAll(b => b.Settled) && _remotes.TrueForAll(b => b.Settled);
 
+    /// <summary>All have ended, apart from nodes that have committed and only owe their confirmation.</summary>
+    internal bool AreVisible =>
+        _locals.TrueForAll(b => b.Settled) && _remotes.TrueForAll(b => b.Settled || b.IsVisible);
+
     internal bool HaveVoted => !_locals.Exists(b => b.VotePending) && !_remotes.Exists(b => b.VotePending);
 
     /// <summary>None has promised anything: there is nothing to commit.</summary>
@@ -65,6 +69,12 @@ internal sealed class Branches
             branch.Prepare();
         }
 
+        PrepareRemotes();
+    }
+
+    /// <summary>A node that was asked before is not asked again.</summary>
+    internal void PrepareRemotes()
+    {
         foreach (RemoteBranch branch in _remotes.ToArray())
         {
             branch.Prepare();

@@ -78,6 +78,12 @@ internal sealed class Coordinator : IDeadlineOwner
     /// <summary>The log position of the decision that orders below depend on.</summary>
     internal long DecidedAt { get; private set; }
 
+    /// <summary>Its Client or its superior waits only until the commit is visible everywhere (SEM-2).</summary>
+    internal bool AcceptsVisible { get; set; }
+
+    /// <inheritdoc cref="ActionCompletion.IsVisible"/>
+    internal bool IsVisible => _end.IsVisible;
+
     /// <summary>Why it is rolled back.</summary>
     internal Refusal? Why { get; private set; }
 
@@ -360,6 +366,7 @@ internal sealed class Coordinator : IDeadlineOwner
     {
         if (!Branches.AreSettled)
         {
+            _end.TellIfVisible();
             return;
         }
 

@@ -4,7 +4,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActions;
 
 /// <summary>What a lane knows about whether a transaction has ended in all its branches.</summary>
-/// <param name="Completion">Set if it began at this node, and has ended.</param>
+/// <param name="Completion">Set if it began at this node, and has ended or is visible everywhere.</param>
 /// <param name="Superior">Set while it has a branch here that another node has begun.</param>
 internal readonly record struct ActionProgress(CompletionKind? Completion, NodeName? Superior)
 {
@@ -13,7 +13,9 @@ internal readonly record struct ActionProgress(CompletionKind? Completion, NodeN
     {
         if (lane.Actions.Of(action) is [{ } live, ..])
         {
-            return new(null, live.Up?.Node);
+            return live is { Up: null, IsVisible: true }
+                ? new(CompletionKind.Committed, null)
+                : new(null, live.Up?.Node);
         }
 
         // The log is not read yet, or a later owner of it has begun the transaction.

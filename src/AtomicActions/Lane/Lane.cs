@@ -64,6 +64,9 @@ public sealed class Lane
     /// <summary>For the host's metrics, and for those who await an end. It must not throw.</summary>
     internal Action<ActionEnded>? OnEnded { get; set; }
 
+    /// <summary>A commit that began here is visible everywhere, and still lacks a confirmation.</summary>
+    internal Action<AtomicActionId>? OnVisible { get; set; }
+
     /// <summary>What this lane has done since its start.</summary>
     public LaneCounters Counters { get; } = new();
 
@@ -126,6 +129,9 @@ public sealed class Lane
 
     /// <summary>The last record that had to be forced: an answer that relies on the past waits for it.</summary>
     internal long ForcedPosition { get; private set; }
+
+    /// <summary>The last unforced record that a confirmation waits for. C-RECOVER's "done" waits for it too.</summary>
+    internal long LateForgetPosition { get; set; }
 
     /// <summary>Takes one input; appends to <paramref name="batch"/> what the host is to do.</summary>
     public void Step(Input input, List<Output> batch)

@@ -23,7 +23,7 @@ internal interface IAssociationUser
     /// <summary>An APDU of the branch arrived.</summary>
     void Received(Association association, Apdu apdu);
 
-    /// <summary>The branch's own data arrived (extend, extended).</summary>
+    /// <summary>The branch's own data arrived (extend, visible and their counterparts).</summary>
     void Received(Association association, AssociationMessage data);
 
     /// <summary>LOSS: the association is gone (SEM-15).</summary>
@@ -70,11 +70,11 @@ internal sealed class Association(Lane lane, Peer peer, long number, bool begunH
     }
 
     /// <summary>Sends data of the branch beside its APDUs.</summary>
-    internal void Send(AssociationMessage message)
+    internal void Send(AssociationMessage message, long after = 0)
     {
         if (!Gone)
         {
-            lane.Emit(new SendOnLink(Peer.Link, Number, message, 0));
+            lane.Emit(new SendOnLink(Peer.Link, Number, message, after));
         }
     }
 
@@ -136,6 +136,8 @@ internal sealed class Peer(LinkUp up)
 
     /// <summary>It speaks only standard CCR, so it gets no user data.</summary>
     internal bool IsPartner { get; } = up.PartnerTitle is not null;
+
+    internal bool ReportsVisible { get; } = up.ReportsVisible;
 
     internal string Label { get; } = WirePhrases.ManagerLabel + up.Peer.Node.Value;
 
@@ -321,7 +323,8 @@ internal sealed class Associations(Lane lane)
                 }
 
                 break;
-            case ExtendData or ExtendedData when association is { Established: true, User: not null }:
+            case ExtendData or ExtendedData or AskVisibleData or VisibleData
+                when association is { Established: true, User: not null }:
                 association.User.Received(association, message);
                 break;
             default:

@@ -100,7 +100,7 @@ internal sealed class PeerRequests(Lane lane)
                 ? UserData.Of(new HeuristicReport(damage.Damages))
                 : UserData.None;
             RecoverRc done = Answer(recover, action, branch, RecoveryState.Done) with { User = report };
-            association.Send(action, done, lane.ForcedPosition);
+            association.Send(action, done, Math.Max(lane.ForcedPosition, lane.LateForgetPosition));
         }
     }
 

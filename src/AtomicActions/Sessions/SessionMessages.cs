@@ -28,6 +28,9 @@ internal sealed class SessionMessages(Lane lane)
             case TransClose close:
                 lane.Clients.Close(session, close);
                 break;
+            case AskVotes votes:
+                lane.Actions.Root(votes.Action)?.Clients.AskVotes(session);
+                break;
             case Enlist enlist:
                 lane.Clients.Enlist(session, enlist);
                 break;
@@ -65,6 +68,7 @@ internal sealed class SessionMessages(Lane lane)
         (BranchId? branch, string? what) = message switch
         {
             TransClose => (null, "TransClose"),
+            AskVotes => (null, "AskVotes"),
             TransRollback => (null, "Rollback"),
             Enlist enlist => (enlist.Branch, "Enlist"),
             Prepared prepared => (prepared.Branch, "Prepared"),

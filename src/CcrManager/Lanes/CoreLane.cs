@@ -56,7 +56,11 @@ internal sealed class CoreLane(Lane lane, TimeProvider time) : ILaneCore
     public ActionProgress ProgressOf(AtomicActionId action) => ActionProgress.Of(lane, action);
 
     /// <inheritdoc/>
-    public void OnEnded(Action<AtomicActionId> ended) => lane.OnEnded += one => ended(one.Action);
+    public void OnEnded(Action<AtomicActionId> ended)
+    {
+        lane.OnEnded += one => ended(one.Action);
+        lane.OnVisible += ended;
+    }
 
     /// <inheritdoc/>
     public IEnumerable<(string Name, long Value)> Counters() =>

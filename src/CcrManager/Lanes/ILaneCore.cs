@@ -26,7 +26,7 @@ internal interface ILaneCore
     /// <summary>Whether a transaction has ended at its root, or which node is nearer to that.</summary>
     ActionProgress ProgressOf(AtomicActionId action) => default;
 
-    /// <summary>Sets what is called, during a step, when a transaction ends at this node.</summary>
+    /// <summary>Sets what is called, during a step, when a transaction ends or becomes visible at this node.</summary>
     void OnEnded(Action<AtomicActionId> ended)
     {
     }

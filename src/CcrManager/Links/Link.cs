@@ -59,6 +59,9 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     /// <inheritdoc cref="LinkHello.ReportsCompletion"/>
     public bool ReportsCompletion { get; set; }
 
+    /// <inheritdoc cref="LinkHello.ReportsVisible"/>
+    public bool ReportsVisible { get; set; }
+
     /// <summary>
     /// What the peer has said of itself, while it is asked whether its log goes on from what was seen.
     /// </summary>

@@ -29,6 +29,7 @@ internal sealed class LinkHandshake(
             Known = table.Book.Find(link.Expected)?.Identity,
             Release = StatusReporter.Release,
             ReportsCompletion = true,
+            ReportsVisible = link.Connection is TcpLinkConnection,
             Introducer = link.Introducer,
         });
         link.Connection.Flush();
@@ -41,10 +42,12 @@ internal sealed class LinkHandshake(
         {
             case LinkHello hello when !link.OpenedHere:
                 (link.PeerRelease, link.ReportsCompletion) = (hello.Release, hello.ReportsCompletion);
+                link.ReportsVisible = hello.ReportsVisible;
                 TakeHello(link, LinkHelloFacts.Of(hello));
                 break;
             case LinkWelcome welcome when link.OpenedHere:
                 (link.PeerRelease, link.ReportsCompletion) = (welcome.Release, welcome.ReportsCompletion);
+                link.ReportsVisible = welcome.ReportsVisible;
                 TakeWelcome(link, LinkHelloFacts.Of(welcome));
                 break;
             case Reached when link.Asked is { } peer:
@@ -154,6 +157,7 @@ internal sealed class LinkHandshake(
             Known = known,
             Release = StatusReporter.Release,
             ReportsCompletion = true,
+            ReportsVisible = link.Connection is TcpLinkConnection,
         });
     }
 

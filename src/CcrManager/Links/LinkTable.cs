@@ -143,7 +143,10 @@ internal sealed class LinkTable(
             link.Phase = LinkPhase.Up;
             _met[peer.Identity.Node] = LinksMadeWith(peer.Identity.Node) + 1;
             int peerLanes = link.Connection is OsiLinkConnection ? 1 : peer.Lanes; // there the peer selects its lane
-            lanes.EnqueueAll(new LinkUp(link.Id, peer.Identity, peerLanes, link.OpenedHere, peer.Address));
+            lanes.EnqueueAll(new LinkUp(link.Id, peer.Identity, peerLanes, link.OpenedHere, peer.Address)
+            {
+                ReportsVisible = link.ReportsVisible && link.Connection is TcpLinkConnection,
+            });
         }
 
         ManagerLog.LinkUp(logger, link.ToString());

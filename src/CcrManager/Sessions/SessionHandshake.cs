@@ -161,6 +161,7 @@ internal sealed class SessionHandshake(
         {
             ReportsHealth = true,
             ReportsCompletion = true,
+            ReportsVisible = true,
         });
         session.Health = hello.ReportsHealth ? new SessionHealth(session, time) : null; // not before the welcome
         ManagerLog.SessionBegun(logger, session.ToString());

@@ -146,7 +146,7 @@ internal sealed class SessionReceiver(
             case Acknowledge acknowledge:
                 Acknowledged(session, acknowledge, octets);
                 return true;
-            case TransOpenSub or TransClose or TransRollback or AskOutcome or Done:
+            case TransOpenSub or AskVotes or TransClose or TransRollback or AskOutcome or Done:
             case Enlist { Branch: null } or Prepared { Branch: null }:
                 ToLane(session, ((IActionMessage)message).Action, message, octets);
                 return true;

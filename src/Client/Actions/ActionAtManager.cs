@@ -23,6 +23,9 @@ internal sealed class ActionAtManager(
     /// <summary>Set if the action has no manager either.</summary>
     public IStandaloneIdentity? Standalone { get; set; }
 
+    /// <summary>False: the commit also waits until other nodes have flushed their forget records (SEM-2).</summary>
+    public bool AcceptsVisible { get; set; } = true;
+
     /// <summary>What it hears of enlisted branches.</summary>
     public EnlistedReport Enlisted { get; } = new(session, action.Id, of: null, action);
 
@@ -103,6 +106,15 @@ internal sealed class ActionAtManager(
         catch (SessionLostException e)
         {
             throw new CcrManagerLostException(BrokeBefore(e.Message).Text, e);
+        }
+    }
+
+    /// <summary>Lets other nodes vote while the enlisted branches are prepared.</summary>
+    public void AskForVotes()
+    {
+        if (IsExtended && session.ManagerReportsVisible)
+        {
+            session.Send(new AskVotes(action.Id));
         }
     }
 
@@ -221,7 +233,10 @@ internal sealed class ActionAtManager(
     private async Task<CcrOutcome> AskToCommitAsync(CloseAnswer answer, CancellationToken cancellation)
     {
         action.State.Telemetry?.IsDecidedByManager();
-        TransClose message = new(session.NextReference(), action.Id, answer);
+        TransClose message = new(session.NextReference(), action.Id, answer)
+        {
+            AcceptsVisible = AcceptsVisible && IsExtended && session.ManagerReportsVisible,
+        };
         Volatile.Write(ref _endingReference, message.Reference);
         SessionMessage said = await action.Client.RequestAsync(session, message, cancellation).ConfigureAwait(false);
         switch (said)

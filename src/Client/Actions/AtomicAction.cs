@@ -222,8 +222,11 @@ public sealed class AtomicAction : IAsyncDisposable
     /// </exception>
     /// <exception cref="CcrOutcomeUnknownException">The transaction is in doubt: it may have committed.</exception>
     public Task<CcrOutcome> TransCloseAsync(
-        CloseAnswer answer = CloseAnswer.Done, CancellationToken cancellation = default) =>
-        Callbacks is null ? CloseAsync(answer, cancellation) : CloseAndCallBackAsync(Callbacks, cancellation);
+        CloseAnswer answer = CloseAnswer.Done, CancellationToken cancellation = default)
+    {
+        AtManager.AcceptsVisible = false;
+        return CloseWithCallbacksAsync(answer, cancellation);
+    }
 
     /// <summary>Commits the transaction, and throws unless it has committed.</summary>
     /// <param name="cancellationToken">Cancels the wait, but not a commit that was already requested.</param>
@@ -242,7 +245,8 @@ public sealed class AtomicAction : IAsyncDisposable
     public async Task<CcrOutcome> CommitAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        return (await TransCloseAsync(CloseAnswer.Done, cancellationToken).ConfigureAwait(false)).EnsureCommitted();
+        return (await CloseWithCallbacksAsync(CloseAnswer.Done, cancellationToken).ConfigureAwait(false))
+            .EnsureCommitted();
     }
 
     /// <summary>Rolls the transaction back. A second call has no effect.</summary>
@@ -307,6 +311,9 @@ public sealed class AtomicAction : IAsyncDisposable
             throw new InvalidOperationException(_whySealed);
         }
     }
+
+    private Task<CcrOutcome> CloseWithCallbacksAsync(CloseAnswer answer, CancellationToken cancellation) =>
+        Callbacks is null ? CloseAsync(answer, cancellation) : CloseAndCallBackAsync(Callbacks, cancellation);
 
     private async Task<CcrOutcome> CloseAndCallBackAsync(CommitCallbacks callbacks, CancellationToken cancellation)
     {

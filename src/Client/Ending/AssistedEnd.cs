@@ -160,7 +160,8 @@ internal sealed class AssistedEnd(AtomicAction action)
             return CcrOutcome.RolledBack(over);
         }
 
-        Task<Refusal?> own = new EndByManager(action, _phases).PrepareAsync(CancellationToken.None);
+        Task<Refusal?> own =
+            new EndByManager(action, _phases).PrepareAsync(asksForVotes: false, CancellationToken.None);
         DriversVote vote = Verified(verify);
         if ((await own.ConfigureAwait(false) ?? vote.Why) is { } why)
         {

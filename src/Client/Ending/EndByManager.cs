@@ -11,7 +11,7 @@ internal sealed class EndByManager(AtomicAction action, EnlistedPhases phases)
     public async Task<CcrOutcome> CloseAsync(CloseAnswer answer, CancellationToken cancellation)
     {
         if (action.Enlisted.All.Count > 0
-            && await PrepareAsync(cancellation).ConfigureAwait(false) is { } why)
+            && await PrepareAsync(asksForVotes: true, cancellation).ConfigureAwait(false) is { } why)
         {
             return await phases.UndoAsync(why).ConfigureAwait(false);
         }
@@ -35,7 +35,9 @@ internal sealed class EndByManager(AtomicAction action, EnlistedPhases phases)
     }
 
     /// <summary>The first phase of the enlisted branches; null when nothing stands against committing.</summary>
-    public async Task<Refusal?> PrepareAsync(CancellationToken cancellation)
+    /// <param name="asksForVotes">True if TransClose follows at once, so that other nodes can vote meanwhile.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    public async Task<Refusal?> PrepareAsync(bool asksForVotes, CancellationToken cancellation)
     {
         if (action.AtManager.WhyLogCannotDecide() is { } noLog)
         {
@@ -43,6 +45,11 @@ internal sealed class EndByManager(AtomicAction action, EnlistedPhases phases)
         }
 
         action.AtManager.StartTelling();
+        if (asksForVotes)
+        {
+            action.AtManager.AskForVotes();
+        }
+
         action.Enlisted.Enlist(action.AtManager.TimeoutLeftMs, action.AtManager.IsUnknown);
         Refusal? why = await phases.PrepareAsync(action.Enlisted.Databases, cancellation).ConfigureAwait(false)
             ?? action.AtManager.WhyLost; // TransClose is not sent then

@@ -15,7 +15,7 @@ internal sealed class EnlistedPhases(AtomicAction action)
     /// <param name="databases">Those of the whole action.</param>
     /// <param name="cancellation">Ends the wait.</param>
     public ValueTask<Refusal?> PrepareAsync(string databases, CancellationToken cancellation) =>
-        action.Enlisted.PrepareAsync(action.Client.ReadOnly, databases, cancellation);
+        action.Enlisted.PrepareAsync(action.Client.ReadOnly, databases, asksFirst: false, cancellation);
 
     /// <summary>The second phase, as decided.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

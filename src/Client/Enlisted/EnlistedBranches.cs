@@ -96,10 +96,11 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <summary>Prepares all, side by side; null when nothing stands against committing, else why.</summary>
     /// <param name="history">Learns of a branch that has changed nothing.</param>
     /// <param name="databases">Those of the whole action, for the history.</param>
+    /// <param name="asksFirst">True: a branch that has only read is ended without a PREPARE.</param>
     /// <param name="cancellation">Ends the wait.</param>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<Refusal?> PrepareAsync(
-        ReadOnlyHistory? history, string databases, CancellationToken cancellation)
+        ReadOnlyHistory? history, string databases, bool asksFirst, CancellationToken cancellation)
     {
         Refusal? why = EndedByApplication;
         if (why is not null)
@@ -110,7 +111,8 @@ internal sealed class EnlistedBranches(EnlistedReport report)
         List<(ApplicationBranch Named, BranchEnd End)>? over = null;
         _ready.Clear();
         IApplicationBranch[] asked = [.. _branches];
-        Task<ApplicationVote>[] votes = StartAll(static (branch, cancel) => branch.VoteAsync(cancel), cancellation);
+        Task<ApplicationVote>[] votes = StartAll(
+            static (branch, how) => branch.VoteAsync(how.asksFirst, how.cancellation), (asksFirst, cancellation));
         await WhenAll(votes).ConfigureAwait(false);
         _branches.Clear();
         for (int i = 0; i < asked.Length; i++)

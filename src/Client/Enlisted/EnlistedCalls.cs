@@ -11,12 +11,18 @@ namespace Ccr.Client;
 internal static class EnlistedCalls
 {
     /// <summary>The vote of a branch; one that only read is ended by it.</summary>
-    public static async Task<ApplicationVote> VoteAsync(this IApplicationBranch branch, CancellationToken cancellation)
+    /// <param name="branch">The branch.</param>
+    /// <param name="asksFirst">True: its database is asked whether it has only read, which saves its PREPARE.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    public static async Task<ApplicationVote> VoteAsync(
+        this IApplicationBranch branch, bool asksFirst, CancellationToken cancellation)
     {
         try
         {
             CommitSteps? steps = CommitSteps.Sent(branch, "Prepare");
-            ApplicationVote vote = branch.IsReadOnly
+            bool hasOnlyRead = branch.IsReadOnly || (asksFirst && branch is ISessionBranch session
+                && await session.HasOnlyReadAsync(cancellation).ConfigureAwait(false));
+            ApplicationVote vote = hasOnlyRead
                 ? VoteOf(branch, await branch.CommitAloneAsync(cancellation).ConfigureAwait(false))
                 : await branch.PrepareAsync(cancellation).ConfigureAwait(false);
             steps?.Received(branch, vote.Kind);

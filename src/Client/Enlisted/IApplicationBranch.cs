@@ -101,6 +101,9 @@ internal interface ISessionBranch
     /// <param name="log">Gets a failure.</param>
     Task AbortAsync(string why, Action<string> log);
 
+    /// <summary>True if the database says that the branch has written nothing, here or at a foreign server.</summary>
+    ValueTask<bool> HasOnlyReadAsync(CancellationToken cancellation);
+
     /// <summary>True if the server still works on a PREPARE without a response. False if it cannot be asked.</summary>
     Task<bool> IsStillPreparingAsync(CancellationToken cancellation);
 }

@@ -15,6 +15,8 @@ internal sealed class EnlistedOrders(CcrServerOptions options)
 
     private readonly ConcurrentDictionary<BranchKey, EnlistedBelow> _byKey = new();
 
+    private readonly ReadOnlyHistory _readers = new();
+
     // Rolled back with the Server's own branch: the order for it mostly follows, and is answered as it ended.
     private readonly ConcurrentQueue<BranchKey> _ended = new();
 
@@ -34,7 +36,7 @@ internal sealed class EnlistedOrders(CcrServerOptions options)
         context.Work.Add(session, branch, enlisted => _byKey[KeyOf(enlisted)] = enlisted);
 
     public ValueTask<BranchVote> PrepareAsync(BranchContext context, CancellationToken cancellation) =>
-        context.Work.PrepareAsync(over => _byKey.TryRemove(KeyOf(over), out _), cancellation);
+        context.Work.PrepareAsync(_readers, over => _byKey.TryRemove(KeyOf(over), out _), cancellation);
 
     /// <summary>The manager ends one of them; on the receiving thread.</summary>
     public void Order(ManagerSession session, BranchMessage order)

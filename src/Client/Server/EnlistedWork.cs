@@ -13,6 +13,8 @@ internal sealed class EnlistedWork(BranchContext context)
     private const string RolledBack =
         "The caller's transaction was rolled back while this handler was running. Nothing was committed.";
 
+    private const int HandlersLengthMax = 2_000;
+
     private static readonly TimeSpan CancellationTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _lock = new();
@@ -23,6 +25,7 @@ internal sealed class EnlistedWork(BranchContext context)
     private ActivityContext _trace;
     private Task _preparing = Task.CompletedTask;
     private bool _isShut;
+    private string? _handlers;
 
     public BranchContext Context { get; } = context;
 
@@ -120,6 +123,20 @@ internal sealed class EnlistedWork(BranchContext context)
         }
     }
 
+    /// <summary>
+    /// Names the handler of a request, such as its route. Handlers that have lately only read save their PREPARE. The
+    /// others keep it, because PostgreSQL's PREPARE also rejects a pending NOTIFY, which no query can see.
+    /// </summary>
+    public void NoteHandler(string name)
+    {
+        lock (_lock)
+        {
+            _handlers = _handlers is null ? name + "\n"
+                : _handlers.Length > HandlersLengthMax || ("\n" + _handlers).Contains($"\n{name}\n") ? _handlers
+                : $"{_handlers}{name}\n";
+        }
+    }
+
     /// <summary>Takes no branches any more.</summary>
     public void Shut()
     {
@@ -130,7 +147,8 @@ internal sealed class EnlistedWork(BranchContext context)
     }
 
     /// <summary>Prepares all, side by side; orders that come meanwhile wait.</summary>
-    public async ValueTask<BranchVote> PrepareAsync(Action<EnlistedBelow> forget, CancellationToken cancellation)
+    public async ValueTask<BranchVote> PrepareAsync(
+        ReadOnlyHistory history, Action<EnlistedBelow> forget, CancellationToken cancellation)
     {
         UnitOfWork.WarnOfUnsaved(Context, Context.ServerOptions.Warnings);
         EnlistedBranches? branches;
@@ -150,7 +168,10 @@ internal sealed class EnlistedWork(BranchContext context)
         try
         {
             using Activity? span = StartSpan("Prepare", null);
-            Refusal? why = await branches.PrepareAsync(history: null, "", cancellation).ConfigureAwait(false);
+            string? kind = _handlers is { Length: <= HandlersLengthMax } ? _handlers + branches.Databases : null;
+            Refusal? why = await branches.PrepareAsync(
+                kind is null ? null : history, kind ?? "", kind is not null && history.Expects(kind), cancellation)
+                .ConfigureAwait(false);
             lock (_lock)
             {
                 foreach (EnlistedBelow enlisted in _all)

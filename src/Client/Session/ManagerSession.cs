@@ -38,6 +38,9 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     /// <inheritdoc cref="Welcome.ReportsCompletion"/>
     public bool ManagerReportsCompletion { get; private set; }
 
+    /// <inheritdoc cref="Welcome.ReportsVisible"/>
+    public bool ManagerReportsVisible { get; private set; }
+
     /// <summary>True once the session has ended.</summary>
     public bool IsLost => Volatile.Read(ref _lostReason) is not null || _connection.IsClosed;
 
@@ -199,6 +202,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
             case Welcome { Version: ProtocolVersion } welcome:
                 ManagerReportsHealth = welcome.ReportsHealth;
                 ManagerReportsCompletion = welcome.ReportsCompletion;
+                ManagerReportsVisible = welcome.ReportsVisible;
                 _welcome.TrySetResult(welcome.Identity);
                 break;
             case Welcome welcome:

@@ -46,6 +46,7 @@ internal sealed class IncomingCall<TResponse>(
 
     private async Task HandleAsync(BranchContext branch, CancellationToken either)
     {
+        branch.Work.NoteHandler(call.Method);
         try
         {
             await handler(new BranchCallContext(call, recorder.WriteHeadersAsync, either)).ConfigureAwait(false);

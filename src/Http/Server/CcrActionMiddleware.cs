@@ -79,6 +79,7 @@ public sealed class CcrActionMiddleware(RequestDelegate next, CcrService service
             using CancellationTokenRegistration cut = recorder.StopWhenCut(stop, aborted);
             http.RequestAborted = stop.Token; // what a handler does ends with its branch
             await next(http).ConfigureAwait(false);
+            branch.Work.NoteHandler(http.GetEndpoint()?.DisplayName ?? "");
             if (http.Response.StatusCode >= StatusCodes.Status500InternalServerError && !recorder.IsPostponed)
             {
                 branch.Refuse(new Refusal(RefusalCode.Resource,

@@ -51,6 +51,9 @@ public abstract partial class XaDialect : ISessionDialect
     public virtual ValueTask<bool> HasChangedAsync(DbConnection connection, CancellationToken cancel = default) =>
         new(true);
 
+    /// <summary>True only if a COMMIT would store nothing, here or at a foreign server.</summary>
+    internal virtual ValueTask<bool> HasOnlyReadAsync(DbConnection connection, CancellationToken cancel) => new(false);
+
     /// <summary>Commits a prepared branch, on any connection to its database that has no transaction.</summary>
     public abstract Task<EndResult> CommitPreparedAsync(
         DbConnection connection, string branch, CancellationToken cancel = default);

@@ -58,6 +58,12 @@ public abstract record LinkMessage : IBerMessage
                 return ExtendData.Read(association, ref content);
             case 1:
                 return ExtendedData.Read(association, ref content);
+            case 2:
+                content.ReadFlag(C2);
+                return new AskVisibleData(association);
+            case 3:
+                content.ReadFlag(C3);
+                return new VisibleData(association);
             default:
                 content.Fail(BerError.UnknownAlternative);
                 return null;

@@ -23,6 +23,9 @@ public sealed record LinkHello(
     /// <summary>It knows <see cref="CompletionNews"/>. False up to release 0.2.0.</summary>
     public bool ReportsCompletion { get; init; }
 
+    /// <summary>It knows <see cref="AskVisibleData"/> and <see cref="VisibleData"/>. False up to 0.4.0.</summary>
+    public bool ReportsVisible { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -36,6 +39,7 @@ public sealed record LinkHello(
         writer.WriteOptionalText(C6, Release);
         Introducer?.Write(writer, C7);
         writer.WriteFlag(C8, ReportsCompletion);
+        writer.WriteFlag(C9, ReportsVisible);
     }
 
     internal static LinkHello Read(ref BerReader reader) => new(
@@ -46,6 +50,7 @@ public sealed record LinkHello(
         Release = reader.ReadOptionalText(C6),
         Introducer = reader.NextIs(C7) ? Announcement.Read(ref reader, C7) : null,
         ReportsCompletion = reader.ReadFlag(C8),
+        ReportsVisible = reader.ReadFlag(C9),
     };
 }
 
@@ -64,6 +69,9 @@ public sealed record LinkWelcome(
     /// <summary>It knows <see cref="CompletionNews"/>. False up to release 0.2.0.</summary>
     public bool ReportsCompletion { get; init; }
 
+    /// <summary>It knows <see cref="AskVisibleData"/> and <see cref="VisibleData"/>. False up to 0.4.0.</summary>
+    public bool ReportsVisible { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -76,6 +84,7 @@ public sealed record LinkWelcome(
         writer.WriteOptionalIdentity(C5, Known);
         writer.WriteOptionalText(C6, Release);
         writer.WriteFlag(C7, ReportsCompletion);
+        writer.WriteFlag(C8, ReportsVisible);
     }
 
     internal static LinkWelcome Read(ref BerReader reader) => new(
@@ -85,6 +94,7 @@ public sealed record LinkWelcome(
         Known = reader.ReadOptionalIdentity(C5),
         Release = reader.ReadOptionalText(C6),
         ReportsCompletion = reader.ReadFlag(C7),
+        ReportsVisible = reader.ReadFlag(C8),
     };
 }
 

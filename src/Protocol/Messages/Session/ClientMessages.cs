@@ -91,6 +91,9 @@ public sealed record TransOpenSubAck(long Reference, AtomicActionId Action, Serv
 public sealed record TransClose(long Reference, AtomicActionId Action, CloseAnswer Answer)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
+    /// <summary>A node's <see cref="VisibleData"/> counts as its confirmation (SEM-2).</summary>
+    public bool AcceptsVisible { get; init; }
+
     private protected override int Alternative => 7;
 
     private protected override void WriteFields(BerWriter writer)
@@ -98,10 +101,14 @@ public sealed record TransClose(long Reference, AtomicActionId Action, CloseAnsw
         writer.WriteInteger(C0, Reference);
         writer.WriteAction(C1, Action);
         writer.WriteEnumerated(C2, (int)Answer);
+        writer.WriteFlag(C3, AcceptsVisible);
     }
 
     internal static TransClose Read(ref BerReader reader) => new(
-        reader.ReadNatural(C0), reader.ReadAction(C1), (CloseAnswer)reader.ReadEnum(C2, (int)CloseAnswer.Decided));
+        reader.ReadNatural(C0), reader.ReadAction(C1), (CloseAnswer)reader.ReadEnum(C2, (int)CloseAnswer.Decided))
+    {
+        AcceptsVisible = reader.ReadFlag(C3),
+    };
 }
 
 /// <summary>The action is committed.</summary>

@@ -51,6 +51,9 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
     /// <summary>It knows <see cref="AskCompletion"/>. False up to release 0.2.0.</summary>
     public bool ReportsCompletion { get; init; }
 
+    /// <summary>It knows <see cref="AskVotes"/> and <see cref="TransClose.AcceptsVisible"/>.</summary>
+    public bool ReportsVisible { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -59,6 +62,7 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
         writer.WriteIdentity(C1, Identity);
         writer.WriteFlag(C2, ReportsHealth);
         writer.WriteFlag(C3, ReportsCompletion);
+        writer.WriteFlag(C4, ReportsVisible);
     }
 
     internal static Welcome Read(ref BerReader reader) => new(
@@ -66,6 +70,7 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
     {
         ReportsHealth = reader.ReadFlag(C2),
         ReportsCompletion = reader.ReadFlag(C3),
+        ReportsVisible = reader.ReadFlag(C4),
     };
 }
 

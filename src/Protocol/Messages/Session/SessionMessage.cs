@@ -91,6 +91,7 @@ public abstract record SessionMessage : IBerMessage
         57 => RetirePeer.Read(ref inner),
         58 => AskCompletion.Read(ref inner),
         59 => Completions.Read(ref inner),
+        60 => AskVotes.Read(ref inner),
         _ => ChoiceDecoder.Unknown<SessionMessage>(ref inner),
     };
 }

@@ -161,6 +161,19 @@ public sealed partial class XaBranch
         }
     }
 
+    async ValueTask<bool> ISessionBranch.HasOnlyReadAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return TwoPhase is not null && await IsReadyToEndAsync().ConfigureAwait(false)
+                && await Where.Dialect.HasOnlyReadAsync(Inner, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
+        {
+            return false; // PREPARE reports the error
+        }
+    }
+
     /// <inheritdoc/>
     public ValueTask<ApplicationVote> PrepareAsync(CancellationToken cancellation) =>
         Stage == BranchStage.Prepared ? new(ApplicationVote.Ready(ServerIds.ToString())) // the decider has declined

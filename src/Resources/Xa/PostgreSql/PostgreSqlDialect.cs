@@ -16,6 +16,8 @@ namespace Ccr.Resources.Xa;
 public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
 {
     private const string XidQuestion = "SELECT pg_catalog.pg_current_xact_id_if_assigned()";
+    private const string OnlyReadQuestion =
+        XidQuestion + " IS NULL AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_foreign_table)";
     private const string Life = "pg_catalog.pg_postmaster_start_time()"; // read from memory, so it is cheap
     private const string Undefined = "42704";
     private const string InvalidParameter = "22023"; // of a transaction number: it was never given
@@ -84,6 +86,10 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
     public override async ValueTask<bool> HasChangedAsync(
         DbConnection connection, CancellationToken cancel = default) =>
         await Sql.ScalarAsync(connection, XidQuestion, cancel).ConfigureAwait(false) is not null;
+
+    /// <summary>A write to a foreign table gets no transaction ID here, so a database with one is never sure.</summary>
+    internal override async ValueTask<bool> HasOnlyReadAsync(DbConnection connection, CancellationToken cancel) =>
+        await Sql.ScalarAsync(connection, OnlyReadQuestion, cancel).ConfigureAwait(false) is true;
 
     /// <inheritdoc/>
     public override async Task<OnePhaseResult> CommitOnePhaseAsync(

@@ -17,7 +17,7 @@ public sealed class ModuleParserTests
     }
 
     [Theory]
-    [InlineData("CCR-Session", "Session-message", 60)]
+    [InlineData("CCR-Session", "Session-message", 61)]
     [InlineData("CCR-Link", "Link-message", 18)]
     [InlineData("CCR-Location", "Location-message", 8)]
     [InlineData("CCR-Files", "Files-message", 3)]

@@ -51,8 +51,8 @@ internal static class PostgreSqlCatalog
             + "backend_xmin usesysid backend_type",
             server.Sessions.Select(Activity)),
         "pg_settings" => Relation.Of("name setting", [["data_directory", "/data"]]),
-        "pg_publication" or "pg_depend" or "pg_locks" or "pg_replication_slots" or "pg_stat_replication" =>
-            Relation.Of("none"),
+        "pg_publication" or "pg_depend" or "pg_locks" or "pg_replication_slots" or "pg_stat_replication"
+            or "pg_foreign_table" => Relation.Of("none"),
         _ => null,
     };
 
