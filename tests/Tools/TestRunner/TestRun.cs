@@ -29,8 +29,9 @@ internal sealed class TestRun(Checkout checkout, Options options)
         CheckNames();
         Report report = new(Results);
         Console.Write(options.Seed == 0 ? "" : $"Repeat this run with --seed {options.Seed}.\n");
-        string[] suites =
-            [.. options.Groups.Count > 0 ? options.Groups.Select(g => g.Split('/')[0]).Distinct() : checkout.Suites];
+        string[] suites = options.Groups.Count > 0
+            ? [.. options.Groups.Select(g => g.Split('/')[0]).Distinct()]
+            : SuitesOfClasses() ?? [.. checkout.Suites];
         _commit = await checkout.CommitAsync();
         if (!await _preparation.BuildAsync(suites))
         {
@@ -57,6 +58,15 @@ internal sealed class TestRun(Checkout checkout, Options options)
         }
 
         return report.End();
+    }
+
+    /// <summary>The suites that have a file for the classes of --class. Null if one of them has none.</summary>
+    private string[]? SuitesOfClasses()
+    {
+        string[][] each = [.. options.Classes.Select(name => checkout.Suites.Where(suite => Directory.EnumerateFiles(
+            Path.Combine(checkout.Root, "tests", "Suites", suite), $"{name}.cs", SearchOption.AllDirectories).Any())
+            .ToArray())];
+        return each is [] || each.Any(suites => suites is []) ? null : [.. each.SelectMany(one => one).Distinct()];
     }
 
     private void CheckNames()
