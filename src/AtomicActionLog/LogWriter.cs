@@ -21,6 +21,9 @@ public sealed class LogWriter : IDisposable
     /// <summary>After this idle time, unflushed records and the high-water mark are flushed.</summary>
     public const int IdleMs = 100;
 
+    /// <summary>So many unforced records wake the thread.</summary>
+    private const int UnforcedRecordsMax = 256;
+
     private readonly IAtomicActionLog _log;
     private readonly Action<int, long> _forced;
     private readonly Action<string> _failed;
@@ -34,6 +37,8 @@ public sealed class LogWriter : IDisposable
     private long _forces;
     private long _unforced;
     private bool _waitingForWork;
+    private bool _waitsUntilIdle;
+    private bool _isWriterWanted;
     private bool _writing;
     private bool _stopping;
     private bool _failedAlready;
@@ -78,12 +83,19 @@ public sealed class LogWriter : IDisposable
                 return;
             }
 
+            bool isForced = false;
             for (int i = 0; i < records.Count; i++)
             {
                 _inbox.Add(new Handed(lane, records[i].Forced, records[i].Content));
+                isForced |= records[i].Forced;
             }
 
-            if (!writes || _writing || _inbox.Count > records.Count)
+            if (!isForced && _waitsUntilIdle && _inbox.Count < UnforcedRecordsMax)
+            {
+                return; // they join the next batch, or the flush that the thread's timeout begins
+            }
+
+            if (!writes || _writing || _isWriterWanted)
             {
                 WakeWriter();
                 return;
@@ -144,6 +156,7 @@ public sealed class LogWriter : IDisposable
 
     private void WakeWriter()
     {
+        _isWriterWanted = true;
         if (_waitingForWork && !_writing)
         {
             _waitingForWork = false;
@@ -170,10 +183,10 @@ public sealed class LogWriter : IDisposable
             idle = false;
             while (_writing || (_inbox.Count == 0 && !_stopping && !_failedAlready && !idle))
             {
-                _waitingForWork = true;
+                (_waitingForWork, _waitsUntilIdle) = (true, _restless);
                 bool rested = !Monitor.Wait(_gate, _restless ? IdleMs : Timeout.Infinite);
-                idle = rested && _inbox.Count == 0 && !_writing;
-                _waitingForWork = false;
+                idle = rested && !_isWriterWanted && !_writing;
+                (_waitingForWork, _waitsUntilIdle) = (false, false);
             }
 
             bool last = _failedAlready || (_stopping && _inbox.Count == 0);
@@ -190,7 +203,7 @@ public sealed class LogWriter : IDisposable
 
     private void TakeInbox()
     {
-        _writing = true;
+        (_writing, _isWriterWanted) = (true, false);
         (_inbox, _batch) = (_batch, _inbox);
         if (_waitingForRoom > 0)
         {
@@ -222,7 +235,7 @@ public sealed class LogWriter : IDisposable
             bool wasRestless = _restless;
             _restless = !idle;
             _writing = false;
-            if (_waitingForWork && (_inbox.Count > 0 || _stopping || (_restless && !wasRestless)))
+            if (_waitingForWork && (_isWriterWanted || _stopping || (_restless && !wasRestless)))
             {
                 Monitor.PulseAll(_gate); // more has come meanwhile, or the thread has to look again after a while
             }

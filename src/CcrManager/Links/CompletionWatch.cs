@@ -178,7 +178,8 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
     {
         public AtomicActionId Action => action;
 
-        public TaskCompletionSource Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        /// <summary>Its continuation only sends the answer, so it runs on the thread that completes it.</summary>
+        public TaskCompletionSource Answer { get; } = new();
 
         public Completion? Completion { get; set; }
 

@@ -46,6 +46,8 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public bool HasLocalLog => false;
 
+    public virtual bool HasTemporaryDirectory => false;
+
     public bool IsSupervised => true;
 
     public bool HasUnfinished => Log.HasUnfinished;

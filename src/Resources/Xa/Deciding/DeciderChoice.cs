@@ -10,6 +10,7 @@ namespace Ccr.Resources.Xa;
 internal sealed class DeciderChoice(XaDatabase database) : IDeciderChoice
 {
     private volatile XaDatabase? _partner;
+    private CcrClient? _toldOfService;
 
     private XaDatabase Database => database;
 
@@ -34,6 +35,12 @@ internal sealed class DeciderChoice(XaDatabase database) : IDeciderChoice
     /// <inheritdoc/>
     public void FellBack(AtomicAction action)
     {
+        if (action.AtManager.IsExtended && action.Enlisted.All is [XaBranch { IsReadOnly: false } only]
+            && only.Where == database && Interlocked.Exchange(ref _toldOfService, action.Client) == action.Client)
+        {
+            return; // the usual call to a service, which was logged before
+        }
+
         XaDatabase[] changed =
             [.. action.Enlisted.All.OfType<XaBranch>().Where(one => !one.IsReadOnly).Select(one => one.Where)];
         if (WhyNot(action, changed) is { } why)
