@@ -58,7 +58,7 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
 
     [GeneratedRegex(
         @"^seed (\d+): (Atomicity|Answer|Once|Liveness|Outage|Cleanup|Outbox|Order|Snapshot|Pause"
-        + "|Response|Handler|Turn|Callback|Progress|Availability): ")]
+        + "|Response|Handler|Turn|Callback|Progress|Availability|Prediction|Visible): ")]
     private static partial Regex BrokenRule();
 
     /// <summary>A crash proves nothing. Nor does a seed outside the control that also fails without a fault.</summary>
