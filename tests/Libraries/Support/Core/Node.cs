@@ -29,6 +29,9 @@ internal sealed class Node(Cluster cluster, string name, LaneOptions options)
     /// <summary>Where its manager listens: what it tells those that it meets.</summary>
     public string Address { get; set; } = name + ":1";
 
+    /// <summary>False for a node of 0.4.0.</summary>
+    public bool ReportsVisible { get; set; } = true;
+
     public bool IsUp => _lane is not null;
 
     public Lane Lane => _lane ?? throw new InvalidOperationException($"{Name} is down");
@@ -326,7 +329,7 @@ internal sealed class Node(Cluster cluster, string name, LaneOptions options)
         var theirs = new LinkId(cluster.NextId());
         _links.Add(mine, (peer, theirs));
         peer._links.Add(theirs, (this, mine));
-        peer.Input(new LinkUp(theirs, Self, 1, false, Address));
-        Input(new LinkUp(mine, peer.Self, 1, true, peer.Address));
+        peer.Input(new LinkUp(theirs, Self, 1, false, Address) { ReportsVisible = ReportsVisible });
+        Input(new LinkUp(mine, peer.Self, 1, true, peer.Address) { ReportsVisible = peer.ReportsVisible });
     }
 }

@@ -24,6 +24,10 @@ internal sealed record Configuration(
         new("no change and a decision by hand, intermediate", "-DNODES=3 -DCHAIN -DNOCHANGE=2 -DHANDS=1"),
         new("decision by hand, intermediate", "-DNODES=3 -DCHAIN -DHANDS=1"),
         new("one-phase, intermediate", "-DNODES=3 -DCHAIN -DONEPHASE=1 -DNOCHANGE=2"),
+        new("visible, 2 subordinates", "-DNODES=3 -DVISIBLE=1"),
+        new("visible, intermediate", "-DNODES=3 -DCHAIN -DROOTSERVER -DVISIBLE=1 -DNOCHANGE=1"),
+        new("visible and a decision by hand, intermediate", "-DNODES=3 -DCHAIN -DVISIBLE=1 -DHANDS=1"),
+        new("liveness, visible", "-DNODES=2 -DVISIBLE=1 -DLIVE"),
         new("liveness, 1 subordinate", "-DNODES=2 -DLIVE"),
         new("liveness, intermediate, a crash", "-DNODES=3 -DCHAIN -DLOSSES=0 -DLIVE"),
     ];

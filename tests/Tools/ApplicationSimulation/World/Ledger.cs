@@ -95,6 +95,15 @@ internal sealed class Ledger(Action<string> fail)
         }
     }
 
+    /// <summary>Without faults, RunAsync returns only when all services have committed.</summary>
+    public void CheckVisible(Attempt attempt)
+    {
+        if (!IsCommitted(attempt))
+        {
+            fail($"Visible: {attempt} has returned, and its effects are {Describe(attempt)}.");
+        }
+    }
+
     public void Delivered(long row)
     {
         if (_messages.GetValueOrDefault(row) is not { Attempt: var attempt } message)

@@ -39,6 +39,10 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
         {
             await ccr.RunAsync(cancel => work(Begin(call), cancel), late.Token);
             call.Told = Told.Committed;
+            if (world.Plan.Services is { IsHarmless: true })
+            {
+                world.Ledger.CheckVisible(call.Attempts[^1]);
+            }
         }
         catch (Exception e) when (IsExpected(e))
         {

@@ -26,6 +26,9 @@ internal sealed class Cast
     /// <summary>Servers that the Client opens the action with.</summary>
     internal int[] Opened { get; init; } = [];
 
+    /// <summary>All nodes know the notice "visible", and the Client accepts it.</summary>
+    internal bool ReportsVisible { get; init; }
+
     internal string[] Servers { get; }
 
     /// <summary>The one action.</summary>

@@ -96,7 +96,10 @@ internal sealed class LaneAutomaton
             LaneInputKind.Restarted => new Restarted(_cast.IdentityOf(input.C, input.B),
                 [.. _cast.List(input.A).Select(r => _cast.Records[r])], []),
             LaneInputKind.LinkUp => new LinkUp(link, _cast.IdentityOf(input.B, input.C / 2), 1, input.C % 2 == 1,
-                Cast.AddressOf(_cast.Nodes[input.B])),
+                Cast.AddressOf(_cast.Nodes[input.B]))
+            {
+                ReportsVisible = _cast.ReportsVisible,
+            },
             LaneInputKind.LinkDown => new LinkDown(link, "the connection broke"),
             LaneInputKind.Frame => new LinkReceived(link, _cast.Frames[input.B]),
             LaneInputKind.FromNode => new NodeReceived(_cast.Nodes[input.A], _cast.Frames[input.B]),

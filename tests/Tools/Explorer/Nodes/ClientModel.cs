@@ -40,17 +40,18 @@ internal static class ClientModel
         {
             ClientPhase.Idle => ClientPhase.Idle,
             ClientPhase.Closing => ClientPhase.ToRepeat,
-            ClientPhase.Opening or ClientPhase.Open or ClientPhase.Partial or ClientPhase.RollingBack =>
-                ClientPhase.Finished,
+            ClientPhase.Opening or ClientPhase.Open or ClientPhase.Partial or ClientPhase.RollingBack
+                or ClientPhase.Preparing => ClientPhase.Finished,
             ClientPhase other => other,
         };
     }
 
     /// <summary>What the Client may do now.</summary>
-    internal static IEnumerable<ClientAct> ActsOf(NodeState state) => state.Client switch
+    internal static IEnumerable<ClientAct> ActsOf(Cast cast, NodeState state) => state.Client switch
     {
         ClientPhase.Idle => [ClientAct.Open],
-        ClientPhase.Open => [ClientAct.Close, ClientAct.RollBack, ClientAct.Leave],
+        ClientPhase.Open when cast.ReportsVisible => [ClientAct.AskVotes, ClientAct.Close],
+        ClientPhase.Open or ClientPhase.Preparing => [ClientAct.Close, ClientAct.RollBack, ClientAct.Leave],
         ClientPhase.Partial => [ClientAct.RollBack, ClientAct.Leave],
         ClientPhase.Opening => [ClientAct.Leave],
         ClientPhase.Closing => [ClientAct.Leave],
@@ -80,7 +81,11 @@ internal static class ClientModel
                     cast.Messages.Of(new TransOpen(1, [.. cast.Opened.Select(s => cast.Servers[s])], 0)));
             case ClientAct.Close or ClientAct.Repeat:
                 state.Client = ClientPhase.Closing;
-                return Message(cast, session, new TransClose(2, cast.Action, CloseAnswer.Done));
+                return Message(cast, session,
+                    new TransClose(2, cast.Action, CloseAnswer.Done) { AcceptsVisible = cast.ReportsVisible });
+            case ClientAct.AskVotes:
+                state.Client = ClientPhase.Preparing;
+                return Message(cast, session, new AskVotes(cast.Action));
             case ClientAct.RollBack:
                 state.Client = ClientPhase.RollingBack;
                 return Message(cast, session, new TransRollback(3, cast.Action));

@@ -47,6 +47,11 @@ internal sealed partial class NodeAutomaton
         {
             steps.Add((new NodeStep(NodeStepKind.Force), _prompt));
         }
+        else if (state.Gate.Count > 0)
+        {
+            // A confirmation waits for an unforced record, which the log flushes when it is idle.
+            steps.Add((new NodeStep(NodeStepKind.Force), When.Always));
+        }
 
         for (int i = 0; i < lane.Deadlines.Length; i++)
         {
@@ -106,7 +111,7 @@ internal sealed partial class NodeAutomaton
     {
         if (_node == 0)
         {
-            foreach (ClientAct act in ClientModel.ActsOf(state))
+            foreach (ClientAct act in ClientModel.ActsOf(_cast, state))
             {
                 steps.Add((new NodeStep(NodeStepKind.Client, (int)act),
                     ClientModel.IsFault(state, act) ? When.Fault

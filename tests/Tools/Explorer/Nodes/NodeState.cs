@@ -46,6 +46,9 @@ internal enum ClientPhase
     ToldCommitted,
     ToldRolledBack,
     Finished,
+
+    /// <summary>It has asked for the votes of other nodes, and has not closed the action yet.</summary>
+    Preparing,
 }
 
 /// <summary>What must be remembered for the rules: it stays whatever happens to the node.</summary>

@@ -50,6 +50,7 @@ internal enum ClientAct
     Leave,
     Repeat,
     Acknowledge,
+    AskVotes,
 }
 
 /// <summary>One step of a node.</summary>

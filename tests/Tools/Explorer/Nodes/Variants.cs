@@ -6,6 +6,9 @@ public sealed record Variants
     /// <summary>Servers may vote no change.</summary>
     public bool NoChange { get; init; }
 
+    /// <summary>The Client may ask for votes early, and waits only until its commit is visible (SEM-2).</summary>
+    public bool Visible { get; init; }
+
     /// <summary>A node's own work may wait for anything that reaches it, and that is no fault.</summary>
     public bool AnyOrder { get; init; }
 

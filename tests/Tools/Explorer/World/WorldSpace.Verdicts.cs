@@ -55,6 +55,8 @@ public sealed partial class WorldSpace
                 "I9: the Client was told rolled back, and commit is decided",
             _ when _options.DamageIsByHand && all.HasFlag(Seen.ToldDamage) =>
                 "I10: damage was told, and nobody decided by hand",
+            _ when promised && all.HasFlag(Seen.ToldCommitted) =>
+                "SEM-2: the Client was told committed, and a Server has not committed yet",
             _ when promised && all.HasFlag(Seen.Forgot) => "I7: forgotten while a Server still holds its promise",
             _ => null,
         };

@@ -31,7 +31,7 @@ public sealed partial class WorldSpace : StateSpace
         _options = options;
         int[] opened = [.. Enumerable.Range(0, options.Nodes)
             .Where(n => (n > 0 || options.RootServes) && !(options.IsChain && n == 2))];
-        _cast = new Cast(options.Nodes) { Opened = opened };
+        _cast = new Cast(options.Nodes) { Opened = opened, ReportsVisible = options.Variants.Visible };
         _lanes = new LaneAutomaton(_cast, options.Lanes);
         _nodes = [.. Enumerable.Range(0, options.Nodes).Select(n => new NodeAutomaton(
             _cast, _lanes, n, options.Variants, options.IsChain && n == 1 ? 2 : -1))];

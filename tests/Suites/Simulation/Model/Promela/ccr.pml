@@ -14,6 +14,8 @@
  *   ask up        NodeBranch.Reached, Upward.AssociationReady, Upward.Recover
  *   damage        DamageHandler.Reported (twice too), DamageHandler.Noted, DamageHandler.Note, ActionRecords.NoteDamage
  *   close         ActionClients.Close, Coordinator.StartVoting, RemoteBranch.Prepare, LocalBranch.Prepare
+ *   ask votes     ActionClients.AskVotes, Branches.PrepareRemotes
+ *   visible       ActionCompletion.TellIfVisible, Upward.TryTellVisible, ActionClients.TellVisible
  *   give up       Coordinator.Reached, Coordinator.Failed, Coordinator.StartRollback, Branches.RollBack
  *   vote          LocalBranch.Answered, Coordinator.VoteArrived, Coordinator.AllReady, Upward.Ready, Upward.NoChange
  *   Server done   LocalBranch.Finished, Coordinator.Settled, ActionCompletion.Committed, ActionCompletion.RolledBack
@@ -47,6 +49,9 @@
 #endif
 #ifndef NOCHANGE
 #define NOCHANGE 0
+#endif
+#ifndef VISIBLE
+#define VISIBLE 0
 #endif
 
 c_decl {
@@ -114,6 +119,9 @@ proctype Node(byte n) {
 end:
   do
   :: STEP(PNode->n == 0 && now.phase[0] == P_Active, Coordinator_Close(0))
+#if VISIBLE > 0
+  :: STEP(PNode->n == 0 && now.phase[0] == P_Active && now.ss[1] == SS_SA, ActionClients_AskVotes(0))
+#endif
   :: STEP(now.phase[PNode->n] == P_Active || now.phase[PNode->n] == P_Preparing, Coordinator_Reached(PNode->n))
   :: STEP(now.atServer[PNode->n] == L_Preparing, LocalBranch_Answered(PNode->n, 0))
   :: STEP(now.atServer[PNode->n] == L_Preparing, LocalBranch_Answered(PNode->n, 3))

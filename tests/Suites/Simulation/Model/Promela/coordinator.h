@@ -65,7 +65,9 @@ static void Coordinator_CommitEnded(int n) {
     after = Coordinator_NoteDamage(n, D_Commit, 1);
   } else {
     int needed = !(now.flags[n] & F_Decided) || (now.decidedBy[n] && !mutant(24));
-    int own = Lane_Append(n, R_None, needed);
+    int late = needed && (now.flags[n] & F_AcceptsVisible) && Upward_TryTellVisible(n);
+    int own = Lane_Append(n, R_None, needed && !late);
+    if (late && !mutant(32)) now.forcedAt[n] = own; /* Lane.LateForgetPosition */
     after = needed ? own : 0;
   }
   Upward_Committed(n, after);
@@ -81,12 +83,29 @@ static void Coordinator_RollbackEnded(int n) {
   Coordinator_Retire(n);
 }
 
+/* ActionCompletion.TellIfVisible; the node's own Server has ended. */
+static void tellIfVisible(int n) {
+  int b;
+  if ((now.flags[n] & (F_AcceptsVisible | F_ToldVisible)) != F_AcceptsVisible || now.phase[n] != P_Committing
+      || now.damages[n]) return;
+  for (b = 1; b < NODES; b++)
+    if (par(b) == n && now.ss[b] != SS_I && !(now.flags[b] & F_IsVisible) && !(mutant(33) && n > 0)) return;
+  now.flags[n] |= F_ToldVisible;
+  if (n > 0) Upward_TryTellVisible(n);
+  for (b = 0; n == 0 && b < NODES; b++)
+    if (now.server[b] != E_Committed && now.server[b] != E_NoChange)
+      broken(I9, "the Client was told that its commit is visible, and a Server has not committed", b);
+}
+
 static void Coordinator_Settled(int n) {
   int b;
   if (now.atServer[n] != L_Ended && now.atServer[n] != L_NoChange) return;
   for (b = 1; b < NODES; b++)
     if (par(b) == n && now.ss[b] != SS_I && now.ss[b] != SS_SN
-        && !(mutant(20) && now.phase[n] == P_Committing && n > 0)) return;
+        && !(mutant(20) && now.phase[n] == P_Committing && n > 0)) {
+      tellIfVisible(n);
+      return;
+    }
   if (now.phase[n] == P_Committing) Coordinator_CommitEnded(n);
   else if (now.phase[n] == P_RollingBack && !(n > 0 && now.us[n] == US_UB)) Coordinator_RollbackEnded(n);
 }
@@ -161,7 +180,8 @@ static void Coordinator_AllReady(int n) {
 
 static void Coordinator_VoteArrived(int n) {
   int b;
-  if (now.phase[n] != P_Preparing || now.atServer[n] == L_Preparing) return;
+  if (now.phase[n] != P_Preparing && !(mutant(35) && now.phase[n] == P_Active)) return;
+  if (now.atServer[n] == L_Preparing) return;
   for (b = 1; b < NODES; b++)
     if (par(b) == n && (now.ss[b] == SS_SA || now.ss[b] == SS_SP) && !mutant(23)) return;
   Coordinator_AllReady(n);
@@ -235,9 +255,17 @@ void Coordinator_Resolve(int n, int decision) {
   carryOut(n, decision, after);
 }
 
+/* AskVotes: the root stays active. Its own Server stands for the branches that the Client prepares meanwhile. */
+void ActionClients_AskVotes(int n) {
+  int b;
+  TELL("the Client asks for the votes\n");
+  for (b = 1; b < NODES; b++) if (par(b) == n) RemoteBranch_Prepare(b);
+}
+
 /* TransClose. */
 void Coordinator_Close(int n) {
   TELL("the Client closes the action\n");
+  if (VISIBLE) now.flags[n] |= F_AcceptsVisible;
   if (ONEPHASE) {
     now.phase[n] = P_OnePhase;
     superiorApply(1, SE_OnePhaseReq, NOWHERE);

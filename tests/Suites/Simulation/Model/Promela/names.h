@@ -34,6 +34,9 @@
 #ifndef ONEPHASE
 #define ONEPHASE 0 /* 1: a foreign root leaves the decision to node 1 */
 #endif
+#ifndef VISIBLE
+#define VISIBLE 0 /* 1: the Client may ask for votes early, and waits only until its commit is visible */
+#endif
 #ifndef ROOTSERVER
 #define ROOTSERVER 0 /* 1: the root has a Server of its own */
 #endif
@@ -58,11 +61,13 @@ enum { R_None, R_Ready, R_Commit, R_HandCommit, R_HandRollback, R_Damage };
 #define R_REPORTED 0x80 /* of R_Damage: the superior knows */
 /* Flags of a coordinator. */
 enum { F_Logged = 1, F_DecidesForSuperior = 2, F_Decided = 4, F_IsReady = 8, F_ResultRequested = 16 };
+enum { F_AcceptsVisible = 32, F_ToldVisible = 64, F_IsVisible = 128 };
+#define F_AT_SUPERIOR (F_IsReady | F_IsVisible) /* what a node's superior knows of it */
 /* APDUs under way. */
 enum {
   A_None, A_Prepare, A_Commit, A_Rollback, A_RollbackRc, A_OnePhase, A_NochangeRcCommitted, A_NochangeRcRolledBack,
   A_RecoverCommit, A_RecoverReady, A_Unknown, A_RetryLater, A_Done, A_Ready, A_CommitRc, A_NotRequired,
-  A_ResultRequested
+  A_ResultRequested, A_Visible
 };
 enum { UP, DOWN };
 enum { SUB_END = 1, SUP_END = 2, BY_SUP = 4 }; /* the ends that are open, and who began the association */
@@ -76,7 +81,7 @@ extern void RemoteBranch_Reached(int), Upward_Reached(int), DamageHandler_Report
 extern void DamageHandler_ReportedAgain(int, int);
 extern void Coordinator_Close(int), Coordinator_Reached(int), LocalBranch_Answered(int, int), Server_Done(int);
 extern void Coordinator_Resolve(int, int), EndedActions_Acknowledge(int), Log_Force(int), Node_Crash(int, int);
-extern void Quiet(void), Invariants(void);
+extern void ActionClients_AskVotes(int), Quiet(void), Invariants(void);
 
 /* Spin lets no call stand in a c_expr: it is written "CanServe OF PNode->n END". */
 #define OF (

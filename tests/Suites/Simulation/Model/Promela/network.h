@@ -42,7 +42,7 @@ static const char *const ApduNames[] = {
   "-", "PREPARE-RI", "COMMIT-RI", "ROLLBACK-RI", "ROLLBACK-RC", "NOCHANGE-RI(decide)", "NOCHANGE-RC(committed)",
   "NOCHANGE-RC(rolled-back)", "RECOVER-RI(commit)", "RECOVER-RI(ready)", "RECOVER-RC(unknown)",
   "RECOVER-RC(retry-later)", "RECOVER-RC(done)", "READY-RI", "COMMIT-RC", "NOCHANGE-RI(not-required)",
-  "NOCHANGE-RI(result-requested)" };
+  "NOCHANGE-RI(result-requested)", "visible" };
 
 /* Association.Send: behind the log position `after`, and behind what waits on this association already. */
 static void Association_Send(int b, int slot, int dir, int apdu, int after, int report) {

@@ -17,7 +17,7 @@ static void crashEnds(int n) {
 /* Coordinator.Adopt: a record's branches. */
 static void adopt(int n, int record, int commit) {
   int b;
-  now.flags[n] = (now.flags[n] & F_IsReady) | F_Logged;
+  now.flags[n] = (now.flags[n] & F_AT_SUPERIOR) | F_Logged;
   if (record & R_SERVER) now.atServer[n] = commit ? L_Committing : L_Ready;
   for (b = 1; b < NODES; b++)
     if (par(b) == n && (MASK(record) & BIT(b))) {
@@ -58,11 +58,11 @@ void Node_Crash(int n, int kept) {
     if (par(b) == n) {
       now.ss[b] = SS_I;
       now.sa[b] = NOWHERE;
-      now.flags[b] &= ~F_IsReady;
+      now.flags[b] &= ~F_AT_SUPERIOR;
     }
   now.us[n] = US_I;
   now.ua[n] = NOWHERE;
-  now.flags[n] &= F_IsReady;
+  now.flags[n] &= F_AT_SUPERIOR;
   now.atServer[n] = L_Ended;
   now.damages[n] = now.decidedBy[n] = 0;
   if (!now.wasHand[n] && !mutant(8)) now.hand[n] = D_None; /* it was never taken */
@@ -166,7 +166,7 @@ void Network_Deliver(int b, int slot, int dir) {
   q[DEPTH - 1] = 0;
   TELL("%s arrives on branch %d, association %d\n", ApduNames[TYPE(first)], b, slot);
   leaves(b, dir, TYPE(first));
-  if (dir == DOWN) Upward_Received(b, slot, TYPE(first));
+  if (dir == DOWN) Upward_Received(b, slot, TYPE(first), REPORT(first));
   else RemoteBranch_Received(b, slot, TYPE(first), REPORT(first));
 }
 

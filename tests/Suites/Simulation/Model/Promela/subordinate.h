@@ -89,6 +89,12 @@ static void Upward_RolledBack(int b) {
   else if (now.us[b] == US_UO) subordinateApply(b, UE_OnePhaseRspRolledBack, NOWHERE);
 }
 
+static int Upward_TryTellVisible(int b) {
+  if (now.us[b] != US_UC) return 0;
+  Association_Send(b, now.ua[b], UP, A_Visible, 0, 0);
+  return 1;
+}
+
 static void Upward_Committed(int b, int after) {
   int state = now.us[b];
   now.upAfter[b] = mutant(3) ? 0 : after;
@@ -142,8 +148,9 @@ static int subordinateEvent(int apdu) {
 }
 
 /* Upward.Received, or PeerRequests.Received on an association without a branch. */
-static void Upward_Received(int b, int slot, int apdu) {
+static void Upward_Received(int b, int slot, int apdu, int asksVisible) {
   if (now.ua[b] == slot) {
+    if (asksVisible && now.us[b] == US_UR) now.flags[b] |= F_AcceptsVisible;
     now.result = apdu == A_NochangeRcCommitted ? D_Commit : D_Rollback;
     if (apdu == A_RecoverCommit) Upward_RecoverCommit(b, slot);
     else subordinateApply(b, subordinateEvent(apdu), slot);

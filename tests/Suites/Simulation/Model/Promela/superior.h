@@ -16,7 +16,9 @@ static void superiorSends(int b, unsigned does, int slot) {
     : does & SA_RecoverRiCommit ? A_RecoverCommit : does & SA_RecoverRcUnknown ? A_Unknown
     : does & SA_RecoverRcRetryLater ? A_RetryLater : A_None;
   if (apdu == A_NochangeRcCommitted && mutant(12)) return;
-  if (apdu) Association_Send(b, slot, DOWN, apdu, now.downAfter[b], 0);
+  /* ask-visible goes directly before C-COMMIT-RI, so it is a bit of that APDU here. */
+  if (apdu) Association_Send(b, slot, DOWN, apdu, now.downAfter[b],
+    apdu == A_Commit && (now.flags[par(b)] & F_AcceptsVisible));
 }
 
 #define SA_ANSWERS (SA_IndRolledBack | SA_CnfCommitted | SA_CnfRolledBack | SA_IndHazard)
@@ -130,7 +132,11 @@ static int superiorEvent(int apdu) {
 /* RemoteBranch.Received, or PeerRequests.Received on an association without a branch. */
 static void RemoteBranch_Received(int b, int slot, int apdu, int report) {
   int n = par(b);
-  if (now.sa[b] == slot) {
+  if (now.sa[b] == slot && apdu == A_Visible) {
+    now.flags[b] |= F_IsVisible;
+    if (mutant(34)) now.ss[b] = SS_I;
+    Coordinator_Settled(n);
+  } else if (now.sa[b] == slot) {
     now.damages[n] |= report; /* Coordinator.Damaged */
     if (apdu == A_RecoverReady) RemoteBranch_RecoverReady(b, slot);
     else superiorApply(b, superiorEvent(apdu), slot);
