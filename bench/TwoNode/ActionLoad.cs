@@ -4,7 +4,7 @@ using Ccr.Client;
 namespace Ccr.Bench.TwoNode;
 
 /// <summary>
-/// Clients, each with a connection of its own and one action at a time: TransOpen over both nodes, TransClose.
+/// Clients, each with a connection of its own and one action at a time: TransOpen over both nodes, and Commit.
 /// </summary>
 internal static class ActionLoad
 {
@@ -49,12 +49,7 @@ internal static class ActionLoad
         for (long start = Stopwatch.GetTimestamp(); start < end;)
         {
             AtomicAction action = await client.TransOpenAsync(Servers).ConfigureAwait(false);
-            CcrOutcome outcome = await action.TransCloseAsync().ConfigureAwait(false);
-            if (!outcome.IsCommitted)
-            {
-                throw new InvalidOperationException($"An action of the benchmark did not commit: {outcome}");
-            }
-
+            await action.CommitAsync().ConfigureAwait(false);
             long now = Stopwatch.GetTimestamp();
             latencies.Add((long)Stopwatch.GetElapsedTime(start, now).TotalNanoseconds);
             start = now;

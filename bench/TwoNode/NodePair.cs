@@ -8,9 +8,11 @@ namespace Ccr.Bench.TwoNode;
 internal sealed class NodePair : IDisposable
 {
     private readonly List<ChildProcess> _processes = [];
+    private readonly string? _assembly;
 
-    private NodePair(string root)
+    private NodePair(string root, string? assembly)
     {
+        _assembly = assembly;
         Tokyo = Path.Combine(root, "tokyo");
         Osaka = Path.Combine(root, "osaka");
     }
@@ -24,9 +26,11 @@ internal sealed class NodePair : IDisposable
     /// <param name="root">Their folders are made in it.</param>
     /// <param name="withTls">They have certificates, and trust each other.</param>
     /// <param name="listen">The setting Listen of both managers.</param>
-    internal static async Task<NodePair> StartAsync(string root, bool withTls = false, string listen = "127.0.0.1:0")
+    /// <param name="assembly">The ccr-bench.dll of another build, which then runs all parts.</param>
+    internal static async Task<NodePair> StartAsync(
+        string root, bool withTls = false, string listen = "127.0.0.1:0", string? assembly = null)
     {
-        NodePair pair = new(root);
+        NodePair pair = new(root, assembly);
         try
         {
             if (withTls)
@@ -50,15 +54,15 @@ internal sealed class NodePair : IDisposable
 
     /// <summary>So many Clients for so long: how many actions, and the median of their times.</summary>
     internal Task<(long Count, double MedianNs)> LoadAsync(int clients, int seconds) =>
-        LoadAsync("clients", Tokyo, clients, seconds);
+        LoadAsync("clients", Tokyo, clients, seconds, _assembly);
 
     /// <summary>The same for another part that measures.</summary>
     internal static async Task<(long Count, double MedianNs)> LoadAsync(
-        string part, string where, int clients, int seconds)
+        string part, string where, int clients, int seconds, string? assembly = null)
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
-        using ChildProcess load = await ChildProcess.StartAsync(
-            part, where, clients.ToString(culture), seconds.ToString(culture));
+        using ChildProcess load = await ChildProcess.StartOfAsync(
+            assembly, [part, where, clients.ToString(culture), seconds.ToString(culture)]);
         return await load.MeasuredAsync();
     }
 
@@ -71,7 +75,8 @@ internal sealed class NodePair : IDisposable
         }
     }
 
-    private async Task AddAsync(params string[] part) => _processes.Add(await ChildProcess.StartAsync(part));
+    private async Task AddAsync(params string[] part) =>
+        _processes.Add(await ChildProcess.StartOfAsync(_assembly, part));
 
     private void LetTrustEachOther()
     {
