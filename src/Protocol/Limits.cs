@@ -90,4 +90,13 @@ public static class Limits
 
     /// <summary>Octets of the note about an application branch.</summary>
     public const int BranchNoteOctetsMax = 512;
+
+    /// <summary>Chains in one report of waits (SEM-12).</summary>
+    public const int WaitChainsMax = 16;
+
+    /// <summary>Steps of one chain of waits, and so members of a cycle across services that can be found.</summary>
+    public const int WaitStepsMax = 16;
+
+    /// <summary>Characters of the transaction's ID, and of the place, in one step.</summary>
+    public const int WaitNameCharactersMax = 128;
 }

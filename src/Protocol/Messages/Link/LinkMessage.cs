@@ -45,6 +45,7 @@ public abstract record LinkMessage : IBerMessage
         15 => Pong.Read(ref inner),
         16 => Reached.Read(ref inner),
         17 => CompletionNews.Read(ref inner),
+        18 => WaitNews.Read(ref inner),
         _ => ChoiceDecoder.Unknown<LinkMessage>(ref inner),
     };
 

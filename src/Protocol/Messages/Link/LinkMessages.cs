@@ -26,6 +26,9 @@ public sealed record LinkHello(
     /// <summary>It knows <see cref="AskVisibleData"/> and <see cref="VisibleData"/>. False up to 0.4.0.</summary>
     public bool ReportsVisible { get; init; }
 
+    /// <summary>It knows <see cref="WaitNews"/>. False up to release 0.4.0.</summary>
+    public bool ReportsWaits { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -40,6 +43,7 @@ public sealed record LinkHello(
         Introducer?.Write(writer, C7);
         writer.WriteFlag(C8, ReportsCompletion);
         writer.WriteFlag(C9, ReportsVisible);
+        writer.WriteFlag(C10, ReportsWaits);
     }
 
     internal static LinkHello Read(ref BerReader reader) => new(
@@ -51,6 +55,7 @@ public sealed record LinkHello(
         Introducer = reader.NextIs(C7) ? Announcement.Read(ref reader, C7) : null,
         ReportsCompletion = reader.ReadFlag(C8),
         ReportsVisible = reader.ReadFlag(C9),
+        ReportsWaits = reader.ReadFlag(C10),
     };
 }
 
@@ -72,6 +77,9 @@ public sealed record LinkWelcome(
     /// <summary>It knows <see cref="AskVisibleData"/> and <see cref="VisibleData"/>. False up to 0.4.0.</summary>
     public bool ReportsVisible { get; init; }
 
+    /// <summary>It knows <see cref="WaitNews"/>. False up to release 0.4.0.</summary>
+    public bool ReportsWaits { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -85,6 +93,7 @@ public sealed record LinkWelcome(
         writer.WriteOptionalText(C6, Release);
         writer.WriteFlag(C7, ReportsCompletion);
         writer.WriteFlag(C8, ReportsVisible);
+        writer.WriteFlag(C9, ReportsWaits);
     }
 
     internal static LinkWelcome Read(ref BerReader reader) => new(
@@ -95,6 +104,7 @@ public sealed record LinkWelcome(
         Release = reader.ReadOptionalText(C6),
         ReportsCompletion = reader.ReadFlag(C7),
         ReportsVisible = reader.ReadFlag(C8),
+        ReportsWaits = reader.ReadFlag(C9),
     };
 }
 

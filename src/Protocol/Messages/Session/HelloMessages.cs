@@ -18,6 +18,9 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
     /// <summary>It answers <see cref="AskHealth"/>. A Client also obeys <see cref="DrainNode"/>.</summary>
     public bool ReportsHealth { get; init; }
 
+    /// <summary>It knows <see cref="WaitNotice"/>. False up to release 0.4.0.</summary>
+    public bool ReportsWaits { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -29,6 +32,7 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
         writer.WriteOptionalIdentity(C4, Known);
         writer.WriteFlag(C5, Follows);
         writer.WriteFlag(C6, ReportsHealth);
+        writer.WriteFlag(C7, ReportsWaits);
     }
 
     internal static Hello Read(ref BerReader reader) => new(
@@ -38,6 +42,7 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
         Known = reader.ReadOptionalIdentity(C4),
         Follows = reader.ReadFlag(C5),
         ReportsHealth = reader.ReadFlag(C6),
+        ReportsWaits = reader.ReadFlag(C7),
     };
 }
 
@@ -54,6 +59,9 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
     /// <summary>It knows <see cref="AskVotes"/> and <see cref="TransClose.AcceptsVisible"/>.</summary>
     public bool ReportsVisible { get; init; }
 
+    /// <summary>It knows <see cref="WaitNotice"/>. False up to release 0.4.0.</summary>
+    public bool ReportsWaits { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -63,6 +71,7 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
         writer.WriteFlag(C2, ReportsHealth);
         writer.WriteFlag(C3, ReportsCompletion);
         writer.WriteFlag(C4, ReportsVisible);
+        writer.WriteFlag(C5, ReportsWaits);
     }
 
     internal static Welcome Read(ref BerReader reader) => new(
@@ -71,6 +80,7 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
         ReportsHealth = reader.ReadFlag(C2),
         ReportsCompletion = reader.ReadFlag(C3),
         ReportsVisible = reader.ReadFlag(C4),
+        ReportsWaits = reader.ReadFlag(C5),
     };
 }
 

@@ -92,6 +92,7 @@ public abstract record SessionMessage : IBerMessage
         58 => AskCompletion.Read(ref inner),
         59 => Completions.Read(ref inner),
         60 => AskVotes.Read(ref inner),
+        61 => WaitNotice.Read(ref inner),
         _ => ChoiceDecoder.Unknown<SessionMessage>(ref inner),
     };
 }

@@ -1,0 +1,126 @@
+using System.ComponentModel;
+using Ccr.Protocol.Ber;
+using static Ccr.Protocol.Messages.ComponentTags;
+
+namespace Ccr.Protocol.Messages;
+
+/// <summary>One wait of a transaction, for a lock or for a connection.</summary>
+/// <param name="Transaction">The ID of the waiting transaction.</param>
+/// <param name="Place">Where it waits, for people.</param>
+/// <param name="Wait">A random number. It identifies the waiting statement, or the full pool.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record WaitStep(string Transaction, string Place, long Wait) : IBerValue
+{
+    /// <inheritdoc/>
+    public void Write(BerWriter writer, int tag)
+    {
+        int mark = writer.Begin(tag);
+        writer.WriteText(C0, Transaction);
+        writer.WriteText(C1, Place);
+        writer.WriteInteger(C2, Wait);
+        writer.End(mark);
+    }
+
+    internal static WaitStep Read(ref BerReader reader, int tag)
+    {
+        BerReader inner = reader.Enter(tag);
+        WaitStep value = new(inner.ReadText(C0), inner.ReadText(C1), inner.ReadNatural(C2));
+        inner.End();
+        return value;
+    }
+}
+
+/// <summary>Waits of which each is for the transaction of the one before (ADR 0029).</summary>
+/// <param name="Steps">The waits. The first one is the chain's origin.</param>
+/// <param name="IsOfPool">True if the origin waits for a connection, and false if it waits for a lock.</param>
+/// <param name="Began">When the origin's transaction began, in UTC ticks. Its root sets this for a lock.</param>
+/// <param name="Lap">The origin raises this when the chain comes back, to confirm the cycle.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record WaitChain(IReadOnlyList<WaitStep> Steps, bool IsOfPool, long Began, int Lap) : IBerValue
+{
+    /// <inheritdoc cref="WaitChain"/>
+    public IReadOnlyList<WaitStep> Steps { get; init => field = ValueList.Of(value); } = ValueList.Of(Steps);
+
+    /// <summary>False for a chain that its receiver must ignore.</summary>
+    public bool IsWithinLimits => Steps.Count is > 0 and <= Limits.WaitStepsMax && Steps.All(
+        static step => step.Transaction.Length <= Limits.WaitNameCharactersMax
+            && step.Place.Length <= Limits.WaitNameCharactersMax);
+
+    /// <inheritdoc/>
+    public void Write(BerWriter writer, int tag)
+    {
+        int mark = writer.Begin(tag);
+        writer.WriteList(C0, Steps);
+        writer.WriteFlag(C1, IsOfPool);
+        writer.WriteInteger(C2, Began);
+        writer.WriteInteger(C3, Lap);
+        writer.End(mark);
+    }
+
+    internal static WaitChain Read(ref BerReader reader, int tag)
+    {
+        BerReader inner = reader.Enter(tag);
+        WaitChain value = new(
+            inner.ReadList(C0, WaitStep.Read), inner.ReadFlag(C1), inner.ReadNatural(C2),
+            inner.ReadInt32(C3, 0, int.MaxValue));
+        inner.End();
+        return value;
+    }
+}
+
+/// <summary>What one part of a transaction tells the others. It replaces the sender's earlier report.</summary>
+/// <param name="Sender">A random number that identifies the part.</param>
+/// <param name="Chains">The chains that end with one of its waits.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) : IBerValue
+{
+    /// <inheritdoc cref="WaitReport"/>
+    public IReadOnlyList<WaitChain> Chains { get; init => field = ValueList.Of(value); } = ValueList.Of(Chains);
+
+    /// <summary>The sender waits. The root may have removed all its chains.</summary>
+    public bool Waits { get; init; }
+
+    /// <summary>The sender is queued for a connection, and asks whether another part holds one.</summary>
+    public bool Asks { get; init; }
+
+    /// <summary>The answer to <see cref="Asks"/>: the sender holds a connection.</summary>
+    public bool Holds { get; init; }
+
+    /// <summary>The error of a victim. It is a proposal on its way to the root, and an order from the root.</summary>
+    public string? Victim { get; init; }
+
+    /// <summary>False for a report that its receiver must ignore.</summary>
+    public bool IsWithinLimits =>
+        Chains.Count <= Limits.WaitChainsMax && Chains.All(static chain => chain.IsWithinLimits);
+
+    /// <inheritdoc/>
+    public void Write(BerWriter writer, int tag)
+    {
+        int mark = writer.Begin(tag);
+        writer.WriteInteger(C0, Sender);
+        writer.WriteList(C1, Chains);
+        writer.WriteFlag(C2, Waits);
+        writer.WriteFlag(C3, Asks);
+        writer.WriteFlag(C4, Holds);
+        if (Victim is not null)
+        {
+            writer.WriteClipped(C5, Victim);
+        }
+
+        writer.End(mark);
+    }
+
+    internal static WaitReport Read(ref BerReader reader, int tag)
+    {
+        BerReader inner = reader.Enter(tag);
+        WaitReport value = new(inner.ReadNatural(C0), inner.ReadList(C1, WaitChain.Read))
+        {
+            Waits = inner.ReadFlag(C2),
+            Asks = inner.ReadFlag(C3),
+            Holds = inner.ReadFlag(C4),
+            Victim = inner.ReadOptionalText(C5),
+        };
+        inner.End();
+        return value;
+    }
+}
