@@ -56,5 +56,8 @@ internal sealed class DeferredCore(ILaneCore core, Task maySpeak) : ILaneCore
     public ActionProgress ProgressOf(AtomicActionId action) => core.ProgressOf(action);
 
     /// <inheritdoc/>
+    public TreeNode[] TreeOf(AtomicActionId action) => core.TreeOf(action);
+
+    /// <inheritdoc/>
     public IEnumerable<(string Name, long Value)> Counters() => core.Counters();
 }

@@ -56,6 +56,9 @@ internal sealed class CoreLane(Lane lane, TimeProvider time) : ILaneCore
     public ActionProgress ProgressOf(AtomicActionId action) => ActionProgress.Of(lane, action);
 
     /// <inheritdoc/>
+    public TreeNode[] TreeOf(AtomicActionId action) => TreeNode.AllOf(lane, action);
+
+    /// <inheritdoc/>
     public void OnEnded(Action<AtomicActionId> ended)
     {
         lane.OnEnded += one => ended(one.Action);

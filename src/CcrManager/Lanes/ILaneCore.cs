@@ -26,6 +26,9 @@ internal interface ILaneCore
     /// <summary>Whether a transaction has ended at its root, or which node is nearer to that.</summary>
     ActionProgress ProgressOf(AtomicActionId action) => default;
 
+    /// <summary>The nodes of a transaction's tree that this manager has.</summary>
+    TreeNode[] TreeOf(AtomicActionId action) => [];
+
     /// <summary>Sets what is called, during a step, when a transaction ends or becomes visible at this node.</summary>
     void OnEnded(Action<AtomicActionId> ended)
     {

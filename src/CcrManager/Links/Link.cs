@@ -62,6 +62,9 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     /// <inheritdoc cref="LinkHello.ReportsVisible"/>
     public bool ReportsVisible { get; set; }
 
+    /// <inheritdoc cref="LinkHello.ReportsWaits"/>
+    public bool ReportsWaits { get; set; }
+
     /// <summary>
     /// What the peer has said of itself, while it is asked whether its log goes on from what was seen.
     /// </summary>

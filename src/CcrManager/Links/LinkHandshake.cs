@@ -29,6 +29,7 @@ internal sealed class LinkHandshake(
             Known = table.Book.Find(link.Expected)?.Identity,
             Release = StatusReporter.Release,
             ReportsCompletion = true,
+            ReportsWaits = true,
             ReportsVisible = link.Connection is TcpLinkConnection,
             Introducer = link.Introducer,
         });
@@ -42,12 +43,12 @@ internal sealed class LinkHandshake(
         {
             case LinkHello hello when !link.OpenedHere:
                 (link.PeerRelease, link.ReportsCompletion) = (hello.Release, hello.ReportsCompletion);
-                link.ReportsVisible = hello.ReportsVisible;
+                (link.ReportsVisible, link.ReportsWaits) = (hello.ReportsVisible, hello.ReportsWaits);
                 TakeHello(link, LinkHelloFacts.Of(hello));
                 break;
             case LinkWelcome welcome when link.OpenedHere:
                 (link.PeerRelease, link.ReportsCompletion) = (welcome.Release, welcome.ReportsCompletion);
-                link.ReportsVisible = welcome.ReportsVisible;
+                (link.ReportsVisible, link.ReportsWaits) = (welcome.ReportsVisible, welcome.ReportsWaits);
                 TakeWelcome(link, LinkHelloFacts.Of(welcome));
                 break;
             case Reached when link.Asked is { } peer:
@@ -157,6 +158,7 @@ internal sealed class LinkHandshake(
             Known = known,
             Release = StatusReporter.Release,
             ReportsCompletion = true,
+            ReportsWaits = true,
             ReportsVisible = link.Connection is TcpLinkConnection,
         });
     }

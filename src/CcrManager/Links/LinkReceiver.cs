@@ -15,7 +15,7 @@ namespace Ccr.CcrManager.Links;
 /// </summary>
 internal sealed class LinkReceiver(
     LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, CompletionWatch completions,
-    TimeProvider time, ILogger logger) : IFrameSink
+    WaitRelay waits, TimeProvider time, ILogger logger) : IFrameSink
 {
     /// <inheritdoc/>
     public void OnOpened(FramedConnection connection)
@@ -133,6 +133,9 @@ internal sealed class LinkReceiver(
                 break;
             case CompletionNews news:
                 completions.Take(link, news);
+                break;
+            case WaitNews news:
+                Enqueue(link, lanes.Of(news.Action), waits.From(link.Peer!.Node, news), octets);
                 break;
             case Reached reached:
                 table.HasReached(link, reached.Position);

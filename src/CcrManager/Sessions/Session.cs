@@ -50,6 +50,9 @@ internal sealed class Session(SessionId id, FramedConnection connection, long op
     /// <summary>Null unless it has offered to answer questions about its health.</summary>
     public SessionHealth? Health { get; set; }
 
+    /// <inheritdoc cref="Hello.ReportsWaits"/>
+    public bool ReportsWaits { get; set; }
+
     /// <summary>True when one more lease is allowed, after those that the request gives back.</summary>
     public bool TryLease(LeaseActions request)
     {

@@ -15,9 +15,10 @@ internal sealed class SessionHandlers
 
     public SessionHandlers(
         ActionNumbers numbers, ServerRegistry registry, LocationHandler location, LinkTable links,
-        OperatorHandler operators, CompletionWatch completions)
+        OperatorHandler operators, CompletionWatch completions, WaitRelay waits)
     {
         Completions = completions;
+        Waits = waits;
         Numbers = numbers;
         Registry = registry;
         Location = location;
@@ -33,6 +34,8 @@ internal sealed class SessionHandlers
     public LocationHandler Location { get; }
 
     public CompletionWatch Completions { get; }
+
+    public WaitRelay Waits { get; }
 
     /// <summary>Set before the first session.</summary>
     public MaintenanceHandler? Maintenance { get; set; }

@@ -162,7 +162,9 @@ internal sealed class SessionHandshake(
             ReportsHealth = true,
             ReportsCompletion = true,
             ReportsVisible = true,
+            ReportsWaits = true,
         });
+        session.ReportsWaits = hello.ReportsWaits;
         session.Health = hello.ReportsHealth ? new SessionHealth(session, time) : null; // not before the welcome
         ManagerLog.SessionBegun(logger, session.ToString());
         if (hello.Role == SessionRole.Location)

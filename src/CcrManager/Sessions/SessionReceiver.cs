@@ -154,6 +154,9 @@ internal sealed class SessionReceiver(
                 HasOpened(session); // a service's Client may never do more than this
                 _ = handlers.Completions.AnswerAsync(session, ask);
                 return true;
+            case WaitNotice { Branch: null } notice:
+                Enqueue(session, lanes.Of(notice.Action), handlers.Waits.From(session, notice), octets);
+                return true;
             case LeaseActions lease:
                 Lease(session, lease);
                 return true;
@@ -183,6 +186,9 @@ internal sealed class SessionReceiver(
                 }
 
                 ToLane(session, answer.Action, message, octets);
+                return true;
+            case WaitNotice { Branch: not null } notice:
+                Enqueue(session, lanes.Of(notice.Action), handlers.Waits.From(session, notice), octets);
                 return true;
             case TransOpenSub or AskOutcome:
             case Enlist { Branch: not null } or Prepared { Branch: not null }:

@@ -47,7 +47,7 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
     private static bool IsGrantedWithHello(SessionMessage message) => message
         // Clients, and services that take part in a Client's action
         is TransOpen or TransOpenSub or TransClose or TransRollback or AskOutcome or Acknowledge
-        or LeaseActions or Enlist or Prepared or AskCompletion or AskVotes
+        or LeaseActions or Enlist or Prepared or WaitNotice or AskCompletion or AskVotes
         // Servers
         or Register or Found or Begun or Ready or NoChange or BranchRefused or Done or NodeHealth
         // the Location Server

@@ -7,6 +7,7 @@ internal sealed class ActionAtServers(AtomicAction action)
 {
     private readonly Dictionary<string, ServerPlace> _places = new(StringComparer.Ordinal);
     private readonly SingleFlight _extending = new(action.State.Lock, sharesFailure: false);
+    private readonly long _began = RunAttempt.Current?.Began ?? DateTime.UtcNow.Ticks;
     private RequestNumbers? _numbers;
 
     /// <summary>All, by their names.</summary>
@@ -53,6 +54,7 @@ internal sealed class ActionAtServers(AtomicAction action)
                 if (place.Refused is null)
                 {
                     _places[place.Server] = place;
+                    action.BeganWithServers = _began;
                 }
                 else
                 {

@@ -52,6 +52,9 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <summary>It was chosen to end a deadlock across databases.</summary>
     internal bool IsVictim { get; set; }
 
+    /// <summary>Its age for deadlocks across services, in UTC ticks. It is 0 until a Server takes part.</summary>
+    internal long BeganWithServers { get; set; }
+
     internal ActionState State { get; }
 
     internal TransactionContext.Root Context => field ??= new(this);

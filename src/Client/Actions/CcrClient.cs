@@ -373,6 +373,9 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
                 session.Send(new TransRollback(session.NextReference(), abandoned.Action));
                 session.Flush();
                 break;
+            case WaitNotice notice when _actions.TryGetValue(notice.Action, out AtomicAction? waiting):
+                WaitChannel.Of(waiting).Receive(notice.Report);
+                break;
             case DrainNode order:
                 _leases.SetDrained(session, order.Drains);
                 break;
@@ -462,6 +465,7 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
         Hello hello = new(ManagerSession.ProtocolVersion, SessionRole.Client, _options.Program, Address: null)
         {
             ReportsHealth = true,
+            ReportsWaits = true,
         };
         ManagerSession session = await LateRetry.RunAsync(
             async stop => await ManagerSession

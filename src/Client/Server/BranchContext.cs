@@ -87,6 +87,7 @@ public sealed class BranchContext
     public Task<ServerPlace> TransOpenSubAsync(string server, CancellationToken cancellation = default)
     {
         Savepoint.NoteRequest(Action);
+        HasCalled = true;
         return _owner.TransOpenSubAsync(this, server, cancellation);
     }
 
@@ -183,6 +184,11 @@ public sealed class BranchContext
 
     internal CcrServerOptions ServerOptions => _owner.Options;
 
+    internal ManagerSession? Session => _owner.Session;
+
+    /// <summary>True once it has asked for a branch at another Server.</summary>
+    internal bool HasCalled { get; private set; }
+
     /// <summary>Where this Server keeps the branch.</summary>
     internal BranchSlot Slot { get; set; } = null!;
 
@@ -248,6 +254,8 @@ public sealed class BranchContext
 internal interface IBranchOwner
 {
     CcrServerOptions Options { get; }
+
+    ManagerSession? Session { get; }
 
     bool Refuse(BranchContext branch, Refusal refusal);
 

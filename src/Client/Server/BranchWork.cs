@@ -27,6 +27,8 @@ internal sealed class BranchWork : IBranchOwner
 
     public CcrServerOptions Options => _options;
 
+    public ManagerSession? Session => Volatile.Read(ref _session);
+
     public bool HasBranches => _table.All.Count > 0 || _enlisted.HasUnfinished;
 
     public bool TryEnter(
@@ -46,6 +48,10 @@ internal sealed class BranchWork : IBranchOwner
             : $"{_options.Name} was restarted since the branch of {action} was begun, and has lost its work.");
         return false;
     }
+
+    /// <summary>The Server's branch with this key, or the one that has enlisted a branch with it.</summary>
+    public BranchContext? Find(BranchKey key) =>
+        _table.TryGet(key, out BranchSlot? slot) ? slot.Context : _enlisted.ContextOf(key);
 
     /// <summary>What is found prepared or decided, for a new session. Orders for it may come from now on.</summary>
     public IReadOnlyList<FoundBranch> Found(ManagerSession session)

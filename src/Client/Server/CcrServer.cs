@@ -106,6 +106,9 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             case BranchMessage order:
                 _work.Order(session, order);
                 break;
+            case WaitNotice { Branch: { } id } notice when _work.Find(new(notice.Action, id)) is { } branch:
+                WaitChannel.Of(branch).Receive(notice.Report);
+                break;
             case AskHealth ask:
                 session.Send(CheckHealth() with { Reference = ask.Reference });
                 session.Flush();
@@ -205,6 +208,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         {
             Known = Seen(), // by which an old copy of the manager's log knows that it is one
             Follows = true,
+            ReportsWaits = true,
             ReportsHealth = _options.Health is not null,
         };
         ManagerSession session = await ManagerSession.ConnectAsync(

@@ -22,6 +22,8 @@ internal sealed class EnlistedOrders(CcrServerOptions options)
 
     public bool HasUnfinished => _byKey.Any(one => !one.Value.End.IsCompleted);
 
+    public BranchContext? ContextOf(BranchKey enlisted) => _byKey.GetValueOrDefault(enlisted)?.Work.Context;
+
     /// <summary>Unique in the action: the manager's number of the Server's branch, and a number below it.</summary>
     public static BranchId NewBranch(BranchContext context)
     {

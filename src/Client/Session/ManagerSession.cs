@@ -41,6 +41,9 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     /// <inheritdoc cref="Welcome.ReportsVisible"/>
     public bool ManagerReportsVisible { get; private set; }
 
+    /// <inheritdoc cref="Welcome.ReportsWaits"/>
+    public bool ManagerReportsWaits { get; private set; }
+
     /// <summary>True once the session has ended.</summary>
     public bool IsLost => Volatile.Read(ref _lostReason) is not null || _connection.IsClosed;
 
@@ -203,6 +206,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
                 ManagerReportsHealth = welcome.ReportsHealth;
                 ManagerReportsCompletion = welcome.ReportsCompletion;
                 ManagerReportsVisible = welcome.ReportsVisible;
+                ManagerReportsWaits = welcome.ReportsWaits;
                 _welcome.TrySetResult(welcome.Identity);
                 break;
             case Welcome welcome:

@@ -1,0 +1,31 @@
+using Ccr.AtomicActions;
+using Ccr.AtomicActions.Contract;
+using Ccr.Protocol.Names;
+
+namespace Ccr.CcrManager.Lanes;
+
+/// <summary>The neighbors of one node in a transaction's tree. A manager can be several nodes of one tree.</summary>
+/// <param name="Client">The session that has begun the transaction. Null except at the root.</param>
+/// <param name="Superior">The branch towards the root. Null at the root.</param>
+/// <param name="Servers">The unfinished branches of Servers, and the prepared ones that Servers have enlisted.</param>
+/// <param name="Subordinates">The unfinished branches at other managers.</param>
+internal sealed record TreeNode(
+    SessionId? Client, (NodeName Node, BranchId Branch)? Superior, List<(SessionId Session, BranchId Branch)> Servers,
+    List<(NodeName Node, BranchId Branch)> Subordinates)
+{
+    /// <summary>Reads the lane, on its thread.</summary>
+    public static TreeNode[] AllOf(Lane lane, AtomicActionId action) => [.. lane.Actions.Of(action).Select(Of)];
+
+    private static TreeNode Of(Coordinator node)
+    {
+        SessionId? client = node.Up is null ? node.Clients.Opener : null;
+
+        // A service forgets its own branch with its vote, while its prepared database branches keep their locks.
+        IEnumerable<LocalBranch> ofServers = node.Branches.Locals.Where(one => one.At is not null
+            && one.At.Session != client && (one.IsEnlisted ? one.State == LocalState.Ready : !one.Settled));
+        return new TreeNode(
+            client, node.Up is { } up ? (up.Node, up.Id) : null,
+            [.. ofServers.Select(one => (one.At!.Session, one.Id))],
+            [.. node.Branches.Remotes.Where(one => !one.Settled).Select(one => (one.Node, one.Id))]);
+    }
+}

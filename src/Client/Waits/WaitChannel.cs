@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Ccr.Protocol;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Client;
+
+/// <summary>
+/// Exchanges reports of waits between this process's part of a transaction and its other parts (ADR 0029). A report
+/// goes to the root, which sends it to all. The channel exists only once a part has waited.
+/// </summary>
+internal abstract class WaitChannel
+{
+    private static readonly ConditionalWeakTable<object, WaitChannel> ByOwner = [];
+
+    private readonly ConcurrentDictionary<long, WaitReport> _received = new(1, 2);
+    private volatile string? _victim;
+
+    /// <summary>The number of this part in its reports.</summary>
+    public long Sender { get; } = Random.Shared.NextInt64();
+
+    /// <summary>The error, once the root has made the transaction the victim of a deadlock.</summary>
+    public string? Victim => _victim;
+
+    /// <summary>True if a report has arrived that was not taken yet.</summary>
+    public bool HasReceived => !_received.IsEmpty;
+
+    /// <param name="owner">An <see cref="AtomicAction"/> or a <see cref="BranchContext"/>.</param>
+    public static WaitChannel Of(object owner) => ByOwner.GetValue(
+        owner, static one => one is AtomicAction root ? new RootWaitChannel(root) : new OfBranch((BranchContext)one));
+
+    public static WaitChannel? Find(object owner) => ByOwner.TryGetValue(owner, out WaitChannel? found) ? found : null;
+
+    /// <summary>Sends this part's report. It is lost if the way to the root has an earlier release.</summary>
+    public abstract void Send(WaitReport report);
+
+    /// <summary>Accepts a report from the manager, on the receiving thread.</summary>
+    public virtual void Receive(WaitReport report)
+    {
+        _victim ??= report.Victim is { } error ? Printable.Of(error) : null;
+        if (report.Sender != Sender && _received.Count < Limits.BranchesPerActionMax)
+        {
+            _received[report.Sender] = report;
+        }
+    }
+
+    /// <summary>Removes and returns the latest report of each other part.</summary>
+    public IEnumerable<WaitReport> TakeReceived()
+    {
+        foreach (long sender in _received.Keys)
+        {
+            if (_received.TryRemove(sender, out WaitReport? report))
+            {
+                yield return report;
+            }
+        }
+    }
+
+    protected static void Send(ManagerSession? session, WaitNotice notice)
+    {
+        if (session is { ManagerReportsWaits: true, IsLost: false })
+        {
+            session.Send(notice);
+            session.Flush();
+        }
+    }
+
+    private sealed class OfBranch(BranchContext branch) : WaitChannel
+    {
+        public override void Send(WaitReport report) =>
+            Send(branch.Session, new WaitNotice(branch.Action, branch.Branch, report));
+    }
+}
