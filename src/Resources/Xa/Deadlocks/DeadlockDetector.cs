@@ -6,7 +6,8 @@ namespace Ccr.Resources.Xa;
 /// <summary>
 /// Ends deadlocks across databases (SEM-12, ADR 0029). While a transaction with several sessions has a slow statement,
 /// each round reads the servers' lock waits, and tells the other replicas whose sessions are involved. A process rolls
-/// back only its own transactions, and only for a cycle that two rounds have shown.
+/// back only its own transactions, and only for a cycle that two rounds have shown. <see cref="ServiceDeadlocks"/>
+/// uses the same rounds for cycles through calls to services.
 /// </summary>
 internal sealed class DeadlockDetector
 {
@@ -18,22 +19,29 @@ internal sealed class DeadlockDetector
     /// <summary>The next waiter for the victim's row often deadlocks too, so rounds are frequent for a while.</summary>
     private const int AlertMs = 5_000, AlertPauseMs = 10;
 
+    /// <summary>The reports that other processes have sent in the same tick have usually arrived by then.</summary>
+    private const int RelayMs = 60;
+
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<XaDatabase, LockObserver> _observers = [];
     private readonly Dictionary<OpenTransaction, long> _victims = [];
-    private Dictionary<XaBranch, Session> _sessions = [];
+    private readonly ServiceDeadlocks _services = new();
+    private Dictionary<XaBranch, WatchedSession> _sessions = [];
+    private Dictionary<XaDatabase, SessionOwner[]> _owners = [];
     private XaDatabase[] _related = [];
     private WriteLockWait[] _writeLocks = [];
     private ReadLockWait[] _readLocks = [];
     private WaitGraph _previous = new();
     private long _alertUntilMs;
 
-    public bool IsIdle => _observers.Count == 0 && _sessions.Count == 0;
+    public bool IsIdle => _observers.Count == 0 && _sessions.Count == 0 && _services.IsIdle;
 
     private bool IsAlert => Environment.TickCount64 < _alertUntilMs;
 
-    /// <summary>Called at each tick. It sends nothing unless a statement is slow.</summary>
+    private long SlowSinceMs => Environment.TickCount64 - (IsAlert ? AlertPauseMs : SlowMs);
+
+    /// <summary>Called at each tick. It sends nothing unless a statement is slow, or a pool is full.</summary>
     public async Task RunAsync()
     {
         await RoundAsync().ConfigureAwait(false);
@@ -41,6 +49,14 @@ internal sealed class DeadlockDetector
         {
             await Task.Delay(AlertPauseMs).ConfigureAwait(false);
             await RoundAsync().ConfigureAwait(false);
+        }
+
+        // Publishing what has just arrived saves a tick for each step of a cycle.
+        if (!_services.IsIdle)
+        {
+            await Task.Delay(RelayMs).ConfigureAwait(false);
+            _services.Receive();
+            await RepliesAsync(Announce());
         }
     }
 
@@ -56,18 +72,19 @@ internal sealed class DeadlockDetector
 
     private async Task RoundAsync()
     {
-        ILookup<OpenTransaction, Session> open = TakeSnapshot();
+        ILookup<OpenTransaction, WatchedSession> open = TakeSnapshot();
+        _services.Receive();
         Dictionary<XaDatabase, LockReading> readings = await ReadAsync(open).ConfigureAwait(false);
-        List<(Session Session, SessionOwner Owner)> links = FindLinks(open, readings);
+        List<(WatchedSession Session, SessionOwner Owner)> links = FindLinks(open, readings);
         _related = [.. links.SelectMany(link => link.Session.Database.Related).Distinct()];
 
         WaitGraph graph = new();
-        List<Task> requests = [];
+        _owners = [];
         foreach ((XaDatabase database, LockReading reading) in readings)
         {
             SessionOwner[] own = [.. links.Where(link => link.Session.Database == database).Select(link => link.Owner)];
             graph.Add(database, database.Name, reading.Waits, [.. own, .. reading.Published]);
-            requests.Add(_observers[database].PublishAsync(own));
+            _owners[database] = own;
             foreach (WriteLockWait ended in _writeLocks.Where(wait => wait.TryEnd(database, reading.Waits)))
             {
                 _victims[ended.Waiter.Transaction] = Environment.TickCount64;
@@ -75,9 +92,15 @@ internal sealed class DeadlockDetector
             }
         }
 
+        if (_services.Advance(open, readings, SlowSinceMs))
+        {
+            _alertUntilMs = Environment.TickCount64 + AlertMs;
+        }
+
+        List<Task> requests = Announce();
         WaitGraph confirmed = graph.ConfirmedBy(_previous);
         _previous = graph;
-        foreach ((Session session, SessionOwner owner) in links.Where(link => link.Owner.IsWaiting))
+        foreach ((WatchedSession session, SessionOwner owner) in links.Where(link => link.Owner.IsWaiting))
         {
             if (graph.IsInCycle(owner.Transaction))
             {
@@ -94,12 +117,40 @@ internal sealed class DeadlockDetector
         await RepliesAsync([.. requests, .. TerminateLateVictims(open)]);
     }
 
+    /// <summary>Tells other processes of the waits, and stops the victims that the roots have confirmed.</summary>
+    private List<Task> Announce()
+    {
+        _services.Send();
+        List<Task> requests = [];
+        foreach ((OpenTransaction victim, Refusal why, bool isFoundHere) in _services.NewVictims)
+        {
+            if (victim.TryMakeVictim(why))
+            {
+                _victims[victim] = Environment.TickCount64;
+                requests.AddRange(_sessions.Values.Where(one => one.Transaction == victim && one.Wait is not null)
+                    .Select(CancelAsync));
+                if (isFoundHere)
+                {
+                    victim.Warn(why.Text);
+                }
+            }
+        }
+
+        foreach ((XaDatabase database, SessionOwner[] own) in _owners)
+        {
+            requests.Add(_observers[database].PublishAsync(own, _services.OffersIn(database)));
+        }
+
+        return requests;
+    }
+
     private async Task EndReadLockWaitsAsync(
-        ILookup<OpenTransaction, Session> open, Dictionary<XaDatabase, LockReading> readings, List<Task> requests)
+        ILookup<OpenTransaction, WatchedSession> open, Dictionary<XaDatabase, LockReading> readings,
+        List<Task> requests)
     {
         foreach (ReadLockWait wait in _readLocks.Where(one => one.Reader.Deadlock is null))
         {
-            Session? slow = open[wait.Reader].FirstOrDefault(one => one.IsStillRunning
+            WatchedSession? slow = open[wait.Reader].FirstOrDefault(one => one.IsStillRunning
                 && Environment.TickCount64 - one.SinceMs >= SlowMs && readings.ContainsKey(one.Database));
             if (slow is not null
                 && await wait.TryEndAsync(slow.Branch, readings[slow.Database].Waits).ConfigureAwait(false))
@@ -109,14 +160,17 @@ internal sealed class DeadlockDetector
         }
     }
 
-    private Task CancelVictimAsync(Session waiting)
+    private Task CancelVictimAsync(WatchedSession waiting)
     {
         _victims[waiting.Transaction] = Environment.TickCount64;
         waiting.Transaction.Log(waiting.Transaction.Deadlock!.Text);
-        return _observers[waiting.Database].RunAsync(views => waiting.Branch.InterruptAsync(views.CancelAsync));
+        return CancelAsync(waiting);
     }
 
-    private ILookup<OpenTransaction, Session> TakeSnapshot()
+    private Task CancelAsync(WatchedSession waiting) => _observers.GetValueOrDefault(waiting.Database)
+        ?.RunAsync(views => waiting.Branch.InterruptAsync(views.CancelAsync)) ?? Task.CompletedTask;
+
+    private ILookup<OpenTransaction, WatchedSession> TakeSnapshot()
     {
         PoolTicket[] tickets;
         lock (OpenTransaction.Lock)
@@ -127,19 +181,19 @@ internal sealed class DeadlockDetector
         }
 
         _sessions = tickets
-            .Select(one => new Session(one.Transaction, one.Branch!, one.Branch!.RunningStatement))
-            .ToDictionary(now => now.Branch, now => _sessions.TryGetValue(now.Branch, out Session? before)
+            .Select(one => new WatchedSession(one.Transaction, one.Branch!, one.Branch!.RunningStatement))
+            .ToDictionary(now => now.Branch, now => _sessions.TryGetValue(now.Branch, out WatchedSession? before)
                 && before.Statement == now.Statement ? before : now);
         return _sessions.Values.Where(one => one.Branch.IsVisible).ToLookup(one => one.Transaction);
     }
 
     /// <summary>Reads the databases in which a cycle is possible, and disconnects from all others.</summary>
-    private async Task<Dictionary<XaDatabase, LockReading>> ReadAsync(ILookup<OpenTransaction, Session> open)
+    private async Task<Dictionary<XaDatabase, LockReading>> ReadAsync(ILookup<OpenTransaction, WatchedSession> open)
     {
-        long slowSince = Environment.TickCount64 - (IsAlert ? AlertPauseMs : SlowMs);
-        Session[] suspects =
+        long slowSince = SlowSinceMs;
+        WatchedSession[] suspects =
         [
-            .. open.Where(sessions => sessions.Key.Deadlock is not null
+            .. open.Where(sessions => sessions.Key.Deadlock is not null || _services.IsSuspect(sessions, slowSince)
                     || ((sessions.Count() > 1 || _writeLocks.Any(wait => wait.Holder.Transaction == sessions.Key)
                     || _readLocks.Any(wait => wait.Reader == sessions.Key))
                         && sessions.Any(one => one.Statement != 0 && one.SinceMs <= slowSince)))
@@ -180,8 +234,8 @@ internal sealed class DeadlockDetector
     }
 
     /// <summary>The sessions of transactions that wait in one database, and are waited for in another.</summary>
-    private static List<(Session, SessionOwner)> FindLinks(
-        ILookup<OpenTransaction, Session> open, Dictionary<XaDatabase, LockReading> readings)
+    private static List<(WatchedSession, SessionOwner)> FindLinks(
+        ILookup<OpenTransaction, WatchedSession> open, Dictionary<XaDatabase, LockReading> readings)
     {
         Dictionary<(XaDatabase, string), string> waiters = [], holders = [];
         foreach ((XaDatabase database, LockReading reading) in readings)
@@ -193,8 +247,8 @@ internal sealed class DeadlockDetector
             }
         }
 
-        List<(Session, SessionOwner)> links = [];
-        foreach (IGrouping<OpenTransaction, Session> sessions in open)
+        List<(WatchedSession, SessionOwner)> links = [];
+        foreach (IGrouping<OpenTransaction, WatchedSession> sessions in open)
         {
             // A branch that was open before and after the reading has had its backend throughout.
             var waiting = Match(sessions.Where(one => one.IsStillRunning), waiters);
@@ -214,17 +268,18 @@ internal sealed class DeadlockDetector
         return links;
     }
 
-    private static List<(Session Session, string Id)> Match(
-        IEnumerable<Session> sessions, Dictionary<(XaDatabase, string), string> reported) => reported.Count == 0 ? [] :
-    [
-        .. from session in sessions
-           from backend in session.Branch.LockOwners
-           where reported.ContainsKey((session.Database, backend))
-           select (session, reported[(session.Database, backend)]),
-    ];
+    private static List<(WatchedSession Session, string Id)> Match(
+        IEnumerable<WatchedSession> sessions, Dictionary<(XaDatabase, string), string> reported) =>
+        reported.Count == 0 ? [] :
+        [
+            .. from session in sessions
+               from backend in session.Branch.LockOwners
+               where reported.ContainsKey((session.Database, backend))
+               select (session, reported[(session.Database, backend)]),
+        ];
 
     /// <summary>Code that catches the victim's error and stays in its scope would keep the locks.</summary>
-    private IEnumerable<Task> TerminateLateVictims(ILookup<OpenTransaction, Session> open)
+    private IEnumerable<Task> TerminateLateVictims(ILookup<OpenTransaction, WatchedSession> open)
     {
         foreach ((OpenTransaction victim, long chosenAtMs) in _victims)
         {
@@ -234,23 +289,11 @@ internal sealed class DeadlockDetector
             }
             else if (Environment.TickCount64 - chosenAtMs >= VictimMs)
             {
-                foreach (Session session in open[victim].Where(one => _observers[one.Database].IsReady))
+                foreach (WatchedSession session in open[victim].Where(one => _observers[one.Database].IsReady))
                 {
                     yield return _observers[session.Database].RunAsync(session.Branch.TerminateAsync);
                 }
             }
         }
-    }
-
-    /// <param name="Transaction">The branch's transaction.</param>
-    /// <param name="Branch">The branch.</param>
-    /// <param name="Statement">See <see cref="XaBranch.RunningStatement"/>.</param>
-    private sealed record Session(OpenTransaction Transaction, XaBranch Branch, int Statement)
-    {
-        public long SinceMs { get; } = Environment.TickCount64;
-
-        public XaDatabase Database => Branch.Where;
-
-        public bool IsStillRunning => Statement != 0 && Branch.RunningStatement == Statement;
     }
 }

@@ -3,7 +3,7 @@ using System.Data.Common;
 namespace Ccr.Resources.Xa;
 
 /// <summary>What one database has reported in one round.</summary>
-internal sealed record LockReading(List<LockWait> Waits, List<SessionOwner> Published);
+internal sealed record LockReading(List<LockWait> Waits, List<SessionOwner> Published, List<SessionChain> Chains);
 
 /// <summary>
 /// The deadlock detector's connection to one database. Its operations run in order, and never throw. A database that
@@ -18,6 +18,7 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
     private ILockViews? _views;
     private byte[] _published = [];
     private long _retryAtMs;
+    private bool _hadWaits;
 
     public bool IsReady => _last.IsCompleted && Environment.TickCount64 >= _retryAtMs;
 
@@ -29,16 +30,21 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
         LockReading? reading = null;
         await RunAsync(async views =>
         {
+            // A chain may be extended only by a wait that is read after it.
+            byte[][]? before = _hadWaits ? [.. await views.ReadPublishedAsync().ConfigureAwait(false)] : null;
             List<LockWait> waits = await views.ReadWaitsAsync().ConfigureAwait(false);
-            IEnumerable<byte[]> others = waits.Count == 0 ? [] : await views.ReadPublishedAsync().ConfigureAwait(false);
-            reading = new LockReading(waits, [.. others.SelectMany(SessionOwner.Parse)]);
+            _hadWaits = waits.Count > 0;
+            IEnumerable<byte[]> others =
+                before ?? (_hadWaits ? await views.ReadPublishedAsync().ConfigureAwait(false) : []);
+            reading = new LockReading(
+                waits, [.. others.SelectMany(SessionOwner.Parse)], [.. (before ?? []).SelectMany(SessionChain.Parse)]);
         }).ConfigureAwait(false);
         return reading;
     }
 
-    public Task PublishAsync(IEnumerable<SessionOwner> owners)
+    public Task PublishAsync(IEnumerable<SessionOwner> owners, IEnumerable<SessionChain> chains)
     {
-        byte[] content = SessionOwner.Format(owners);
+        byte[] content = [.. SessionOwner.Format(owners), .. SessionChain.Format(chains)];
         return RunAsync(views =>
             content.AsSpan().SequenceEqual(_published) ? Task.CompletedTask : views.PublishAsync(_published = content));
     }

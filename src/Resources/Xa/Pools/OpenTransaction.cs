@@ -22,6 +22,18 @@ internal sealed class OpenTransaction(object owner)
     /// <summary>UTC ticks. Replicas compare it to choose a victim, so a wrong clock changes only who that is.</summary>
     public long Began { get; } = RunAttempt.Current?.Began ?? DateTime.UtcNow.Ticks;
 
+    /// <summary>Its <see cref="AtomicAction"/> or its <see cref="BranchContext"/>.</summary>
+    public object Owner => owner;
+
+    /// <summary>True for a service's branch of a caller's transaction.</summary>
+    public bool IsOfService => owner is BranchContext;
+
+    /// <summary>True if it has called a service, where it probably holds a connection.</summary>
+    public bool HasCalled => owner is AtomicAction { BeganWithServers: > 0 } or BranchContext { HasCalled: true };
+
+    /// <summary>True if it may hold locks and connections in other processes.</summary>
+    public bool HasOtherParts => IsOfService || HasCalled;
+
     public List<PoolTicket> Tickets { get; } = new(2);
 
     /// <summary>The tickets of inner transactions, which must end before this one continues.</summary>
@@ -73,6 +85,10 @@ internal sealed class OpenTransaction(object owner)
         return Find(owner) ?? (ByOwner[owner] = new OpenTransaction(owner));
     }
 
+    /// <summary>Names one of its databases for people in other applications.</summary>
+    public string PlaceIn(string database) =>
+        $"{database} at {((owner as AtomicAction)?.Manager ?? (owner as BranchContext)?.Manager)?.Node}";
+
     public void Remove(PoolTicket ticket)
     {
         if (Tickets.Remove(ticket) && Tickets.Count == 0)
@@ -106,4 +122,7 @@ internal sealed class OpenTransaction(object owner)
     };
 
     public void Log(string line) => Lines?.Warn(line);
+
+    /// <summary>The same, but as a warning also in a service, which logs other lines as information.</summary>
+    public void Warn(string line) => ((owner as BranchContext)?.ServerOptions.Warnings ?? Lines)?.Warn(line);
 }

@@ -7,7 +7,7 @@ namespace Ccr.Resources.Xa;
 /// The queue of transactions in front of a driver's connection pool (ADR 0029). The oldest transaction goes first, so
 /// one that already holds a connection does not queue behind later requests.
 /// </summary>
-internal sealed class PoolQueue(DriverPool driver)
+internal sealed partial class PoolQueue(DriverPool driver)
 {
     private const int ReserveMs = 60_000;
 
@@ -77,6 +77,7 @@ internal sealed class PoolQueue(DriverPool driver)
         bool endsBurst;
         lock (OpenTransaction.Lock)
         {
+            _returnedAtMs = _usedAtMs;
             Move(ticket, TicketState.Returned, null);
             ticket.Transaction.Remove(ticket);
             foreach (OpenTransaction outer in ticket.Outer)
@@ -147,7 +148,7 @@ internal sealed class PoolQueue(DriverPool driver)
         lock (OpenTransaction.Lock)
         {
             PoolTicket ticket = new(this, OpenTransaction.Of(owner));
-            Move(ticket, TicketState.Queued, ticket.HoldsOthers ? _continuing : _starting);
+            Move(ticket, TicketState.Queued, QueueOf(ticket));
             ticket.Transaction.Tickets.Add(ticket);
             Admit();
             if (ticket.State == TicketState.Queued)
@@ -169,7 +170,7 @@ internal sealed class PoolQueue(DriverPool driver)
             {
                 ticket.Outer = [.. suspended.Select(OpenTransaction.Find).OfType<OpenTransaction>()];
                 Array.ForEach(ticket.Outer, outer => outer.InnerTickets.Add(ticket));
-                Move(ticket, TicketState.Queued, ticket.HoldsOthers ? _continuing : _starting);
+                Move(ticket, TicketState.Queued, QueueOf(ticket));
                 Admit();
             }
 
@@ -274,7 +275,7 @@ internal sealed class PoolQueue(DriverPool driver)
                 Limit(Math.Min(_admitted.Count - 1, ServerLimit ?? int.MaxValue), shrinking);
                 ticket.Admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 Move(ticket, TicketState.Queued, null);
-                (ticket.HoldsOthers ? _continuing : _starting).AddFirst(ticket.Node);
+                QueueOf(ticket).AddFirst(ticket.Node);
             }
         }
 
