@@ -49,7 +49,7 @@ internal static class Workers
         CapturedPool.Capture();
         for (long seed = first, left = SeedsPerChild; seed <= last && left > 0; seed += step)
         {
-            if (!Plan.Draw(new Random((int)seed), hasServices).Matches(arguments[5]))
+            if (!Plan.Draw((int)seed, new Random((int)seed), hasServices).Matches(arguments[5]))
             {
                 continue;
             }

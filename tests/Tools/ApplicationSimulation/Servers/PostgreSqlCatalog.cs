@@ -10,10 +10,8 @@ internal static class PostgreSqlCatalog
 
     private static readonly string ServerState = new PostgreSqlStore().ServerState;
 
-    /// <summary>The views of lock waits are denied, so only a timeout ends a deadlock between servers.</summary>
-    public static string Simplify(string sql) =>
-        sql.Contains("pg_blocking_pids", StringComparison.Ordinal) ? "SELECT denied()"
-        : sql.Replace(ServerState, "server_state()", StringComparison.Ordinal)
+    public static string Simplify(string sql) => PostgreSqlLocks.Simplify(sql)
+        ?? sql.Replace(ServerState, "server_state()", StringComparison.Ordinal)
             .Replace("',' ORDER BY pid", "','", StringComparison.Ordinal)
             .Replace("USING (pid)", "", StringComparison.Ordinal);
 
@@ -50,6 +48,7 @@ internal static class PostgreSqlCatalog
             "pid datid datname application_name backend_start xact_start state state_change query wait_event "
             + "backend_xmin usesysid backend_type",
             server.Sessions.Select(Activity)),
+        "advisory_keys" => PostgreSqlLocks.Keys(server),
         "pg_settings" => Relation.Of("name setting", [["data_directory", "/data"]]),
         "pg_publication" or "pg_depend" or "pg_locks" or "pg_replication_slots" or "pg_stat_replication"
             or "pg_foreign_table" => Relation.Of("none"),
@@ -87,7 +86,8 @@ internal static class PostgreSqlCatalog
             "age" or "pg_advisory_xact_lock_shared" => 0L,
             "server_state" => $"{server.Started.Ticks}/{Values.Text(server.HasStandby)}/f/"
                 + Values.Text(server.HasStandby),
-            "denied" => throw session.Error(ErrorCode.Denied),
+            "lock_keys" => PostgreSqlLocks.LockKeys(session, Values.Text(a[0])!),
+            "pg_cancel_backend" => PostgreSqlLocks.Cancel(server.Sessions.Find(one => one.Id == Values.Number(a[0]))),
             _ => Functions.Call(name, a),
         };
     }

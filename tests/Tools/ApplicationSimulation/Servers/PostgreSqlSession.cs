@@ -45,7 +45,8 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
         return PostgreSqlCatalog.Call(this, function, arguments);
     }
 
-    public override Relation? View(string name) => PostgreSqlCatalog.View(Server, name);
+    public override Relation? View(string name) =>
+        name == "lock_waits" ? PostgreSqlLocks.Waits(this) : PostgreSqlCatalog.View(Server, name);
 
     public override void Reset()
     {

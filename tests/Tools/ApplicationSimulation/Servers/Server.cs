@@ -35,6 +35,9 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
     /// <summary>PostgreSQL's system identifier, or MariaDB's server ID. Copies share it.</summary>
     public long SystemId { get; init; } = 1;
 
+    /// <summary>True if PostgreSQL lets Ccr read its lock waits.</summary>
+    public bool ShowsLocks { get; init; }
+
     public string Machine { get; private set; } = $"{host}-1";
 
     public int Port { get; private init; } = 5432;

@@ -31,6 +31,9 @@ internal sealed class Transaction
     /// <summary>The copies of the tables that it reads.</summary>
     public Dictionary<Table, Table>? Snapshot { get; set; }
 
+    /// <summary>The shared advisory locks by which a deadlock detector publishes bytes.</summary>
+    public long[] AdvisoryKeys { get; set; } = [];
+
     public Dictionary<string, int> Savepoints { get; } = [];
 
     /// <summary>The position to which <see cref="RollbackTo"/> can return.</summary>

@@ -21,6 +21,15 @@ internal enum ServiceScenario
 
     /// <summary>The balancer repeats and retries many requests. No transaction may fail.</summary>
     Repeats,
+
+    /// <summary>Transactions lock rows of the applications in any order. All have to commit.</summary>
+    LockCycles,
+
+    /// <summary>They lock in one order, and keep the locks for seconds. No transaction may fail.</summary>
+    LongWaits,
+
+    /// <summary>They fill pools of two connections in any order. No transaction may fail.</summary>
+    SmallPools,
 }
 
 internal enum Resilience
@@ -33,15 +42,21 @@ internal enum Resilience
 /// <summary>The applications that call each other in a seed, and the faults of their network.</summary>
 internal sealed class ServicePlan
 {
-    public ServicePlan(Random random)
+    /// <summary>The scenarios of waits take turns in the seeds that are multiples of this.</summary>
+    private const int WaitSeeds = 16;
+
+    public ServicePlan(int seed, Random random)
     {
-        Scenario = random.Pick([.. Enum.GetValues<ServiceScenario>(), ServiceScenario.Mixed, ServiceScenario.Gateway]);
+        ServiceScenario[] all = Enum.GetValues<ServiceScenario>();
+        ServiceScenario[] waits = all[(int)ServiceScenario.LockCycles..];
+        Scenario = seed % WaitSeeds == 0 ? waits[seed / WaitSeeds % waits.Length]
+            : random.Pick([.. all.Except(waits), ServiceScenario.Mixed, ServiceScenario.Gateway]);
         IsDiamond = random.Chance(0.5);
-        (HasReaders, AwaitsSlots) = (random.Chance(0.25), random.Chance(0.4));
+        (HasReaders, AwaitsSlots) = (random.Chance(0.25) && !HasWaits, random.Chance(0.4));
         Applications = IsDiamond
             ? [Draw("shop", "billing", "depot"), Draw("billing", "bank"), Draw("depot", "bank"), Draw("bank")]
             : [Draw("shop", "billing"), Draw("billing", "bank"), Draw("bank")];
-        Resilience = random.Pick(Enum.GetValues<Resilience>());
+        Resilience = HasWaits ? Resilience.None : random.Pick(Enum.GetValues<Resilience>());
         (RemovesMarks, ReusesPorts, HandlesErrors) = (random.Chance(0.2), random.Chance(0.3), random.Chance(0.3));
         RemovesMarks &= !IsHarmless || Resilience != Resilience.Retries; // a timeout during the query rolls back
         HttpFaults = IsHarmless ? [HttpFault.RepeatedRequest, HttpFault.RetriedRequest]
@@ -62,8 +77,8 @@ internal sealed class ServicePlan
         ApplicationPlan Draw(string name, params string[] calls)
         {
             List<DatabasePlan> databases = [.. Enumerable.Range(1, random.Chance(HasReaders ? 0.7 : 0.15) ? 2 : 1)
-                .Select(number => new DatabasePlan($"{name}_db{number}", random.Chance(0.6)))];
-            string? outbox = random.Chance(0.25) ? random.Pick(databases).Name : null;
+                .Select(number => new DatabasePlan($"{name}_db{number}", random.Chance(0.6) || HasWaits))];
+            string? outbox = random.Chance(0.25) && !HasWaits ? random.Pick(databases).Name : null;
             return new ApplicationPlan(name, databases, outbox, random.Pick([1, 1, 1, 1, 2, 2, 2, 3]), calls);
         }
     }
@@ -71,7 +86,10 @@ internal sealed class ServicePlan
     public ServiceScenario Scenario { get; }
 
     /// <summary>True if every transaction has to commit at its first attempt.</summary>
-    public bool IsHarmless => Scenario is ServiceScenario.Rolling or ServiceScenario.Repeats;
+    public bool IsHarmless => Scenario is ServiceScenario.Rolling or ServiceScenario.Repeats || HasWaits;
+
+    /// <summary>True if the transactions are those of <see cref="WaitWorkload"/>, and there are no faults.</summary>
+    public bool HasWaits => Scenario >= ServiceScenario.LockCycles;
 
     public bool IsDiamond { get; }
 

@@ -10,9 +10,17 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
 
     private ApplicationPlan Application => replica.Application;
 
+    private WaitWorkload Waits => new(world, replica, ccr, RequestAsync);
+
     /// <summary>Begins transactions at random times, until the replica stops. A service begins fewer.</summary>
     public async Task RunCallersAsync()
     {
+        if (world.Plan.Services!.HasWaits)
+        {
+            await Waits.RunCallersAsync();
+            return;
+        }
+
         double rate = (Application == world.Plan.Applications[0] ? 0.5 : 0.06) / Application.Replicas;
         List<Task> calls = [];
         for (; world.TakesCalls && !replica.IsStopping; await Deployment.PauseAsync(Random.Seconds(0, 0.3)))
@@ -53,6 +61,12 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
 
     public async Task WorkAsync(Attempt attempt, CancellationToken cancel)
     {
+        if (world.Plan.Services!.HasWaits)
+        {
+            await Waits.WorkAsync(attempt, cancel);
+            return;
+        }
+
         bool callsFirst = Random.Chance(0.3);
         await (callsFirst ? CallServicesAsync(attempt, cancel) : UseDatabasesAsync(attempt, cancel));
         await (callsFirst ? UseDatabasesAsync(attempt, cancel) : CallServicesAsync(attempt, cancel));

@@ -21,7 +21,7 @@ internal sealed class Deployment : IServerClock
     public Deployment(int seed, bool hasServices, bool isWritten)
     {
         (Scheduler, Random) = (new Scheduler(seed), new Random(seed));
-        (Plan, Transcript) = (Plan.Draw(Random, hasServices), new Transcript(Scheduler, isWritten));
+        (Plan, Transcript) = (Plan.Draw(seed, Random, hasServices), new Transcript(Scheduler, isWritten));
         (Ledger, Faults) = (new Ledger(Scheduler.Fail), new Faults(this));
         Servers = [.. Plan.Databases.Select(CreateServer)];
         _sizes = Plan.Applications.ToDictionary(one => one, one => one.Replicas);
@@ -150,6 +150,7 @@ internal sealed class Deployment : IServerClock
         Server server = new(database.Name, database.Name, database.IsPostgreSql, this)
         {
             SystemId = 7_000 + index,
+            ShowsLocks = Plan.Services is { HasWaits: true },
             HasStandby = database.IsPostgreSql && Plan.Scenario == Scenario.Failover,
         };
         Session session = server.Connect("setup");

@@ -130,8 +130,8 @@ internal sealed class Plan
         + (HasConcurrentCalls ? "; concurrent calls" : "") + (Trap == Trap.None ? "" : $"; trap {Trap}")
         + (HasReaders ? "; with readers" : "");
 
-    public static Plan Draw(Random random, bool hasServices) =>
-        hasServices ? new Plan(random, new ServicePlan(random)) : new Plan(random);
+    public static Plan Draw(int seed, Random random, bool hasServices) =>
+        hasServices ? new Plan(random, new ServicePlan(seed, random)) : new Plan(random);
 
     /// <summary>True if the plan's description has each of the texts that commas separate.</summary>
     public bool Matches(string texts) => ToString() is var plan

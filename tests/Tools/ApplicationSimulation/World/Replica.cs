@@ -165,7 +165,8 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     private void Add(CcrBuilder ccr, DatabasePlan database)
     {
         Server server = _clone?.Database == database.Name ? _clone : _world.ServerOf(database);
-        string connection = $"Host={server.Host};Database={server.Database}";
+        string connection = $"Host={server.Host};Database={server.Database}"
+            + (_world.Plan.Services?.Scenario == ServiceScenario.SmallPools ? WaitWorkload.PoolSettings : "");
         if (database.Role == DatabaseRole.Generic)
         {
             ccr.AddDatabase(database.Name, new ModelDataSource(Network, connection), new GenericDialect());

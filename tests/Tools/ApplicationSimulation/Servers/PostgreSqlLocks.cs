@@ -1,0 +1,40 @@
+using Ccr.ApplicationSimulation.Sql;
+
+namespace Ccr.ApplicationSimulation.Servers;
+
+/// <summary>What the deadlock detector reads and publishes in pg_locks. The model replaces its queries.</summary>
+internal static class PostgreSqlLocks
+{
+    /// <summary>The query on the model's views, or null if this is none of the detector's.</summary>
+    public static string? Simplify(string sql) =>
+        sql.Contains("pg_blocking_pids", StringComparison.Ordinal) ? "SELECT waiter, holder FROM lock_waits"
+        : sql.Contains("objsubid = 1 AND mode = 'ShareLock'", StringComparison.Ordinal)
+            ? "SELECT pid, published FROM advisory_keys WHERE pid <> pg_backend_pid()"
+        : sql.Contains("pg_try_advisory_xact_lock_shared(k)", StringComparison.Ordinal)
+            ? $"ROLLBACK; BEGIN; SELECT lock_keys('{sql.Split('{', '}')[1]}')"
+        : null;
+
+    /// <summary>If the server denies it, only a timeout ends a deadlock between servers.</summary>
+    public static Relation Waits(Session reader) => !reader.Server.ShowsLocks
+        ? throw reader.Error(ErrorCode.Denied)
+        : Relation.Of("waiter holder", reader.Server.Sessions.Where(one => one.WaitsFor is not null)
+            .Select(one => new object?[] { NameOf(one.Transaction), NameOf(one.WaitsFor!) }));
+
+    public static Relation Keys(Server server) => Relation.Of(
+        "pid published",
+        from session in server.Sessions
+        where session.HasTransaction
+        from key in session.Transaction.AdvisoryKeys
+        select new object?[] { session.Id, key });
+
+    public static int LockKeys(Session session, string keys) =>
+        (session.Transaction.AdvisoryKeys = [.. keys.Split(',').Select(long.Parse)]).Length;
+
+    public static bool Cancel(Session? session)
+    {
+        session?.Cancel();
+        return session is not null;
+    }
+
+    private static string NameOf(Transaction one) => one.Name is null ? $"{one.Session!.Id}:{one.Id}" : $"x{one.Id}:";
+}
