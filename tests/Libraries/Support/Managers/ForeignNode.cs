@@ -33,6 +33,9 @@ internal sealed class ForeignNode : IFrameSink, IAsyncDisposable
     /// <summary>Where it listens, "HOST:PORT".</summary>
     public string Address => _listener.Address["tcp:".Length..];
 
+    /// <summary>True once it has got a report of waits, which its welcome has not offered to take.</summary>
+    public bool HasGotWaits { get; private set; }
+
     /// <summary>Starts one.</summary>
     /// <param name="name">The node's name.</param>
     /// <param name="answer">What it says to each APDU, in order; nothing is an answer too.</param>
@@ -65,6 +68,9 @@ internal sealed class ForeignNode : IFrameSink, IAsyncDisposable
                 break;
             case Ping ping:
                 connection.Send<LinkMessage>(new Pong(ping.Reference));
+                break;
+            case WaitNews:
+                HasGotWaits = true;
                 break;
             case Data data:
                 _told.Writer.TryWrite(data.Apdu);
