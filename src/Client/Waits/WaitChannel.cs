@@ -14,6 +14,7 @@ internal abstract class WaitChannel
     private static readonly ConditionalWeakTable<object, WaitChannel> ByOwner = [];
 
     private readonly ConcurrentDictionary<long, WaitReport> _received = new(1, 2);
+    private readonly TaskCompletionSource _ordered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _victim;
 
     /// <summary>The number of this part in its reports.</summary>
@@ -34,10 +35,22 @@ internal abstract class WaitChannel
     /// <summary>Sends this part's report. It is lost if the way to the root has an earlier release.</summary>
     public abstract void Send(WaitReport report);
 
+    /// <summary>Asks the root to make the transaction a victim. The task completes only if the root does.</summary>
+    public Task ProposeAsync(string error)
+    {
+        Send(new WaitReport(Sender, []) { Waits = true, Victim = error });
+        return _ordered.Task;
+    }
+
     /// <summary>Accepts a report from the manager, on the receiving thread.</summary>
     public virtual void Receive(WaitReport report)
     {
-        _victim ??= report.Victim is { } error ? Printable.Of(error) : null;
+        if (report.Victim is { } error)
+        {
+            _victim ??= Printable.Of(error);
+            _ordered.TrySetResult();
+        }
+
         if (report.Sender != Sender && _received.Count < Limits.BranchesPerActionMax)
         {
             _received[report.Sender] = report;

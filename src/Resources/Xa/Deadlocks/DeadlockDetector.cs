@@ -106,7 +106,8 @@ internal sealed class DeadlockDetector
             {
                 _alertUntilMs = Environment.TickCount64 + AlertMs;
                 if (confirmed.CycleWithVictim(owner.Transaction) is { } cycle
-                    && session.Transaction.TryMakeVictim(Describe(cycle)))
+                    && await ServiceDeadlocks.TryMakeVictimAsync(session.Transaction, Describe(cycle))
+                        .ConfigureAwait(false))
                 {
                     requests.Add(CancelVictimAsync(session));
                 }

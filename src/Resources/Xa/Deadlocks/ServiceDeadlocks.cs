@@ -9,6 +9,9 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal sealed class ServiceDeadlocks
 {
+    /// <summary>A root of release 0.4.0 never answers.</summary>
+    private static readonly TimeSpan RootTimeout = TimeSpan.FromMilliseconds(200);
+
     private readonly Dictionary<OpenTransaction, TransactionPart> _parts = [];
     private readonly ServicePools _pools = new();
     private readonly Dictionary<XaDatabase, List<(WatchedSession Session, string Id)>> _awaited = [];
@@ -26,6 +29,21 @@ internal sealed class ServiceDeadlocks
         let error = WaitChannel.Find(part.Transaction.Owner)?.Victim
         where error is not null
         select (part.Transaction, new Refusal(RefusalCode.Deadlock, error), part.HasProposed);
+
+    /// <summary>
+    /// Makes the victim of a cycle within one application. A service tells the root first. Its error response could
+    /// otherwise overtake the reason, and the caller would not retry.
+    /// </summary>
+    public static async Task<bool> TryMakeVictimAsync(OpenTransaction victim, Refusal why)
+    {
+        if (victim.IsOfService)
+        {
+            await WaitChannel.Of(victim.Owner).ProposeAsync(why.Text).WaitAsync(RootTimeout)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return victim.TryMakeVictim(why);
+    }
 
     /// <summary>Takes the reports that have arrived. A round does this before it reads the servers.</summary>
     public void Receive()

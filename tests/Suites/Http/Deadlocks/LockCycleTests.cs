@@ -1,5 +1,7 @@
 using System.Transactions;
 using Ccr.Databases.Testing;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit.Abstractions;
 
@@ -9,6 +11,8 @@ namespace Ccr.Http.Tests;
 [Trait("Category", "Long")]
 public sealed class LockCycleTests(World world, ITestOutputHelper output) : CycleTest(world, output)
 {
+    private readonly PostgreSqlCluster _server = world.Cluster;
+
     [Fact]
     public async Task A_cycle_over_three_services_and_two_callers_has_one_victim()
     {
@@ -117,6 +121,25 @@ public sealed class LockCycleTests(World world, ITestOutputHelper output) : Cycl
 
         Assert.Single(Victims);
         Assert.Equal((1, 1), (await CounterAsync(shop), await CounterAsync(depot)));
+    }
+
+    [Fact]
+    public async Task The_victim_of_a_cycle_within_a_service_is_retried_whatever_the_status_of_its_response()
+    {
+        string second = await NewDatabaseAsync();
+        await _server.ExecuteAsync(Counters, second);
+        string text = _server.ConnectionString(second);
+        App depot = await DeployAsync(
+            "depot",
+            add: builder => builder.Services.AddCcr(ccr => ccr.AddPostgreSql("other", text)),
+            map: app => app.MapPost("/steps/{key}", async (string key) =>
+                await Record.ExceptionAsync(() => RunStepAsync(key, app)) is null ? Results.Ok() : Results.Conflict()));
+        App shop = await DeployAsync("shop", [depot]);
+        Step one = Call(depot, Lock()), other = Call(depot, Lock(1, "other"));
+
+        Assert.Equal((int[])[1, 2], await CollideAsync((shop[0], one, other), (shop[0], other, one)));
+
+        Assert.Equal(2, await CounterAsync(depot));
     }
 
     [Fact]
