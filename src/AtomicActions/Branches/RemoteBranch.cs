@@ -194,6 +194,10 @@ internal sealed class RemoteBranch : NodeBranch
             IsVisible = true;
             Coordinator.Settled();
         }
+        else if (data is ReplicaData proposal)
+        {
+            Coordinator.Replicas.Proposed(this, association, proposal);
+        }
         else if (data is not ExtendedData extended || !_asked.Extended(extended))
         {
             association.Break(RefusalCode.ProtocolError, "Only what was asked for can be extended.");
@@ -322,7 +326,10 @@ internal sealed class RemoteBranch : NodeBranch
 
     private BeginRi Begins()
     {
-        var data = new BeginData(Coordinator.PathBelow, _asked.WithBegin, Coordinator.TimeoutMs);
+        var data = new BeginData(Coordinator.PathBelow, _asked.WithBegin, Coordinator.TimeoutMs)
+        {
+            ChoosesReplicas = Coordinator.RootChoosesReplicas,
+        };
         AeTitle owner = Action.Owner;
         PartyName party = owner.Equals(Lane.SelfTitle) ? PartyName.Sender : PartyName.Of(owner);
         return new BeginRi(party, Action.Suffix, Id.Suffix) { User = UserData.Of(data) };

@@ -38,6 +38,9 @@ internal sealed class Upward : NodeBranch
     /// <summary>True while the superior's decision is not known to us.</summary>
     internal bool InDoubt => State is SubordinateState.UR or SubordinateState.DU or SubordinateState.UV;
 
+    /// <summary>The association until this branch votes or rolls back, and null afterwards.</summary>
+    internal Association? WhileUndecided => State is SubordinateState.UA or SubordinateState.UP ? Association : null;
+
     internal bool NochangeAllowed => Association?.NochangeOffered ?? false;
 
     private protected override bool IsToRecover => State == SubordinateState.DU;
@@ -234,6 +237,12 @@ internal sealed class Upward : NodeBranch
         if (data is AskVisibleData && State == SubordinateState.UR)
         {
             Coordinator.AcceptsVisible = true;
+            return;
+        }
+
+        if (data is ReplicaData chosen)
+        {
+            Coordinator.Replicas.Answered(chosen);
             return;
         }
 

@@ -128,7 +128,11 @@ public sealed record ServerLocated(string Server, NodeName Node, Refusal? Refusa
 /// <param name="Server">The service's name.</param>
 /// <param name="Nodes">Empty: none is known any more.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicasChanged(string Server, IReadOnlyList<NodeName> Nodes) : Input;
+public sealed record ReplicasChanged(string Server, IReadOnlyList<NodeName> Nodes) : Input
+{
+    /// <summary>Those that the load balancer routes to. If none is known, the host answers a lookup later.</summary>
+    internal IReadOnlyList<NodeName> Routed { get; init; } = Nodes;
+}
 
 /// <summary>The deadline set by <see cref="SetDeadline"/> is reached.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

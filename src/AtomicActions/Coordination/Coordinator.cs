@@ -53,6 +53,11 @@ internal sealed class Coordinator : IDeadlineOwner
 
     internal ActionClients Clients { get; }
 
+    /// <summary>False below a node of an earlier release, and below an OSI partner.</summary>
+    internal bool RootChoosesReplicas { get; init; } = true;
+
+    internal ReplicaAgreement Replicas => field ??= new ReplicaAgreement(_lane, this);
+
     /// <summary>What an operator decided while it was in doubt.</summary>
     internal HeuristicDecision ByHand { get; }
 

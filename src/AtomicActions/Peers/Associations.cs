@@ -323,7 +323,7 @@ internal sealed class Associations(Lane lane)
                 }
 
                 break;
-            case ExtendData or ExtendedData or AskVisibleData or VisibleData
+            case ExtendData or ExtendedData or AskVisibleData or VisibleData or ReplicaData
                 when association is { Established: true, User: not null }:
                 association.User.Received(association, message);
                 break;

@@ -60,7 +60,8 @@ internal sealed class PeerRequests(Lane lane)
         BeginData data = begin.User.Profile() as BeginData ?? new BeginData([association.Peer.Identity.Node], [], 0);
         lane.Counters.BegunBelow++;
         Refusal? why = WhyNotBelow(action, data);
-        new Coordinator(lane, action, data.Path, data.TimeoutMs).Begin(association, branch, data.Servers, why);
+        new Coordinator(lane, action, data.Path, data.TimeoutMs) { RootChoosesReplicas = data.ChoosesReplicas }
+            .Begin(association, branch, data.Servers, why);
     }
 
     private Refusal? WhyNotBelow(AtomicActionId action, BeginData data)

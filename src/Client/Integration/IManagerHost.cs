@@ -18,6 +18,9 @@ internal interface IManagerHost
     /// <summary>Cancelled when the store has been down for so long that commits stop waiting for it.</summary>
     CancellationToken Outage { get; }
 
+    /// <summary>Null for a program that has no links to other applications.</summary>
+    Settings.IServiceNetwork? Network { get; }
+
     /// <summary>Why no transaction can begin now, or null.</summary>
     string? WhyUnavailable { get; }
 

@@ -27,6 +27,15 @@ internal interface IServiceNetwork
     /// <param name="cancellation">Ends the wait.</param>
     Task<string?> IntroduceAsync(bool isUrgent, CancellationToken cancellation);
 
+    /// <summary>A request of Ccr has come through the load balancer, and not from another replica.</summary>
+    void NoteRouted();
+
+    /// <summary>
+    /// For a service whose gateway has responded with 503. False if the service is down or restarts. True if it runs,
+    /// so that the gateway has rejected the load.
+    /// </summary>
+    Task<bool> IsRunningAsync(string service);
+
     /// <summary>The service is not offered to callers until <see cref="AcceptsForwarded"/> is called.</summary>
     void ExpectForwarded();
 

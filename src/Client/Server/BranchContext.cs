@@ -12,6 +12,7 @@ public sealed class BranchContext
     private readonly Dictionary<string, Task<IApplicationBranch>> _opening = new(0, StringComparer.Ordinal);
     private CancellationTokenSource? _stopped;
     private RefusalCode? _transientCause;
+    private bool _isRefusedTransiently;
     private TaskCompletionSource? _rollbackOrdered;
     private CommitCallbacks? _callbacks;
     private int _below;
@@ -63,10 +64,26 @@ public sealed class BranchContext
             EffectOutside ??= refusal;
         }
 
+        NoteOverload(refusal.OverloadedService);
+        _isRefusedTransiently |= CcrRetry.IsPassing(refusal);
+        if (OverloadedService is { } service)
+        {
+            refusal = refusal with { OverloadedService = service };
+        }
+
         return _owner.Refuse(this, refusal.Code == RefusalCode.Resource && _transientCause is { } code
-            ? new(code, refusal.Text)
+            ? refusal with { Code = code }
             : refusal);
     }
+
+    /// <summary>The service whose overload has failed the branch: this one, or one below it.</summary>
+    internal string? OverloadedService { get; private set; }
+
+    /// <summary>True after a transient error that is no overload, such as a conflict or a lost connection.</summary>
+    internal bool HasOtherCause => OverloadedService is null && (_transientCause is not null || _isRefusedTransiently);
+
+    /// <summary>Only the first cause of a failure counts.</summary>
+    internal void NoteOverload(string? service) => OverloadedService ??= HasOtherCause ? null : service;
 
     /// <inheritdoc cref="ActionState.EffectOutside"/>
     internal Refusal? EffectOutside { get; private set; }
@@ -75,6 +92,7 @@ public sealed class BranchContext
     internal void NoteError(Exception error)
     {
         Work.NoteError(error);
+        NoteOverload(TransientErrors.IsOfBusyDatabase(error) ? ServerOptions.Name : null);
         _transientCause ??= TransientErrors.ForbidsRetry(error) || TransientErrors.IsOverload(error) ? null
             : TransientErrors.IsConflict(error) ? RefusalCode.Deadlock
             : TransientErrors.IsUnavailable(error) ? RefusalCode.AssociationLost

@@ -53,6 +53,8 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     public ManagerIdentity? SlotOwner => Database is null ? null : Identity;
 
+    public Client.Settings.IServiceNetwork? Network => _setup.Network;
+
     public string? WhyUnavailable => Runner.Ask(static owner => owner.WhyUnavailable)?.ToString();
 
     /// <summary>Null while the store works, or is not needed yet. A manager reports its own failure.</summary>

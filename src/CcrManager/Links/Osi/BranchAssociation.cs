@@ -70,7 +70,7 @@ internal abstract class BranchAssociation(AssociationGroup group, OsiConnection 
         {
             case ApduReceived data:
                 return new Data(number, data.Apdu);
-            case MessageReceived { Message: AssociationMessage data and (ExtendData or ExtendedData) }
+            case MessageReceived { Message: AssociationMessage data and (ExtendData or ExtendedData or ReplicaData) }
                 when Lane is not null:
                 return data with { Association = number };
             default:
@@ -86,7 +86,7 @@ internal abstract class BranchAssociation(AssociationGroup group, OsiConnection 
             case Data data:
                 Association.Send(data.Apdu, logPosition);
                 break;
-            case ExtendData or ExtendedData:
+            case ExtendData or ExtendedData or ReplicaData:
                 Association.Send(message with { Association = 0 });
                 break;
             case Abort abort:

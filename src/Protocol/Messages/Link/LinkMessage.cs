@@ -65,6 +65,8 @@ public abstract record LinkMessage : IBerMessage
             case 3:
                 content.ReadFlag(C3);
                 return new VisibleData(association);
+            case 4:
+                return ReplicaData.Read(association, ref content);
             default:
                 content.Fail(BerError.UnknownAlternative);
                 return null;

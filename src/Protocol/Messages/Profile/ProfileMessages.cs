@@ -30,6 +30,9 @@ public sealed record BeginData(IReadOnlyList<NodeName> Path, IReadOnlyList<strin
     /// <inheritdoc cref="BeginData"/>
     public IReadOnlyList<string> Servers { get; init => field = ValueList.Of(value); } = ValueList.Of(Servers);
 
+    /// <summary>True if the root answers <see cref="ReplicaData"/>, and all ancestors pass it on.</summary>
+    public bool ChoosesReplicas { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -37,10 +40,14 @@ public sealed record BeginData(IReadOnlyList<NodeName> Path, IReadOnlyList<strin
         writer.WriteNodes(C0, Path);
         writer.WriteServerNames(C1, Servers);
         writer.WriteInteger(C2, TimeoutMs);
+        writer.WriteFlag(C3, ChoosesReplicas);
     }
 
     internal static BeginData Read(ref BerReader reader) => new(
-        reader.ReadNodes(C0), reader.ReadServerNames(C1), reader.ReadInt32(C2, 0, int.MaxValue));
+        reader.ReadNodes(C0), reader.ReadServerNames(C1), reader.ReadInt32(C2, 0, int.MaxValue))
+    {
+        ChoosesReplicas = reader.ReadFlag(C3),
+    };
 }
 
 /// <summary>In C-BEGIN-RC: where each Server began, or why not.</summary>

@@ -9,6 +9,9 @@ public sealed record Refusal(RefusalCode Code, string Text) : IBerValue
     /// <summary>No reason was given.</summary>
     public static readonly Refusal None = new(RefusalCode.Unspecified, "");
 
+    /// <summary>The service whose timeout or refusal of load is the cause, or null.</summary>
+    public string? OverloadedService { get; init; }
+
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
     {
@@ -21,6 +24,10 @@ public sealed record Refusal(RefusalCode Code, string Text) : IBerValue
     {
         writer.WriteEnumerated(C0, (int)Code);
         writer.WriteClipped(C1, Text);
+        if (OverloadedService is not null)
+        {
+            writer.WriteServerName(C2, OverloadedService);
+        }
     }
 
     internal static Refusal Read(ref BerReader reader, int tag)
@@ -32,5 +39,8 @@ public sealed record Refusal(RefusalCode Code, string Text) : IBerValue
     }
 
     internal static Refusal ReadFields(ref BerReader inner) =>
-        new((RefusalCode)inner.ReadEnum(C0, int.MaxValue), inner.ReadText(C1));
+        new((RefusalCode)inner.ReadEnum(C0, int.MaxValue), inner.ReadText(C1))
+        {
+            OverloadedService = inner.NextIs(C2) ? inner.ReadServerName(C2) : null,
+        };
 }
