@@ -27,9 +27,34 @@ internal static class CallEnd
         or StatusCode.PermissionDenied or StatusCode.Unauthenticated;
 
     /// <summary>The end of a call that the service does not work at.</summary>
-    public static RpcException Of(Refusal why) => new(
-        new Status(StatusOf(why.Code), why.Text),
-        new Metadata { { CcrActionMiddleware.RefusedHeader, ((int)why.Code).ToString(CultureInfo.InvariantCulture) } });
+    public static RpcException Of(Refusal why)
+    {
+        Metadata trailers = [];
+        trailers.Add(CcrActionMiddleware.RefusedHeader, ((int)why.Code).ToString(CultureInfo.InvariantCulture));
+        AddOverload(trailers, why.OverloadedService);
+        return new RpcException(new Status(StatusOf(why.Code), why.Text), trailers);
+    }
+
+    /// <summary>Names the overloaded service, if there is one.</summary>
+    public static void AddOverload(Metadata trailers, string? service)
+    {
+        if (OverloadSigns.ValueOf(service) is { } value)
+        {
+            trailers.Add(OverloadSigns.Header, value);
+        }
+    }
+
+    /// <summary>The HTTP status that stands for a failed call. A lost connection is 502.</summary>
+    /// <remarks>Grpc.Net.Client reports 429, 502, 503 and 504 as Unavailable. Only its text has the number.</remarks>
+    public static int HttpStatusOf(Status status) => status switch
+    {
+        { StatusCode: StatusCode.DeadlineExceeded or StatusCode.Cancelled } => 504,
+        { DebugException: { } cause } => OverloadSigns.IsTimeout(cause) ? 504 : 502,
+        { StatusCode: StatusCode.ResourceExhausted } => 429,
+        { StatusCode: StatusCode.Unavailable } => status.Detail.Split("HTTP status code: ") is [_, string number]
+            && int.TryParse(number, CultureInfo.InvariantCulture, out int code) ? code : 503,
+        _ => 502,
+    };
 
     /// <summary>Reads what <see cref="Of"/> writes; null for any other end.</summary>
     public static Refusal? RefusalOf(RpcException end) => int.TryParse(

@@ -14,8 +14,13 @@ public sealed record CcrRetryResult(CcrOutcome Outcome, IReadOnlyList<Refusal> R
 /// <summary>The options of <see cref="CcrRetry"/>.</summary>
 public sealed record CcrRetryOptions
 {
-    /// <summary>The maximum number of retries.</summary>
-    public int RetriesMax { get; init; } = ClientLimits.RetriesMax;
+    /// <summary>
+    /// The maximum number of retries. Unless it is set, at most three follow a service's timeout or refusal of load.
+    /// </summary>
+    public int RetriesMax { get; init => (field, HasRetriesMax) = (value, true); } = ClientLimits.RetriesMax;
+
+    /// <summary>True if the program has set <see cref="RetriesMax"/>.</summary>
+    internal bool HasRetriesMax { get; private init; }
 
     /// <summary>The mean of the first delay. Each later delay is twice as long, up to <see cref="PauseMax"/>.</summary>
     public TimeSpan PauseMin { get; init; } = TimeSpan.FromMilliseconds(10);
@@ -68,6 +73,7 @@ public static class CcrRetry
         _ = TimeLimit.Checked(options.PauseMax, nameof(options.PauseMax));
         List<Refusal> refusals = [];
         CcrOutcome? last = null;
+        int overloadRetries = 0;
         await RetryLoop.RunAsync(AttemptAsync, options, cancellation).ConfigureAwait(false);
         return new CcrRetryResult(last!, refusals);
 
@@ -78,8 +84,16 @@ public static class CcrRetry
                 refusals.Add(last.Refusal!);
             }
 
-            last = await OnceAsync(client, servers, work, options, retries, cancellation).ConfigureAwait(false);
-            return last is { Refusal: { } why, Damages.Count: 0 } && IsPassing(why) && retries < options.RetriesMax;
+            (last, AtomicAction? action) =
+                await OnceAsync(client, servers, work, options, retries, cancellation).ConfigureAwait(false);
+            if (last.IsCommitted)
+            {
+                RetryBudget.NoteCommit(action!);
+            }
+
+            return last is { Refusal: { } why, Damages.Count: 0 } && IsPassing(why) && retries < options.RetriesMax
+                && (action is null || (why.OverloadedService ?? RetryBudget.OverloadedServiceOf(action)) is not { } busy
+                    || RetryBudget.TryTake(action, busy, overloadRetries++, options.HasRetriesMax));
         }
     }
 
@@ -91,7 +105,7 @@ public static class CcrRetry
             Math.Min(mean, longest.TotalMilliseconds) * (0.5 + options.Jitter()));
     }
 
-    private static async Task<CcrOutcome> OnceAsync(
+    private static async Task<(CcrOutcome Outcome, AtomicAction? Action)> OnceAsync(
         CcrClient client, IReadOnlyList<string> servers, Func<AtomicAction, CancellationToken, Task> work,
         CcrRetryOptions options, int retries, CancellationToken cancellation)
     {
@@ -110,18 +124,19 @@ public static class CcrRetry
                         .ConfigureAwait(false);
                 }
 
-                return outcome;
+                return (outcome, action);
             }
         }
         catch (CcrRefusedException e)
         {
-            return CcrOutcome.RolledBack(action?.State.EffectOutside ?? e.Refusal, action?.State.Outcome?.Damages);
+            return RolledBack(e.Refusal);
         }
         catch (CcrManagerLostException e) when (retries < options.RetriesMax)
         {
-            return CcrOutcome.RolledBack(
-                action?.State.EffectOutside ?? new Refusal(RefusalCode.AssociationLost, e.Message),
-                action?.State.Outcome?.Damages);
+            return RolledBack(new Refusal(RefusalCode.AssociationLost, e.Message));
         }
+
+        (CcrOutcome, AtomicAction?) RolledBack(Refusal why) =>
+            (CcrOutcome.RolledBack(action?.State.EffectOutside ?? why, action?.State.Outcome?.Damages), action);
     }
 }

@@ -89,6 +89,10 @@ internal static class DatabaseErrors
         && state is not (['0', '8', ..] or ['5', '7', ..] or "40003" or "70100")
         && CodeIn(error, "Server Error Code") is not "1180"; // "Got error ... during COMMIT"
 
+    /// <summary>True if the server has rejected a connection because it has too many.</summary>
+    public static bool IsSessionLimit(Exception error) =>
+        error is DbException { SqlState: "53300" } || CodeIn(error, "Server Error Code") is "1040" or "1203";
+
     /// <summary>The SQLSTATE of a violated constraint in SQL Server or SQLite, whose drivers set none.</summary>
     public static string? ImpliedStateOf(Exception error) =>
         CodeIn(error, "HelpLink.EvtID") is "515" or "547" or "2601" or "2627"

@@ -50,6 +50,10 @@ internal static class TransientErrors
     /// <summary>True if a retry would add to an overload.</summary>
     public static bool IsOverload(Exception error) => CausesOf(error).OfType<PoolTimeoutException>().Any();
 
+    /// <summary>True for a full pool, a server with too many sessions, and a driver's transient timeout.</summary>
+    public static bool IsOfBusyDatabase(Exception error) => IsOverload(error) || (IsTransient(error)
+        && CausesOf(error).Any(static cause => cause is TimeoutException || DatabaseErrors.IsSessionLimit(cause)));
+
     /// <summary>The message, with that of a database's error which a library such as EF Core has wrapped.</summary>
     public static string MessageOf(Exception error) => error is not (DbException or CcrException)
         && CausesOf(error).OfType<DbException>().FirstOrDefault() is { } cause

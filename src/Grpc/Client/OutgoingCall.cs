@@ -63,7 +63,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     /// <inheritdoc/>
     public void Dispose()
     {
-        _request.Lost("was disposed of before the end of its response");
+        _request.Lost("was disposed of before the end of its response", isOverload: true);
         _abandoned.Cancel();
     }
 
@@ -206,6 +206,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     /// <exception cref="CcrRefusedException">The failure is a refusal by the service.</exception>
     private async Task FailedAsync(Exception failure)
     {
+        _request.ReadOverload((failure as RpcException)?.Trailers.GetValue(OverloadSigns.Header));
         switch (failure)
         {
             case RpcException end when CallEnd.RefusalOf(end) is { } why:
@@ -224,10 +225,14 @@ internal sealed class OutgoingCall<TRequest, TResponse>
                 _request.Answered();
                 break;
             case RpcException end:
-                _request.Lost($"ended with {end.StatusCode}");
+                int status = CallEnd.HttpStatusOf(end.Status);
+                bool isByService = status == 503 && await IsMarkedAsync(end).ConfigureAwait(false);
+                _request.Lost(
+                    $"ended with {end.StatusCode}",
+                    await _request.IsOverloadAsync(status, isByService).ConfigureAwait(false));
                 break;
             default:
-                _request.Lost($"got no response ({failure.Message})");
+                _request.Lost($"got no response ({failure.Message})", OverloadSigns.IsTimeout(failure));
                 break;
         }
     }

@@ -66,7 +66,7 @@ internal sealed class IncomingCall<TResponse>(
         catch (Exception e)
         {
             branch.NoteError(e);
-            GiveUp(branch, service.Failed(e));
+            GiveUp(branch, e);
             throw;
         }
 
@@ -81,13 +81,15 @@ internal sealed class IncomingCall<TResponse>(
         }
         else
         {
-            GiveUp(branch, service.Failed(new RpcException(call.Status)));
+            GiveUp(branch, new RpcException(call.Status));
         }
     }
 
-    private void GiveUp(BranchContext branch, Refusal why)
+    private void GiveUp(BranchContext branch, Exception failure)
     {
-        branch.Refuse(why);
+        branch.NoteOverload(failure is RpcException { StatusCode: StatusCode.ResourceExhausted } ? service.Name : null);
+        branch.Refuse(service.Failed(failure));
         call.ResponseTrailers.Add(CallEnd.Trailer, CallEnd.GivenUp);
+        CallEnd.AddOverload(call.ResponseTrailers, branch.OverloadedService);
     }
 }

@@ -51,16 +51,19 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
                 throw underWay.Refused(refused, isKnown);
             }
 
+            bool isOverload = await underWay
+                .IsOverloadAsync((int)response.StatusCode, response.Headers.Contains(ResponseMarks.Header))
+                .ConfigureAwait(false);
             if (response.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable
                 or HttpStatusCode.GatewayTimeout)
             {
-                underWay.Lost($"was answered with {(int)response.StatusCode}");
+                underWay.Lost($"was answered with {(int)response.StatusCode}", isOverload);
             }
             else if (!isKnown)
             {
                 underWay.Lost($"was answered with {(int)response.StatusCode}, and the service's own response is "
                     + $"missing (a gateway has replaced it, or has removed the header {ResponseMarks.Header}: let it "
-                    + "pass, or set CcrService:RequireResponseHeader=false at the service)");
+                    + "pass, or set CcrService:RequireResponseHeader=false at the service)", isOverload);
             }
 
             if (response.StatusCode >= HttpStatusCode.InternalServerError)
@@ -83,7 +86,7 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
                 underWay.Answered();
             }
 
-            underWay.Lost($"got no response ({e.Message})");
+            underWay.Lost($"got no response ({e.Message})", OverloadSigns.IsTimeout(e));
             throw;
         }
     }

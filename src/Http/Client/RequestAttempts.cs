@@ -51,6 +51,11 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
             call.ForbidRetry(_effectOutside = below);
         }
 
+        if (response.Headers.NonValidated.TryGetValues(OverloadSigns.Header, out var overloaded))
+        {
+            call.ReadOverload(overloaded.ToString());
+        }
+
         if (!call.ServiceMarks || response.Headers.Contains(ResponseMarks.Header)
             || response.Headers.Contains(CcrActionMiddleware.RefusedHeader)
             || ResponseMarks.KindOfUnmarked((int)response.StatusCode) == ResponseKind.Unknown)

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Client.Settings;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 using Microsoft.Extensions.Logging;
@@ -17,6 +18,7 @@ internal abstract class ServiceRequest(string server)
     public const string OptOut = "Under CcrAmbient.EnterNothing() it is sent, and commits on its own.";
 
     private int _ended;
+    private volatile bool _hasOtherCause;
 
     /// <summary>True when the calling code works for an action.</summary>
     public static bool IsWithinAction => TransactionContext.Current is not null;
@@ -28,6 +30,11 @@ internal abstract class ServiceRequest(string server)
     public bool ServiceMarks { get; private set; }
 
     protected virtual TransactionWatch? Watch => null;
+
+    /// <summary>True if the transaction is known to be rolled back, which cancels its requests.</summary>
+    protected abstract bool IsRolledBack { get; }
+
+    protected abstract IServiceNetwork? Network { get; }
 
     /// <summary>Null outside an action.</summary>
     /// <exception cref="CcrRefusedException">The action is rolled back already, or can only be.</exception>
@@ -112,10 +119,39 @@ internal abstract class ServiceRequest(string server)
 
     /// <summary>No word of the service came.</summary>
     /// <param name="instead">What happened: "was answered with 502".</param>
-    public void Lost(string instead) => End(Unknown(instead));
+    /// <param name="isOverload">The request has timed out, or was rejected because of the load.</param>
+    public void Lost(string instead, bool isOverload = false) => End(Unknown(instead, isOverload));
+
+    /// <summary>
+    /// True if a status reports a timeout or a refusal of load. A gateway also responds with 503 while the service
+    /// restarts, so that status counts only if the service can be reached.
+    /// </summary>
+    /// <param name="status">The HTTP status.</param>
+    /// <param name="isByService">The response has the service's mark.</param>
+    public async ValueTask<bool> IsOverloadAsync(int status, bool isByService) => !_hasOtherCause && status switch
+    {
+        408 or 429 or 504 => true,
+        503 => isByService || Network is null || await Network.IsRunningAsync(server).ConfigureAwait(false),
+        _ => false,
+    };
+
+    /// <summary>Takes the value of <see cref="OverloadSigns.Header"/> from a response.</summary>
+    public void ReadOverload(string? value)
+    {
+        _hasOtherCause |= value == OverloadSigns.OtherCause;
+        if (OverloadSigns.ServiceIn(value) is { } service)
+        {
+            NoteOverload(service);
+        }
+    }
 
     /// <summary>The request has ended with the headers of its response, and the body then breaks off.</summary>
-    public void CutShort(Exception cause) => RollBack(Unknown($"got only a part of its response ({cause.Message})"));
+    public void CutShort(Exception cause)
+    {
+        Refusal why = Unknown($"got only a part of its response ({cause.Message})", OverloadSigns.IsTimeout(cause));
+        NoteOverloadOf(why);
+        RollBack(why);
+    }
 
     /// <summary>Ends it; with a reason, the action can only be rolled back.</summary>
     public void End(Refusal? unknown)
@@ -128,9 +164,12 @@ internal abstract class ServiceRequest(string server)
                 Watch?.Note(FailureReason.Of(unknown, server));
             }
 
+            NoteOverloadOf(unknown);
             Ended(unknown);
         }
     }
+
+    protected abstract void NoteOverload(string service);
 
     protected abstract Task<(RequestContext, ServerPlace)> NumberedAsync(CancellationToken cancellation);
 
@@ -140,8 +179,19 @@ internal abstract class ServiceRequest(string server)
 
     protected abstract void Warn(string line);
 
-    private Refusal Unknown(string instead) => new(RefusalCode.AssociationLost,
-        $"A request to {server} {instead}, so its effect is unknown: retry as a new transaction.");
+    private Refusal Unknown(string instead, bool isOverload) => new(RefusalCode.AssociationLost,
+        $"A request to {server} {instead}, so its effect is unknown: retry as a new transaction.")
+    {
+        OverloadedService = isOverload && !IsRolledBack ? server : null,
+    };
+
+    private void NoteOverloadOf(Refusal? why)
+    {
+        if (why?.OverloadedService is { } service)
+        {
+            NoteOverload(service);
+        }
+    }
 
     private sealed class OfAction(string server, AtomicAction action) : ServiceRequest(server)
     {
@@ -149,14 +199,28 @@ internal abstract class ServiceRequest(string server)
 
         protected override TransactionWatch? Watch => action.State.Watch;
 
+        protected override bool IsRolledBack => action.State.Outcome is not null;
+
+        protected override IServiceNetwork? Network => action.Client.Host?.Network;
+
         public override Task<T> WaitAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken cancellation) =>
             _request.WaitAsync(ask, cancellation);
 
         protected override async Task<(RequestContext, ServerPlace)> NumberedAsync(CancellationToken cancellation)
         {
-            RequestContext context = await action.RequestContextAsync(Server, cancellation).ConfigureAwait(false);
-            return (_request.Numbered(context), action.AtServers.Find(Server)!);
+            try
+            {
+                RequestContext context = await action.RequestContextAsync(Server, cancellation).ConfigureAwait(false);
+                return (_request.Numbered(context), action.AtServers.Find(Server)!);
+            }
+            catch (OperationCanceledException) when (!IsRolledBack && action.State.RollbackOnly is not null)
+            {
+                NoteOverload(Server); // the call has timed out before the service began its branch
+                throw;
+            }
         }
+
+        protected override void NoteOverload(string service) => RetryBudget.NoteOverload(action, service);
 
         protected override void RollBack(Refusal why) => action.State.CanOnlyRollBack(why);
 
@@ -180,6 +244,10 @@ internal abstract class ServiceRequest(string server)
     {
         private readonly RequestNumber _number = RequestNumbers.Of(branch).Next();
 
+        protected override bool IsRolledBack => branch.Stopped.IsCancellationRequested;
+
+        protected override IServiceNetwork? Network => (branch.Tag as BranchRequests)?.Network;
+
         public override async Task<T> WaitAsync<T>(
             Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
         {
@@ -193,6 +261,8 @@ internal abstract class ServiceRequest(string server)
             ServerPlace place = await branch.TransOpenSubAsync(Server, cancellation).ConfigureAwait(false);
             return (RequestProof.Numbered(RequestProof.Context(branch.Action, place), _number), place);
         }
+
+        protected override void NoteOverload(string service) => branch.NoteOverload(service);
 
         protected override void RollBack(Refusal why) => branch.Refuse(why);
 

@@ -1,3 +1,4 @@
+using Ccr.Client.Settings;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Http;
@@ -15,6 +16,9 @@ internal sealed class BranchRequests(AnswerSpace space)
     private bool _isOver;
 
     private readonly record struct Key(long Caller, long Number, UInt128 Target);
+
+    /// <summary>The service's links to other applications. Null unless its manager is embedded.</summary>
+    public IServiceNetwork? Network { get; init; }
 
     /// <summary>Held by the request that is at work, where they work one after the other.</summary>
     public SemaphoreSlim Turn { get; } = new(1);

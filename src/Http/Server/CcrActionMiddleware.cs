@@ -82,6 +82,7 @@ public sealed class CcrActionMiddleware(RequestDelegate next, CcrService service
             branch.Work.NoteHandler(http.GetEndpoint()?.DisplayName ?? "");
             if (http.Response.StatusCode >= StatusCodes.Status500InternalServerError && !recorder.IsPostponed)
             {
+                branch.NoteOverload(http.Response.StatusCode is 503 or 504 ? service.Name : null);
                 branch.Refuse(new Refusal(RefusalCode.Resource,
                     $"A request to {service.Name} was answered with {http.Response.StatusCode}."));
             }

@@ -245,5 +245,8 @@ public sealed partial class CcrService
         : new Refusal(RefusalCode.Resource, $"A request to {Name} failed: {TransientErrors.MessageOf(e)}");
 
     internal Refusal RolledBack(BranchContext branch) => branch.EffectOutside ?? new(RefusalCode.NotBegun,
-        $"The branch of {branch.Action} at {Name} was rolled back while the request was running or waiting.");
+        $"The branch of {branch.Action} at {Name} was rolled back while the request was running or waiting.")
+    {
+        OverloadedService = branch.OverloadedService,
+    };
 }

@@ -142,7 +142,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     ValueTask<Refusal?> IBranchResource.BeginAsync(BranchContext branch, CancellationToken cancellation)
     {
         Volatile.Write(ref _activeAt, _time.GetTimestamp());
-        branch.Tag = new BranchRequests(_answers);
+        branch.Tag = new BranchRequests(_answers) { Network = Router?.Network };
         return new((Refusal?)null);
     }
 

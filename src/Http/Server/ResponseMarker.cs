@@ -107,6 +107,7 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
 
         // This also replaces a mark that the application has copied from another service's response.
         http.Response.Headers[ResponseMarks.Header] = ResponseMarks.ValueOf(kind);
+        http.Response.Headers[OverloadSigns.Header] = OverloadSigns.ValueOf(Branch);
         return Task.CompletedTask;
     }
 

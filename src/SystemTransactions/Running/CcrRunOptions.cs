@@ -29,7 +29,10 @@ public sealed record CcrRunOptions
         init => field = value is { } time ? TimeLimit.Checked(time, nameof(value)) : null;
     }
 
-    /// <summary>How often the work is run again after a transient error. The default is 20.</summary>
+    /// <summary>
+    /// How often the work is run again after a transient error. The default is 20. Unless it is set, at most three of
+    /// these retries follow a service's timeout or refusal of load.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">It is negative.</exception>
     public int RetriesMax
     {
@@ -37,9 +40,12 @@ public sealed record CcrRunOptions
         init
         {
             ArgumentOutOfRangeException.ThrowIfNegative(value);
-            field = value;
+            (field, HasRetriesMax) = (value, true);
         }
     } = ClientLimits.RetriesMax;
+
+    /// <summary>True if the program has set <see cref="RetriesMax"/>.</summary>
+    internal bool HasRetriesMax { get; private init; }
 
     /// <summary>An attempt that fails this long after the call is the last one. The default is 30 seconds.</summary>
     /// <exception cref="ArgumentOutOfRangeException">It is negative, and not infinite.</exception>

@@ -25,6 +25,7 @@ internal sealed class TransactionRun(
     private TransactionWatch? _watch;
     private ScopeAction? _committed;
     private bool _wasVictim;
+    private int _overloadRetries;
 
     private bool HasTimeLeft => options.RetryTimeout == Timeout.InfiniteTimeSpan
         || owner.Options.Time.GetElapsedTime(_began) < options.RetryTimeout;
@@ -153,6 +154,7 @@ internal sealed class TransactionRun(
             await CommitAsync(transaction, scope).ConfigureAwait(false);
             fence.End(hasCommitted: true);
             UnitOfWork.WarnOfUnsaved(transaction.TransactionInformation, owner.Lines);
+            RetryBudget.NoteCommit(scope.Action);
             _committed = scope;
             return false;
         }
@@ -169,6 +171,7 @@ internal sealed class TransactionRun(
             _wasVictim |= scope is { Action.IsVictim: true };
             await WaitForServiceReasonAsync(e, scope?.Action).ConfigureAwait(false);
             bool isTransient = IsTransient(e, scope?.Action); // the rollback replaces the action's reason
+            string? overloaded = OverloadedServiceOf(e, scope?.Action);
             bool isRolledBack = scope is null || await IsRolledBackAsync(transaction, scope).ConfigureAwait(false);
             if (scope?.Action.State.EffectOutside is { } outside
                 && e is not CcrRefusedException { Refusal.Code: RefusalCode.EffectOutside })
@@ -179,7 +182,8 @@ internal sealed class TransactionRun(
             bool isSafe = isRolledBack && !TransientErrors.ForbidsRetry(attempt.Failure);
             bool isWithinLimits = retries < options.RetriesMax && HasTimeLeft;
             return isSafe && isWithinLimits && await HasPrepareEndedAsync(scope?.Action).ConfigureAwait(false)
-                && IsWanted(e, isTransient && AbruptEnd.WhyAborted(clone) is not TimeoutException);
+                && IsWanted(e, AbruptEnd.WhyAborted(clone) is not TimeoutException
+                    && (overloaded is null ? isTransient : TryTakeFromBudget(scope!.Action, overloaded)));
         }
         finally
         {
@@ -199,6 +203,15 @@ internal sealed class TransactionRun(
 
     private bool IsWanted(Exception error, bool isTransient) =>
         options.ShouldRetry is { } ask && !cancellation.IsCancellationRequested ? ask(error, isTransient) : isTransient;
+
+    private string? OverloadedServiceOf(Exception error, AtomicAction? action) =>
+        action is null || cancellation.IsCancellationRequested || TransientErrors.IsConflict(error)
+        || TransientErrors.IsOverload(error)
+            ? null
+            : RetryBudget.OverloadedServiceOf(action);
+
+    private bool TryTakeFromBudget(AtomicAction action, string service) =>
+        RetryBudget.TryTake(action, service, _overloadRetries++, options.HasRetriesMax);
 
     /// <summary>The work may have seen only a consequence, such as a cancelled COPY or a service's 500.</summary>
     private static bool IsTransient(Exception error, AtomicAction? action)
