@@ -88,19 +88,41 @@ internal sealed class Invitations(Lane lane, Coordinator coordinator, IReadOnlyL
     private void LookUp(Placement placement, bool fresh, NodeName failed = default)
     {
         placement.AskedAfresh |= fresh;
-        lane.Locator.Find(placement.Server, fresh, (node, refusal) =>
+        lane.Locator.Find(placement.Server, fresh, coordinator.RootChoosesReplicas, (node, refusal) =>
         {
-            if (lane.Locator.ReplicasOf(placement.Server) is { } replicas)
+            if (refusal is null && lane.Locator.ReplicasOf(placement.Server) is { } replicas)
             {
-                node = ReplicaChoice.Of(coordinator.Action, replicas, path, failed);
+                ChooseReplica(placement, replicas, failed);
             }
+            else
+            {
+                Located(placement, node, refusal);
+                BeginNew();
+            }
+        });
+    }
 
-            Located(placement, node, refusal);
+    private void ChooseReplica(Placement placement, ReplicasChanged replicas, NodeName failed)
+    {
+        // A call back into a service is rejected as a cycle. At another replica it could deadlock.
+        if (path.FirstOrDefault(replicas.Nodes.Contains) is { IsNone: false } ancestor)
+        {
+            Located(placement, ancestor, null);
+            return;
+        }
+
+        // Below a root of an earlier release, callers agree only if they all pick among all replicas.
+        IReadOnlyList<NodeName> candidates =
+            coordinator.RootChoosesReplicas && replicas.Routed.Count > 0 ? replicas.Routed : replicas.Nodes;
+        NodeName proposed = ReplicaChoice.Of(coordinator.Action, candidates, failed);
+        coordinator.Replicas.Propose(placement.Server, proposed, failed, (node, address) =>
+        {
+            Located(placement, node, null, address);
             BeginNew();
         });
     }
 
-    private void Located(Placement placement, NodeName node, Refusal? refusal)
+    private void Located(Placement placement, NodeName node, Refusal? refusal, string address = "")
     {
         if (coordinator.Phase != ActionPhase.Active)
         {
@@ -127,7 +149,7 @@ internal sealed class Invitations(Lane lane, Coordinator coordinator, IReadOnlyL
         }
         else
         {
-            PlaceAt(placement, node);
+            PlaceAt(placement, node, address);
         }
     }
 
@@ -186,7 +208,7 @@ internal sealed class Invitations(Lane lane, Coordinator coordinator, IReadOnlyL
         }
     }
 
-    private void PlaceAt(Placement placement, NodeName node)
+    private void PlaceAt(Placement placement, NodeName node, string address)
     {
         // A place from memory may be out of date: the Server has moved, and is looked for once more (SEM-7).
         placement.Retry = why =>
@@ -204,7 +226,8 @@ internal sealed class Invitations(Lane lane, Coordinator coordinator, IReadOnlyL
         RemoteBranch? branch = Branches.Remotes.FirstOrDefault(b => b.Node == node && b.CanExtend);
         if (branch is null)
         {
-            branch = new RemoteBranch(lane, coordinator, node, lane.Actions.NextBranch(coordinator.Action));
+            branch = new RemoteBranch(
+                lane, coordinator, node, lane.Actions.NextBranch(coordinator.Action), address: address);
             Branches.Add(branch);
             _notBegun.Add(branch);
         }

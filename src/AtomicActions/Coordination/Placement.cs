@@ -85,17 +85,21 @@ internal sealed class Placement(OpenRequest request, string server)
 internal sealed class Locator(Lane lane)
 {
     private readonly Dictionary<string, NodeName> _known = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, IReadOnlyList<NodeName>> _replicas = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ReplicasChanged> _replicas = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<Action<NodeName, Refusal?>>> _asked = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Tells where a Server is, at once when it is remembered. A wrong memory is found out by its refusal.
     /// </summary>
-    internal void Find(string server, bool fresh, Action<NodeName, Refusal?> found)
+    /// <param name="server">Its name.</param>
+    /// <param name="fresh">The remembered place has failed.</param>
+    /// <param name="needsRouted">A service counts as found only if its load balancer routes to a known replica.</param>
+    /// <param name="found">Gets the node, or the reason why there is none.</param>
+    internal void Find(string server, bool fresh, bool needsRouted, Action<NodeName, Refusal?> found)
     {
-        if (_replicas.TryGetValue(server, out IReadOnlyList<NodeName>? replicas))
+        if (ReplicasOf(server) is { } replicas && (replicas.Routed.Count > 0 || !needsRouted))
         {
-            found(replicas[0], null);
+            found(replicas.Nodes[0], null);
             return;
         }
 
@@ -120,14 +124,18 @@ internal sealed class Locator(Lane lane)
     }
 
     /// <summary>The nodes that offer a service as replicas; null for an ordinary Server.</summary>
-    internal IReadOnlyList<NodeName>? ReplicasOf(string server) => _replicas.GetValueOrDefault(server);
+    internal ReplicasChanged? ReplicasOf(string server) => _replicas.GetValueOrDefault(server);
 
     internal void Changed(ReplicasChanged changed)
     {
         _replicas.Remove(changed.Server);
-        if (changed.Nodes is [NodeName any, ..])
+        if (changed.Nodes.Count > 0)
         {
-            _replicas.Add(changed.Server, changed.Nodes);
+            _replicas.Add(changed.Server, changed);
+        }
+
+        if (changed.Routed is [NodeName any, ..])
+        {
             Located(new ServerLocated(changed.Server, any, null));
         }
 

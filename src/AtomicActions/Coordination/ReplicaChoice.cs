@@ -4,21 +4,18 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActions;
 
 /// <summary>
-/// Picks the replica of a service for a transaction, by rendezvous hashing. Two callers in one transaction pick the
-/// same one, and so share its locks (SEM-11).
+/// Picks the replica of a service that a caller proposes for a transaction, by rendezvous hashing. Two callers with the
+/// same replicas pick the same one, even without a <see cref="ReplicaAgreement"/>.
 /// </summary>
 internal static class ReplicaChoice
 {
     /// <param name="action">The transaction.</param>
     /// <param name="replicas">At least one.</param>
-    /// <param name="ancestors">One of them is picked first, so that a cycle is rejected, and does not deadlock.</param>
     /// <param name="failed">It is picked last.</param>
-    internal static NodeName Of(
-        AtomicActionId action, IReadOnlyList<NodeName> replicas, IReadOnlyList<NodeName> ancestors, NodeName failed)
+    internal static NodeName Of(AtomicActionId action, IReadOnlyList<NodeName> replicas, NodeName failed)
     {
         uint seed = action.Suffix.StableHash();
-        return replicas.MaxBy(
-            node => ancestors.Contains(node) ? long.MaxValue : node == failed ? -1 : Score(node, seed));
+        return replicas.MaxBy(node => node == failed ? -1 : Score(node, seed));
     }
 
     /// <summary>Names differ in their last digit, which FNV alone does not spread.</summary>

@@ -52,13 +52,17 @@ internal sealed class ReplicaLinks : IDisposable
         _discoveries = (network?.Services ?? []).ToDictionary(
             service => service, service => new ServiceDiscovery(service, network!, dialer, Update, _stopping.Token),
             StringComparer.Ordinal);
+        Routes = new ServiceRoutes(DiscoveryOf, time, Update);
         HasLocationServer = network is null || (network.Certificate is null && store.HasSocket);
         _followed.UnionWith(options.PeerAddresses().Keys.Select(SlotNames.ApplicationOf).OfType<string>()
             .Select(SlotNames.SharedNameOf));
+        (options.IsAdopted ? null : network)?.Links = this;
     }
 
     /// <summary>Null for a manager that is no part of an application.</summary>
     public OwnRoster? Own { get; }
+
+    public ServiceRoutes Routes { get; }
 
     /// <summary>Null outside a cluster.</summary>
     public ClusterLinks? Cluster { get; }
@@ -106,7 +110,19 @@ internal sealed class ReplicaLinks : IDisposable
         {
             if (!TellChanges() && _told is not null)
             {
-                link.Connection!.Send(new Announce([]) { Roster = _told });
+                link.Connection!.Send(WithLease(_told));
+            }
+        }
+    }
+
+    /// <summary>Tells all peers that the load balancer routes to this replica.</summary>
+    public void RenewLease()
+    {
+        lock (_lock)
+        {
+            if (!TellChanges() && _told is { Services.Count: > 0 })
+            {
+                _links.Broadcast(WithLease(_told), except: null);
             }
         }
     }
@@ -134,6 +150,7 @@ internal sealed class ReplicaLinks : IDisposable
         if (announce.Roster is { } roster)
         {
             link.Roster = roster;
+            Routes.Take(link);
             Update();
         }
     }
@@ -149,15 +166,15 @@ internal sealed class ReplicaLinks : IDisposable
                     .Select(slot => (Slot: slot, Teller: link.Peer!)))
                 .GroupBy(one => one.Slot.Identity.Node)
                 .ToDictionary(slots => slots.Key, slots => slots.MaxBy(one => one.Slot.Identity.Epoch));
-            Dictionary<string, NodeName[]> offers = (
+            Dictionary<string, ReplicasChanged> offers = Routes.Select((
                 from link in linked
                 where link.OpenedHere
                 from service in link.Roster!.Services
                 where MayOffer(link.Peer!, service)
-                group link.Peer!.Node by service)
-                .ToDictionary(nodes => nodes.Key, nodes => nodes.Distinct().Order().ToArray(), StringComparer.Ordinal);
+                select (Service: service, Link: link))
+                .ToLookup(offer => offer.Service, offer => offer.Link, StringComparer.Ordinal));
             _followed.UnionWith(offers.Where(offer => _discoveries.ContainsKey(offer.Key))
-                .SelectMany(offer => offer.Value).Select(SlotNames.ApplicationOf).OfType<string>());
+                .SelectMany(offer => offer.Value.Nodes).Select(SlotNames.ApplicationOf).OfType<string>());
             _location.SetReplicas(offers);
             offers.Keys.Where(_discoveries.ContainsKey).ToList().ForEach(NotePresent);
         }
@@ -170,6 +187,16 @@ internal sealed class ReplicaLinks : IDisposable
     {
         Own?.Sync();
         _store.Membership?.Address = _links.Address;
+        if (Routes.IsOutdated)
+        {
+            Update();
+        }
+
+        if (_told is { Services.Count: > 0 } && _links.All.Any(IsEarlierIntermediate))
+        {
+            _options.Network!.NoteRouted();
+        }
+
         NodeName[] wanted = _dialer.Wanted();
         (Announcement Slot, ManagerIdentity Teller)[] toLink;
         lock (_lock)
@@ -224,6 +251,17 @@ internal sealed class ReplicaLinks : IDisposable
                     && _options.PeerAddresses().Keys.Any(node => SlotNames.AreOfOneApplication(peer.Node, node)));
     }
 
+    /// <summary>
+    /// A service of an earlier release picks among all replicas, and does not ask the root. While one may call here,
+    /// each replica keeps its lease, so that the other paths of a transaction pick the same replica.
+    /// </summary>
+    private bool IsEarlierIntermediate(Link link) =>
+        link is { Phase: LinkPhase.Up, Roster: { RoutedMs: null, Services: [_, ..] offered } }
+        && !offered.Any(_discoveries.ContainsKey) && !SlotNames.AreOfOneApplication(link.Peer!.Node, _links.Self.Node);
+
+    private Announce WithLease(Roster roster) =>
+        new([]) { Roster = roster.Services.Count > 0 ? roster with { RoutedMs = _options.Network!.RoutedMs } : roster };
+
     private bool MayDiscover(string service) => _options.Peers.Count == 0 || !HasLocationServer
         || _time.NowMs() - _present.GetValueOrDefault(service, (0, _startedMs)).LastMs >= PeersFirstMs;
 
@@ -270,7 +308,7 @@ internal sealed class ReplicaLinks : IDisposable
         }
 
         _told = roster;
-        _links.Broadcast(new Announce([]) { Roster = roster }, except: null);
+        _links.Broadcast(WithLease(roster), except: null);
         return true;
     }
 

@@ -17,11 +17,14 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     private static readonly TimeSpan IntroductionWait = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan IntroductionPause = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>A replica renews its lease at most this often.</summary>
+    private const int RenewEveryMs = 1_000;
+
     private volatile string? _announced, _listenFailure;
     private volatile OwnRoster? _own;
     private volatile Tuple<int, string>? _forwarded;
     private volatile bool _isForwardedExpected;
-    private long _offeredAt = long.MinValue;
+    private long _offeredAt = long.MinValue, _routedAtMs = long.MinValue / 2, _renewedAtMs = long.MinValue / 2;
 
     /// <inheritdoc/>
     public ApplicationCertificate? Certificate { get; init; }
@@ -73,6 +76,12 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
         get => _own;
         set => _own = value;
     }
+
+    /// <summary>Those of the process's own manager.</summary>
+    public ReplicaLinks? Links { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The rest of this replica's lease (<see cref="RoutedReplicas"/>).</summary>
+    public int RoutedMs => (int)Math.Max(0, Volatile.Read(ref _routedAtMs) + RoutedReplicas.LeaseMs - time.NowMs());
 
     /// <summary>The port and the key for forwarded requests, or null.</summary>
     public Tuple<int, string>? Forwarded => _forwarded;
@@ -136,6 +145,20 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
 
         return null;
     }
+
+    /// <inheritdoc/>
+    public void NoteRouted()
+    {
+        (long now, long renewed) = (time.NowMs(), Volatile.Read(ref _renewedAtMs));
+        Volatile.Write(ref _routedAtMs, now);
+        if (now - renewed >= RenewEveryMs && Interlocked.CompareExchange(ref _renewedAtMs, now, renewed) == renewed)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(_ => Links?.RenewLease(), null);
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task<bool> IsRunningAsync(string service) => Links?.Routes.IsRunningAsync(service) ?? Task.FromResult(false);
 
     /// <inheritdoc/>
     public void ExpectForwarded() => _isForwardedExpected = true;

@@ -71,6 +71,9 @@ internal sealed class ServiceDiscovery(
         }
     }
 
+    /// <summary>Sends one request, and links to the replica that responds. True if that has succeeded.</summary>
+    public async Task<bool> ProbeAsync() => await AttemptAsync(isUrgent: true).ConfigureAwait(false) is null;
+
     private async Task RunAsync(bool isUrgent)
     {
         for (bool isOver = false; !isOver; isUrgent = true)

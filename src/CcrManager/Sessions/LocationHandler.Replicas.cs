@@ -9,31 +9,39 @@ namespace Ccr.CcrManager.Sessions;
 internal sealed partial class LocationHandler
 {
     private readonly Dictionary<string, NodeName> _found = new(StringComparer.Ordinal);
-    private Dictionary<string, NodeName[]> _offers = new(StringComparer.Ordinal);
+    private Dictionary<string, ReplicasChanged> _offers = new(StringComparer.Ordinal);
 
     /// <summary>Searches for replicas. Set before the first question.</summary>
     public ReplicaLinks? Replicas { get; set; }
 
     /// <summary>Tells the lanes what has changed. The caller has to kick them.</summary>
-    public void SetReplicas(Dictionary<string, NodeName[]> offers)
+    public void SetReplicas(Dictionary<string, ReplicasChanged> offers)
     {
         lock (_lock)
         {
             foreach (string server in _offers.Keys.Union(offers.Keys))
             {
-                NodeName[] nodes = offers.GetValueOrDefault(server, []);
-                if (!nodes.SequenceEqual(_offers.GetValueOrDefault(server, [])))
+                ReplicasChanged now = offers.GetValueOrDefault(server) ?? new(server, []);
+                if (_offers.GetValueOrDefault(server) is not { } before || !now.Nodes.SequenceEqual(before.Nodes)
+                    || !now.Routed.SequenceEqual(before.Routed))
                 {
-                    Lanes!.EnqueueAll(new ReplicasChanged(server, nodes));
+                    Lanes!.EnqueueAll(now);
                     _found.Remove(server);
                 }
             }
 
             _offers = offers;
-            foreach (LookUp answered in _waiting.Values.Where(one => offers.ContainsKey(one.Server)).ToList())
+            foreach (LookUp lookUp in _waiting.Values.Where(one => offers.ContainsKey(one.Server)).ToList())
             {
-                _waiting.Remove((answered.Server, answered.Fresh));
-                _byReference.Remove(answered.Reference);
+                if (IsRouted(lookUp.Server))
+                {
+                    _waiting.Remove((lookUp.Server, lookUp.Fresh));
+                    _byReference.Remove(lookUp.Reference);
+                }
+                else
+                {
+                    Search(lookUp.Server);
+                }
             }
         }
     }
@@ -48,13 +56,36 @@ internal sealed partial class LocationHandler
         }
     }
 
+    private bool IsRouted(string server) => _offers.GetValueOrDefault(server) is { Routed.Count: > 0 };
+
+    /// <summary>Looks for a first replica, or for one that the load balancer routes to.</summary>
+    private void Search(string server)
+    {
+        if (_offers.ContainsKey(server))
+        {
+            Replicas!.Routes.Probe(server);
+        }
+        else
+        {
+            Replicas?.Search(server);
+        }
+    }
+
     /// <summary>It ends a little before the transaction's own timeout, which could not say why.</summary>
-    private bool IsSearching(LookUp lookUp) => Replicas?.DiscoveryOf(lookUp.Server) is { IsSearching: true }
+    private bool IsSearching(LookUp lookUp) =>
+        (_offers.ContainsKey(lookUp.Server) || Replicas?.DiscoveryOf(lookUp.Server) is { IsSearching: true })
         && time.GetElapsedTime(lookUp.AskedAt).TotalMilliseconds < options.BeginTimeoutMs * 0.9;
 
     private void EndUnlessSearching(LookUp lookUp, ServerLocated answer)
     {
         ServiceDiscovery? discovery = Replicas?.DiscoveryOf(lookUp.Server);
+        if (answer.Refusal is null && _offers.ContainsKey(lookUp.Server))
+        {
+            // The Location Server does not know which replicas the load balancer routes to.
+            answer = new ServerLocated(lookUp.Server, default, new Refusal(
+                RefusalCode.NodeUnreachable, $"No replica of the service {lookUp.Server} takes transactions now."));
+        }
+
         if (answer.Refusal is not { } refusal)
         {
             if (discovery is not null)

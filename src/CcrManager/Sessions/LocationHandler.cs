@@ -45,7 +45,7 @@ internal sealed partial class LocationHandler(
             {
                 Answer(lane, new ServerLocated(wanted.Server, self, null));
             }
-            else if (_offers.ContainsKey(wanted.Server))
+            else if (IsRouted(wanted.Server))
             {
                 // The list of its replicas is on its way to the lane, and is the answer.
             }
@@ -60,7 +60,7 @@ internal sealed partial class LocationHandler(
             }
             else
             {
-                Replicas?.Search(wanted.Server);
+                Search(wanted.Server);
                 Begin(lane, wanted);
             }
         }

@@ -72,6 +72,11 @@ internal static class Discovery
         string? text = isAddressed
             ? await network.IntroduceAsync(asked is not [_, "idle", ..], http.RequestAborted).ConfigureAwait(false)
             : null;
+        if (text is not null)
+        {
+            network.NoteRouted();
+        }
+
         http.Response.Headers.CacheControl = "no-store";
         http.Response.StatusCode = text is not null ? StatusCodes.Status200OK
             : isAddressed ? StatusCodes.Status503ServiceUnavailable
