@@ -43,6 +43,8 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
     /// <summary>True while a branch is open, or a database branch below it has not ended.</summary>
     internal bool HasBranches => _work.HasBranches;
 
+    internal BranchContext? Find(AtomicActionId action, BranchId branch) => _work.Find(new BranchKey(action, branch));
+
     /// <summary>Starts a Server without waiting for the manager. To wait, await <see cref="Registered"/>.</summary>
     public static CcrServer Start(CcrServerOptions options, IBranchResource resource)
     {
