@@ -140,7 +140,8 @@ internal sealed class Invitations(Lane lane, Coordinator coordinator, IReadOnlyL
         else if (path.Contains(node))
         {
             Refuse(placement, RefusalCode.Cycle,
-                $"{placement.Server} is on {node}, which is an ancestor of {lane.Self.Node} in {coordinator.Action}.");
+                $"{placement.Server} is on {node}, which is an ancestor of {lane.Self.Node} in {coordinator.Action}. "
+                + $"A call cannot come back to its caller: move this one out of {lane.Self.Node}, into {node}.");
         }
         else if (path.Count + 2 > Limits.TreeDepthMax)
         {

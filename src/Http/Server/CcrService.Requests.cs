@@ -62,6 +62,7 @@ public sealed partial class CcrService
                 return doubt;
             }
 
+            AddressedBranch.Enter(server, context, request.Branch);
             using CancellationTokenSource either =
                 CancellationTokenSource.CreateLinkedTokenSource(cancellation, request.Branch.Stopped);
             return context.Request is { } number
@@ -205,7 +206,8 @@ public sealed partial class CcrService
                 return new Refusal(RefusalCode.WrongState,
                     $"Another request of {branch.Action} has been running in {Name} for {_options.RequestWaitMs} ms. A "
                     + "call that comes back to its own service waits for itself: set "
-                    + $"{CcrServiceOptions.Section}:{nameof(CcrServiceOptions.OneRequestAtATime)} to false there.");
+                    + $"{CcrServiceOptions.Section}:{nameof(CcrServiceOptions.OneRequestAtATime)} to false there. "
+                    + "Two services that call each other wait too: make their caller call them one after the other.");
             }
         }
         catch (OperationCanceledException) when (!callers.IsCancellationRequested)
