@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ccr.Client;
 using Ccr.Http;
 using Ccr.Protocol.Messages;
 using Grpc.Core;
@@ -27,18 +28,18 @@ internal static class CallEnd
         or StatusCode.PermissionDenied or StatusCode.Unauthenticated;
 
     /// <summary>The end of a call that the service does not work at.</summary>
-    public static RpcException Of(Refusal why)
+    public static RpcException Of(Refusal why, BranchContext? branch = null)
     {
         Metadata trailers = [];
         trailers.Add(CcrActionMiddleware.RefusedHeader, ((int)why.Code).ToString(CultureInfo.InvariantCulture));
-        AddOverload(trailers, why.OverloadedService);
+        AddOverload(trailers, OverloadSigns.ValueOf(why.OverloadedService) ?? OverloadSigns.ValueOf(branch));
         return new RpcException(new Status(StatusOf(why.Code), why.Text), trailers);
     }
 
-    /// <summary>Names the overloaded service, if there is one.</summary>
-    public static void AddOverload(Metadata trailers, string? service)
+    /// <summary>Adds a value of <see cref="OverloadSigns.Header"/>, unless it is null.</summary>
+    public static void AddOverload(Metadata trailers, string? value)
     {
-        if (OverloadSigns.ValueOf(service) is { } value)
+        if (value is not null)
         {
             trailers.Add(OverloadSigns.Header, value);
         }

@@ -207,6 +207,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     private async Task FailedAsync(Exception failure)
     {
         _request.ReadOverload((failure as RpcException)?.Trailers.GetValue(OverloadSigns.Header));
+        await _request.WaitForReasonAsync().ConfigureAwait(false);
         switch (failure)
         {
             case RpcException end when CallEnd.RefusalOf(end) is { } why:

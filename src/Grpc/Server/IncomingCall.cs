@@ -57,7 +57,7 @@ internal sealed class IncomingCall<TResponse>(
         }
         catch (OperationCanceledException) when (branch.Stopped.IsCancellationRequested)
         {
-            throw CallEnd.Of(service.RolledBack(branch));
+            throw CallEnd.Of(service.RolledBack(branch), branch);
         }
         catch (Exception) when (branch.EffectOutside is not null)
         {
@@ -90,6 +90,6 @@ internal sealed class IncomingCall<TResponse>(
         branch.NoteOverload(failure is RpcException { StatusCode: StatusCode.ResourceExhausted } ? service.Name : null);
         branch.Refuse(service.Failed(failure));
         call.ResponseTrailers.Add(CallEnd.Trailer, CallEnd.GivenUp);
-        CallEnd.AddOverload(call.ResponseTrailers, branch.OverloadedService);
+        CallEnd.AddOverload(call.ResponseTrailers, OverloadSigns.ValueOf(branch.OverloadedService));
     }
 }

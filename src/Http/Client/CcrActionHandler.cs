@@ -46,6 +46,11 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
             (HttpResponseMessage response, Refusal? refused) = await underWay.WaitAsync(
                 stop => AnswerAsync(request, attempts, stop), cancellationToken).ConfigureAwait(false);
             bool isKnown = attempts.IsKnownFrom(response);
+            if (refused is not null || !isKnown || (int)response.StatusCode is 502 or 503 or 504)
+            {
+                await underWay.WaitForReasonAsync().ConfigureAwait(false);
+            }
+
             if (refused is not null)
             {
                 throw underWay.Refused(refused, isKnown);

@@ -18,7 +18,7 @@ internal abstract class ServiceRequest(string server)
     public const string OptOut = "Under CcrAmbient.EnterNothing() it is sent, and commits on its own.";
 
     private int _ended;
-    private volatile bool _hasOtherCause;
+    private volatile bool _hasOtherCause, _reasonFollows;
 
     /// <summary>True when the calling code works for an action.</summary>
     public static bool IsWithinAction => TransactionContext.Current is not null;
@@ -139,9 +139,23 @@ internal abstract class ServiceRequest(string server)
     public void ReadOverload(string? value)
     {
         _hasOtherCause |= value == OverloadSigns.OtherCause;
+        _reasonFollows |= value == OverloadSigns.ReasonFollows;
         if (OverloadSigns.ServiceIn(value) is { } service)
         {
             NoteOverload(service);
+        }
+    }
+
+    /// <summary>
+    /// Waits for the managers' reason if the service has announced it. The response alone looks like a lost
+    /// connection, and would be retried even after an overload further down.
+    /// </summary>
+    public async ValueTask WaitForReasonAsync()
+    {
+        if (_reasonFollows)
+        {
+            await DelayUntilRolledBackAsync(ClientLimits.AnswerPatience)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -170,6 +184,8 @@ internal abstract class ServiceRequest(string server)
     }
 
     protected abstract void NoteOverload(string service);
+
+    protected abstract Task DelayUntilRolledBackAsync(TimeSpan limit);
 
     protected abstract Task<(RequestContext, ServerPlace)> NumberedAsync(CancellationToken cancellation);
 
@@ -222,6 +238,9 @@ internal abstract class ServiceRequest(string server)
 
         protected override void NoteOverload(string service) => RetryBudget.NoteOverload(action, service);
 
+        protected override Task DelayUntilRolledBackAsync(TimeSpan limit) =>
+            Task.Delay(limit, action.Client.Time, action.State.Undone);
+
         protected override void RollBack(Refusal why) => action.State.CanOnlyRollBack(why);
 
         protected override void Warn(string line) =>
@@ -263,6 +282,9 @@ internal abstract class ServiceRequest(string server)
         }
 
         protected override void NoteOverload(string service) => branch.NoteOverload(service);
+
+        protected override Task DelayUntilRolledBackAsync(TimeSpan limit) =>
+            Task.Delay(limit, branch.ServerOptions.Time, branch.Stopped);
 
         protected override void RollBack(Refusal why) => branch.Refuse(why);
 

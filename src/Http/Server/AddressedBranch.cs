@@ -14,9 +14,9 @@ internal static class AddressedBranch
     /// <summary>Records the request's own branch for the calling async method, unless that is the first one.</summary>
     public static void Enter(CcrServer server, RequestContext context, BranchContext first)
     {
-        if (context.Branch is { } own && !own.Equals(first.Branch))
+        if (!context.Branch.Equals(first.Branch))
         {
-            Current.Value = server.Find(context.Action, own);
+            Current.Value = server.Find(context.Action, context.Branch);
         }
     }
 
@@ -29,7 +29,7 @@ internal static class AddressedBranch
             return await first.TransOpenSubAsync(server, cancellation).ConfigureAwait(false);
         }
         catch (CcrRefusedException e) when (e.Refusal.Code == RefusalCode.Cycle
-            && Current.Value is { } own && own.Action == first.Action)
+            && Current.Value is { } own && own.Action.Equals(first.Action))
         {
             return await own.TransOpenSubAsync(server, cancellation).ConfigureAwait(false);
         }

@@ -100,6 +100,7 @@ public sealed class CcrActionMiddleware(RequestDelegate next, CcrService service
 
     internal static async Task RefuseAsync(HttpContext http, Refusal why)
     {
+        http.Features.Get<ResponseMarker>()?.Refused = why;
         http.Response.Clear();
         http.Response.StatusCode = StatusOf(why.Code);
         http.Response.Headers[RefusedHeader] = ((int)why.Code).ToString(CultureInfo.InvariantCulture);

@@ -15,6 +15,9 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
     /// <summary>Set when the handler begins.</summary>
     public BranchContext? Branch { get; set; }
 
+    /// <summary>Set when Ccr rejects the request.</summary>
+    public Refusal? Refused { get; set; }
+
     /// <summary>The one marker of this request.</summary>
     public static ResponseMarker Of(HttpContext http, RequestContext context, CcrService service)
     {
@@ -107,7 +110,8 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
 
         // This also replaces a mark that the application has copied from another service's response.
         http.Response.Headers[ResponseMarks.Header] = ResponseMarks.ValueOf(kind);
-        http.Response.Headers[OverloadSigns.Header] = OverloadSigns.ValueOf(Branch);
+        http.Response.Headers[OverloadSigns.Header] =
+            OverloadSigns.ValueOf(Refused?.OverloadedService) ?? OverloadSigns.ValueOf(Branch);
         return Task.CompletedTask;
     }
 

@@ -228,7 +228,8 @@ internal sealed class TransactionRun(
     {
         if (action is { AtManager.IsExtended: true, RolledBackBecause: null }
             && TransientErrors.CausesOf(error).Any(static cause =>
-                $"{ServiceNames.StatusCode.ValueOf(cause)}" is "InternalServerError" or "Unknown")) // HTTP, gRPC
+                cause is CcrRefusedException { Refusal.Code: RefusalCode.NotBegun }
+                || $"{ServiceNames.StatusCode.ValueOf(cause)}" is "InternalServerError" or "Unknown")) // HTTP, gRPC
         {
             await Task.Delay(ClientLimits.AnswerPatience, action.Client.Time, action.State.Undone)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
