@@ -31,7 +31,8 @@ internal sealed class ConnectionFaults(Deployment world)
     public void AtMessage(ConnectionEnd from, object message)
     {
         Record(from, message);
-        if (world is { HasFaults: true, Plan.Services.Scenario: ServiceScenario.Rolling } && message is byte[])
+        if (world is { HasFaults: true, Plan.Services.Scenario: ServiceScenario.Rolling or ServiceScenario.BlueGreen }
+            && message is byte[])
         {
             from.Delay(Random.Seconds(0, 0.025)); // slow links make a stop meet each phase of a transaction
         }

@@ -15,6 +15,11 @@ internal sealed class ServiceCall(Attempt attempt, int number)
     /// <summary>The replica in which a handler is working now.</summary>
     public Replica? RunsIn { get; set; }
 
+    /// <summary>The replica in which a handler has last worked.</summary>
+    public Replica? RanIn { get; set; }
+
+    public long SentUs { get; set; }
+
     public bool HasOverlapped { get; set; }
 
     public bool HasFailed { get; set; }
@@ -29,6 +34,8 @@ internal sealed class ServiceCall(Attempt attempt, int number)
     public string? Violation =>
         Executions > 1 ? $"Once: {this} was executed twice"
         : HasOverlapped ? $"Turn: {this} has run beside another one in the same replica"
+        : attempt.Requests.Exists(one => one.RanIn?.Application == RanIn?.Application && one.RanIn != RanIn)
+            ? $"Replica: {this} has run in another replica than a second request to its service"
         : HasFailed ? $"Handler: the handler of {this} has failed"
         : Sent != Received ? $"Response: the caller of {this} has not got the service's response"
         : null;

@@ -28,6 +28,9 @@ internal enum Handling
 /// <summary>The endpoint of every service. Half of its requests do their work in a RunAsync of their own.</summary>
 internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRuntime ccr, ServiceWorkload workload)
 {
+    /// <summary>The manual's limit for a replica that the balancer no longer routes to.</summary>
+    private const long UnroutedUsMax = 5_000_000;
+
     private Random Random => world.Random;
 
     public async Task HandleAsync(HttpContext http)
@@ -42,10 +45,21 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
             return;
         }
 
+        if (request.Attempt.Requests[0].SentUs - replica.Host!.UnroutedSinceUs > UnroutedUsMax)
+        {
+            world.Scheduler.Fail($"Routing: the balancer does not route to {replica.Name}, which has got {request}.");
+        }
+
+        if (world is { HasFaults: true, Plan.Services.Overloading: { } how } && replica.Application.Calls is [])
+        {
+            await FailUnderLoadAsync(http, request, how);
+            return;
+        }
+
         Handling handling = isPlain || Random.Chance(0.75) ? default : Random.Pick(world.Plan.Services!.Handlings);
         world.Transcript.Event(replica.Name, $"handler {handling}", $"{request}");
         request.HasOverlapped |= request.Attempt.Requests.Exists(one => one.RunsIn == replica);
-        (request.RunsIn, request.Executions) = (replica, request.Executions + 1);
+        (request.RunsIn, request.RanIn, request.Executions) = (replica, replica, request.Executions + 1);
         try
         {
             await RespondAsync(http, request, handling);
@@ -59,6 +73,12 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
                 world.Scheduler.Fail($"Exception in {replica.Name}: {e}"); // error middleware would hide it
             }
 
+            if (world.Plan.Services!.Overloading is not null && Random.Chance(0.5))
+            {
+                http.Response.StatusCode = StatusCodes.Status502BadGateway; // it looks like a lost connection
+                return;
+            }
+
             if (handling != Handling.CatchesError)
             {
                 throw;
@@ -70,6 +90,18 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
         {
             request.RunsIn = null;
         }
+    }
+
+    private async Task FailUnderLoadAsync(HttpContext http, ServiceCall request, Overloading how)
+    {
+        world.Transcript.Event(replica.Name, $"overload {how}", $"{request}");
+        await (how switch
+        {
+            Overloading.GivesUp => WorkAsync(request, Handling.Ordinary, http.RequestAborted),
+            Overloading.Stalls => Deployment.PauseAsync(2_000 * OverloadCheck.TimeoutMs),
+            _ => Task.CompletedTask,
+        });
+        http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
     }
 
     private async Task RespondAsync(HttpContext http, ServiceCall request, Handling handling)

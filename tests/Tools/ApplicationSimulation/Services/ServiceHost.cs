@@ -21,6 +21,9 @@ internal sealed class ServiceHost(Deployment world, Replica replica) : IHostLife
 
     public bool HasStarted { get; private set; }
 
+    /// <summary>Since when the balancer sends it no requests. Null while it does.</summary>
+    public long? UnroutedSinceUs { get; set; }
+
     public ServiceWorkload Workload { get; private set; } = null!;
 
     private ServicePlan Plan => world.Plan.Services!;

@@ -22,6 +22,12 @@ internal enum ServiceScenario
     /// <summary>The balancer repeats and retries many requests. No transaction may fail.</summary>
     Repeats,
 
+    /// <summary>New replicas run beside the old ones, and then get all requests. No transaction may fail.</summary>
+    BlueGreen,
+
+    /// <summary>The last service is too slow, or rejects all requests.</summary>
+    Overload,
+
     /// <summary>Transactions lock rows of the applications in any order. All have to commit.</summary>
     LockCycles,
 
@@ -61,6 +67,7 @@ internal sealed class ServicePlan
         RemovesMarks &= !IsHarmless || Resilience != Resilience.Retries; // a timeout during the query rolls back
         HttpFaults = IsHarmless ? [HttpFault.RepeatedRequest, HttpFault.RetriedRequest]
             : OneOrAll(Enum.GetValues<HttpFault>()[1..]);
+        Overloading = Scenario == ServiceScenario.Overload ? random.Pick(Enum.GetValues<Overloading>()) : null;
         Handlings = OneOrAll(Enum.GetValues<Handling>());
         (StatementFaults, RequestFaults, MessageFaults) = Scenario switch
         {
@@ -86,7 +93,8 @@ internal sealed class ServicePlan
     public ServiceScenario Scenario { get; }
 
     /// <summary>True if every transaction has to commit at its first attempt.</summary>
-    public bool IsHarmless => Scenario is ServiceScenario.Rolling or ServiceScenario.Repeats || HasWaits;
+    public bool IsHarmless => Scenario is ServiceScenario.Rolling or ServiceScenario.Repeats
+        or ServiceScenario.BlueGreen || HasWaits;
 
     /// <summary>True if the transactions are those of <see cref="WaitWorkload"/>, and there are no faults.</summary>
     public bool HasWaits => Scenario >= ServiceScenario.LockCycles;
@@ -105,6 +113,9 @@ internal sealed class ServicePlan
 
     /// <summary>What a quarter of the handlers do.</summary>
     public Handling[] Handlings { get; }
+
+    /// <summary>Null unless a service is overloaded.</summary>
+    public Overloading? Overloading { get; }
 
     public Resilience Resilience { get; }
 
@@ -127,6 +138,7 @@ internal sealed class ServicePlan
 
     public override string ToString() =>
         $"{Scenario}: {(IsDiamond ? "diamond" : "chain")}; resilience {Resilience}"
+        + (Overloading is { } how ? $"; the service {how}" : "")
         + (RequestFaults > 0 && HttpFaults is [var fault] ? $"; only {fault}" : "")
         + (!IsHarmless && Handlings is [var handling] ? $"; handlers {handling}" : "")
         + (RemovesMarks ? "; marks removed" : "; marks kept") + (ReusesPorts ? "; reused ports" : "")

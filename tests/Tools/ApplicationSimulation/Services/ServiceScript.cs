@@ -26,6 +26,7 @@ internal sealed class ServiceScript(Deployment world, ServicePlan plan)
         ServiceScenario.Mixed => ScaleAsync(),
         ServiceScenario.Blackout => BlackOutAsync(),
         ServiceScenario.Rolling => Task.WhenAll(plan.Applications.Select(ReplaceAsync)),
+        ServiceScenario.BlueGreen => SwitchAsync(),
         ServiceScenario.Repeats => PauseAsync(2 * Second),
         _ => PauseAsync(4 * Second),
     };
@@ -95,6 +96,29 @@ internal sealed class ServiceScript(Deployment world, ServicePlan plan)
             await PauseAsync(Random.Seconds(0, Random.Pick([1, 1, 10])));
             world.Scale(application, Random.Next(1, 3));
         }
+    }
+
+    /// <summary>The callers pause after the switch, so that the first transactions find only expired leases.</summary>
+    private async Task SwitchAsync()
+    {
+        ApplicationPlan service = Random.Chance(0.7) ? plan.Applications[^1] : plan.Applications[1];
+        List<Replica> blue = world.ReplicasOf(service);
+        List<Replica> green = [.. Enumerable.Range(0, Random.Next(1, 3)).Select(_ => world.Start(service))];
+        green.ForEach(one => one.Host!.UnroutedSinceUs = long.MinValue / 2);
+        while (!green.TrueForAll(one => one.Host!.HasStarted))
+        {
+            await PauseAsync(Second / 10);
+        }
+
+        await PauseAsync(Random.Seconds(0.5, 2));
+        world.Transcript.Event("script", "switch of the balancer", service.Name);
+        green.ForEach(one => one.Host!.UnroutedSinceUs = null);
+        blue.ForEach(one => one.Host!.UnroutedSinceUs = world.Scheduler.NowUs);
+        await PauseAsync(Random.Pick([0, Second]));
+        world.HasFaults = false;
+        await PauseAsync(Random.Seconds(5, 6));
+        world.HasFaults = true;
+        await PauseAsync(Second);
     }
 
     private async Task ReplaceAsync(ApplicationPlan application)

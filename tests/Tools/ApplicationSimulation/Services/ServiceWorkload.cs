@@ -6,6 +6,8 @@ namespace Ccr.ApplicationSimulation.Services;
 /// <summary>An application's part of a transaction. The same code runs at the root and in a handler.</summary>
 internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRuntime ccr, IHttpClientFactory clients)
 {
+    private readonly OverloadCheck? _overload = world.Plan.Services!.Overloading is null ? null : new(world, replica);
+
     private Random Random => world.Random;
 
     private ApplicationPlan Application => replica.Application;
@@ -27,7 +29,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
         {
             if (world.HasFaults && Random.Chance(rate) && calls.Count(one => !one.IsCompleted) < 3)
             {
-                calls.Add(world.Plan.Services!.IsHarmless ? CommitAsync() : CallAsync(false));
+                calls.Add(world.Plan.Services!.IsHarmless ? CommitAsync() : CallAsync(isPlain: _overload is not null));
             }
         }
 
@@ -56,6 +58,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
                 throw new InvalidOperationException("The work has failed.");
             }
         });
+        _overload?.Ended(call);
         return call is { Told: Told.Committed, Attempts.Count: 1 };
     }
 
@@ -132,9 +135,14 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
     private async Task RequestAsync(Attempt attempt, string service, CancellationToken cancel)
     {
         ServiceCall request = world.Ledger.Request(attempt);
+        request.SentUs = world.Scheduler.NowUs;
+        int timeoutMs = _overload is not null && world.HasFaults && service == world.Plan.Applications[^1].Name
+            ? OverloadCheck.TimeoutMs
+            : 15_000;
         bool ignoresErrors = !attempt.Call.IsPlain && Random.Chance(0.6);
         using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        late.CancelAfter(TimeSpan.FromMilliseconds(ignoresErrors && Random.Chance(0.05) ? Random.Next(60) : 15_000));
+        timeoutMs = ignoresErrors && Random.Chance(0.05) ? Random.Next(60) : timeoutMs;
+        late.CancelAfter(TimeSpan.FromMilliseconds(timeoutMs));
         try
         {
             using HttpClient client = clients.CreateClient();
