@@ -81,6 +81,8 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
 
     protected Task<string> AskAsync(string database, string sql) => world.Cluster.ScalarAsync(sql, database);
 
+    protected string ConnectionStringOf(string database, string more) => world.Cluster.ConnectionString(database, more);
+
     protected string[] SettingsOf(string application, string database, int port = 0) =>
     [
         $"--urls=http://127.0.0.1:{port}", $"--Ccr:Application={application}",

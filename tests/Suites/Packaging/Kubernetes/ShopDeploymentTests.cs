@@ -50,6 +50,16 @@ public sealed class ShopDeploymentTests(ShopCluster cluster, ITestOutputHelper o
     }
 
     [Fact]
+    public async Task A_burst_of_300_orders_fails_no_request()
+    {
+        await Cluster.DeployAsync();
+
+        string[] failures = await DuringAsync(customers => customers.BurstAsync(300));
+
+        Assert.Empty(failures);
+    }
+
+    [Fact]
     public async Task With_a_quarter_of_a_CPU_the_replicas_start_and_fail_no_request()
     {
         string plain = Path.Combine(ThisBuild.Artifacts, "images", "plain");

@@ -48,6 +48,9 @@ public sealed class Customers : IDisposable
         Assert.True(late is null, late is null ? "" : $"{Summary}\n{await _cluster.DescribeAsync()}");
     }
 
+    /// <summary>Sends one order for each of so many customers, all at once.</summary>
+    public Task BurstAsync(int count) => Task.WhenAll(Enumerable.Range(0, count).Select(OrderOnceAsync));
+
     public Task StopAsync()
     {
         _isStopping = true;
@@ -85,18 +88,22 @@ public sealed class Customers : IDisposable
     {
         for (int customer = client; !_isStopping; customer = (customer + Clients) % 1_000)
         {
-            string id = $"{Guid.NewGuid()}";
-            try
-            {
-                using HttpResponseMessage response = await PostOnceAsync(_http, $"orders/{id}/{customer}");
-                _ledger.Enqueue((id, response.StatusCode, await response.Content.ReadAsStringAsync()));
-            }
-            catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
-            {
-                _ledger.Enqueue((id, null, e.GetBaseException().Message));
-            }
-
+            await OrderOnceAsync(customer);
             await Until.PassedAsync(TimeSpan.FromMilliseconds(200));
+        }
+    }
+
+    private async Task OrderOnceAsync(int customer)
+    {
+        string id = $"{Guid.NewGuid()}";
+        try
+        {
+            using HttpResponseMessage response = await PostOnceAsync(_http, $"orders/{id}/{customer}");
+            _ledger.Enqueue((id, response.StatusCode, await response.Content.ReadAsStringAsync()));
+        }
+        catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
+        {
+            _ledger.Enqueue((id, null, e.GetBaseException().Message));
         }
     }
 }
