@@ -277,7 +277,8 @@ internal abstract class ServiceRequest(string server)
 
         protected override async Task<(RequestContext, ServerPlace)> NumberedAsync(CancellationToken cancellation)
         {
-            ServerPlace place = await AddressedBranch.OpenBelowAsync(branch, Server, cancellation).ConfigureAwait(false);
+            ServerPlace place =
+                await AddressedBranch.OpenBelowAsync(branch, Server, cancellation).ConfigureAwait(false);
             return (RequestProof.Numbered(RequestProof.Context(branch.Action, place), _number), place);
         }
 

@@ -47,7 +47,8 @@ internal sealed class BalancedShop(bool isGrpc, bool isMariaDb) : IAsyncDisposab
 
     public async Task StartAsync()
     {
-        string pem = _certificate.ExportCertificatePem(), key = _certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem();
+        string pem = _certificate.ExportCertificatePem();
+        string key = _certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem();
         await File.WriteAllTextAsync(Path.Combine(_secret.FullName, "tls.crt"), pem);
         await File.WriteAllTextAsync(Path.Combine(_secret.FullName, "tls.key"), key);
         (_shop, _depot) = (await NewAsync("shop", null), await NewAsync("depot", isGrpc ? $"{pem}\n{key}\n" : null));
@@ -69,7 +70,7 @@ internal sealed class BalancedShop(bool isGrpc, bool isMariaDb) : IAsyncDisposab
             : $"{response.StatusCode} {await response.Content.ReadAsStringAsync()}";
     }
 
-    /// <summary>Replaces each replica as Kubernetes does: the new one starts, then the old one loses its route.</summary>
+    /// <summary>Replaces each replica: the new one starts, and then the old one loses its route.</summary>
     public async Task RestartAsync()
     {
         foreach (Application application in (Application[])[_depot, _shop])

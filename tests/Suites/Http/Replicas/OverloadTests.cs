@@ -187,7 +187,8 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
     {
         WebApplication depot = await StartGrpcAsync("depot", Depot, new());
         WebApplication shop = await StartCallerAsync(new Uri(depot.Urls.First()));
-        using GrpcChannel channel = GrpcChannel.ForAddress(depot.Urls.First(), new() { HttpHandler = new Fails(status) });
+        using GrpcChannel channel =
+            GrpcChannel.ForAddress(depot.Urls.First(), new() { HttpHandler = new Fails(status) });
         CallInvoker client = channel.Intercept(new CcrClientInterceptor("depot"));
         int errors = 0;
         CcrRunOptions options = new() { ShouldRetry = (_, isTransient) => isTransient && ++errors < 6 };
@@ -219,7 +220,8 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
     {
         using HttpClient client = ClientOf(caller);
         client.Timeout = TimeSpan.FromSeconds(path == "stall" ? 0.1 : 100);
-        using HttpResponseMessage response = await client.PostAsync(new Uri(service, path), new StringContent(""), cancel);
+        using StringContent body = new(""); // HttpClient resends a request without content
+        using HttpResponseMessage response = await client.PostAsync(new Uri(service, path), body, cancel);
         response.EnsureSuccessStatusCode();
     }
 

@@ -67,7 +67,8 @@ public sealed class RoutingTests(World world, ITestOutputHelper output) : Replic
     {
         await AskAsync(Depot, "INSERT INTO t VALUES (0) RETURNING id");
         string[] replicas = await StartTwoAsync();
-        Uri[] paths = await Task.WhenAll(StartBetweenAsync("billing", replicas[0]), StartBetweenAsync("tax", replicas[1]));
+        Uri[] paths =
+            await Task.WhenAll(StartBetweenAsync("billing", replicas[0]), StartBetweenAsync("tax", replicas[1]));
         WebApplication shop = await StartAsync(
             [.. SettingsOf("shop", Shop), $"--Ccr:Services:billing={paths[0]}", $"--Ccr:Services:tax={paths[1]}"],
             null, null);
@@ -98,7 +99,8 @@ public sealed class RoutingTests(World world, ITestOutputHelper output) : Replic
         await Task.WhenAll(
             StartServiceAsync(ports[0], [$"--Ccr:Services:bank={bank}"], map: app => MapVia(app, bank)),
             StartAsync(
-                [.. SettingsOf("bank", accounts, ports[1]), "--Ccr:ServeAs=bank", $"--Ccr:Services:depot={depot}"], null,
+                [.. SettingsOf("bank", accounts, ports[1]), "--Ccr:ServeAs=bank", $"--Ccr:Services:depot={depot}"],
+                null,
                 app =>
                 {
                     app.MapPost("/add/{row:int}", (int row, CcrRuntime ccr) => InsertAsync(ccr, row));

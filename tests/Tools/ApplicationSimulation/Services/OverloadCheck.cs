@@ -31,7 +31,7 @@ internal sealed class OverloadCheck(Deployment world, Replica replica)
         if (call.Attempts.Count - 1 > RetriesOfCall || _retries > Reserve + (_commits / CommitsPerRetry))
         {
             world.Scheduler.Fail(
-                $"Budget: {replica.Name} has made {_retries} retries, {call.Attempts.Count - 1} of call {call.Number}.");
+                $"Budget: {replica.Name} has {_retries} retries, {call.Attempts.Count - 1} of call {call.Number}.");
         }
 
         if (call is { Told: Told.RolledBack, Attempts.Count: <= RetriesOfCall } && _retries >= Reserve)
