@@ -12,7 +12,6 @@ public sealed class BranchContext
     private readonly Dictionary<string, Task<IApplicationBranch>> _opening = new(0, StringComparer.Ordinal);
     private CancellationTokenSource? _stopped;
     private RefusalCode? _transientCause;
-    private bool _isRefusedTransiently;
     private TaskCompletionSource? _rollbackOrdered;
     private CommitCallbacks? _callbacks;
     private int _below;
@@ -65,7 +64,7 @@ public sealed class BranchContext
         }
 
         NoteOverload(refusal.OverloadedService);
-        _isRefusedTransiently |= CcrRetry.IsPassing(refusal);
+        NoteOtherCause(CcrRetry.IsPassing(refusal));
         if (OverloadedService is { } service)
         {
             refusal = refusal with { OverloadedService = service };
@@ -80,7 +79,7 @@ public sealed class BranchContext
     internal string? OverloadedService { get; private set; }
 
     /// <summary>True after a transient error that is no overload, such as a conflict or a lost connection.</summary>
-    internal bool HasOtherCause => OverloadedService is null && (_transientCause is not null || _isRefusedTransiently);
+    internal bool HasOtherCause { get; private set; }
 
     /// <summary>Only the first cause of a failure counts.</summary>
     internal void NoteOverload(string? service) => OverloadedService ??= HasOtherCause ? null : service;
@@ -98,7 +97,12 @@ public sealed class BranchContext
             : TransientErrors.IsUnavailable(error) ? RefusalCode.AssociationLost
             : TransientErrors.IsTransient(error) ? RefusalCode.RetryLater
             : null;
+        NoteOtherCause(_transientCause is not null);
     }
+
+    /// <summary>An error after the rollback is a consequence, and not its cause.</summary>
+    private void NoteOtherCause(bool isTransient) => HasOtherCause |= isTransient && OverloadedService is null
+        && Volatile.Read(ref _stopped) is not { IsCancellationRequested: true };
 
     /// <summary>Adds another Server to the transaction, below this branch.</summary>
     /// <exception cref="CcrRefusedException">That Server could not begin its branch. Roll this branch back.</exception>
