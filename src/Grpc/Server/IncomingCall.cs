@@ -88,8 +88,8 @@ internal sealed class IncomingCall<TResponse>(
     private void GiveUp(BranchContext branch, Exception failure)
     {
         branch.NoteOverload(failure is RpcException { StatusCode: StatusCode.ResourceExhausted } ? service.Name : null);
+        CallEnd.AddOverload(call.ResponseTrailers, OverloadSigns.ValueOf(branch));
         branch.Refuse(service.Failed(failure));
         call.ResponseTrailers.Add(CallEnd.Trailer, CallEnd.GivenUp);
-        CallEnd.AddOverload(call.ResponseTrailers, OverloadSigns.ValueOf(branch.OverloadedService));
     }
 }
