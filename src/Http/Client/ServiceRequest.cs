@@ -277,9 +277,17 @@ internal abstract class ServiceRequest(string server)
 
         protected override async Task<(RequestContext, ServerPlace)> NumberedAsync(CancellationToken cancellation)
         {
-            ServerPlace place =
-                await AddressedBranch.OpenBelowAsync(branch, Server, cancellation).ConfigureAwait(false);
-            return (RequestProof.Numbered(RequestProof.Context(branch.Action, place), _number), place);
+            try
+            {
+                ServerPlace place =
+                    await AddressedBranch.OpenBelowAsync(branch, Server, cancellation).ConfigureAwait(false);
+                return (RequestProof.Numbered(RequestProof.Context(branch.Action, place), _number), place);
+            }
+            catch (OperationCanceledException) when (!IsRolledBack)
+            {
+                NoteOverload(Server); // the call has timed out before the service began its branch
+                throw;
+            }
         }
 
         protected override void NoteOverload(string service) => branch.NoteOverload(service);
