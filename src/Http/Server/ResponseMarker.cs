@@ -110,8 +110,12 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
 
         // This also replaces a mark that the application has copied from another service's response.
         http.Response.Headers[ResponseMarks.Header] = ResponseMarks.ValueOf(kind);
-        http.Response.Headers[OverloadSigns.Header] =
-            OverloadSigns.ValueOf(Refused?.OverloadedService) ?? OverloadSigns.ValueOf(Branch);
+        if (Recorder is not null) // the interceptor of gRPC sets it as a trailer, which can be among the headers
+        {
+            http.Response.Headers[OverloadSigns.Header] =
+                OverloadSigns.ValueOf(Refused?.OverloadedService) ?? OverloadSigns.ValueOf(Branch);
+        }
+
         return Task.CompletedTask;
     }
 
