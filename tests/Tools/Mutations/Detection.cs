@@ -56,9 +56,8 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
         return line ?? "it said nothing";
     }
 
-    [GeneratedRegex(
-        @"^seed (\d+): (Atomicity|Answer|Once|Liveness|Outage|Cleanup|Outbox|Order|Snapshot|Pause"
-        + "|Response|Handler|Turn|Callback|Progress|Availability|Prediction|Visible): ")]
+    /// <summary>A rule has a name of one word. "Model" is a statement that the simulator does not know.</summary>
+    [GeneratedRegex(@"^seed (\d+): (?!Model:)([A-Z][a-z]+): ")]
     private static partial Regex BrokenRule();
 
     /// <summary>A crash proves nothing. Nor does a seed outside the control that also fails without a fault.</summary>
