@@ -278,7 +278,9 @@ public abstract partial class GatewayTests(World world, bool byAddCcr) : IAsyncL
         using HttpClient client = provider.GetRequiredService<IHttpClientFactory>().CreateClient("stock");
         using IDisposable entered = CcrAmbient.Enter(_action);
         using HttpRequestMessage request = new(HttpMethod.Post, "http://stock/work");
-        request.Content = new StringContent("x");
+
+        // Hedged attempts share the content. Computing its length at the same time can give it two such headers.
+        request.Content = new StringContent("x") { Headers = { ContentLength = 1 } };
         using HttpResponseMessage response = await client.SendAsync(
             request, _asStream ? HttpCompletionOption.ResponseHeadersRead : HttpCompletionOption.ResponseContentRead);
         using StreamReader body = new(await response.Content.ReadAsStreamAsync());
