@@ -113,15 +113,14 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         _traces = new TraceHandler(Self.Node, _trace, _dialer.Send, options.TraceTimeoutMs, time);
         LinkHandshake greeting = new(_links, own, _first, _dialer.IsAlive, lanes, time, logger);
         _completions = new CompletionWatch(_lanes, new CompletionRoutes(_links, _dialer, _home), time);
-        WaitRelay waits = new(_links, sessions);
-        _receiver = new LinkReceiver(_links, greeting, _lanes, _traces, _completions, waits, time, logger);
+        _receiver = new(_links, greeting, _lanes, _traces, _completions, new(_links, sessions), time, logger);
         _dialer.Sink = _receiver;
         _links.Osi = new OsiNetwork(_links, greeting, _receiver, _lanes, options, _credentials, time, logger);
         _watch = new LinkWatch(_links, options, time);
         world.World = new LaneRouter(sessions, _links, _dialer, location);
         StatusReporter status = new(_links, sessions, registry, LogCounters, time);
         OperatorHandler operators = new(_lanes, _links, _traces, status, _held, logger);
-        _handlers = new(new ActionNumbers(Self), registry, location, _links, operators, _completions, waits);
+        _handlers = new(new ActionNumbers(Self), registry, location, _links, operators, _completions, _receiver.Waits);
         _access = SocketAccess.Of(options.Access);
         _sessionReceiver = new SessionReceiver(
             Self, sessions, _lanes, _handlers, new SessionRights(_access, logger), options, time, logger);

@@ -16,16 +16,16 @@ internal sealed record TreeNode(
     /// <summary>Reads the lane, on its thread.</summary>
     public static TreeNode[] AllOf(Lane lane, AtomicActionId action) => [.. lane.Actions.Of(action).Select(Of)];
 
-    private static TreeNode Of(Coordinator node)
+    private static TreeNode Of(Coordinator action)
     {
-        SessionId? client = node.Up is null ? node.Clients.Opener : null;
+        SessionId? client = action.Up is null ? action.Clients.Opener : null;
 
         // A service forgets its own branch with its vote, while its prepared database branches keep their locks.
-        IEnumerable<LocalBranch> ofServers = node.Branches.Locals.Where(one => one.At is not null
+        IEnumerable<LocalBranch> ofServers = action.Branches.Locals.Where(one => one.At is not null
             && one.At.Session != client && (one.IsEnlisted ? one.State == LocalState.Ready : !one.Settled));
         return new TreeNode(
-            client, node.Up is { } up ? (up.Node, up.Id) : null,
+            client, action.Up is { } up ? (up.Node, up.Id) : null,
             [.. ofServers.Select(one => (one.At!.Session, one.Id))],
-            [.. node.Branches.Remotes.Where(one => !one.Settled).Select(one => (one.Node, one.Id))]);
+            [.. action.Branches.Remotes.Where(one => !one.Settled).Select(one => (one.Node, one.Id))]);
     }
 }

@@ -17,6 +17,8 @@ internal sealed class LinkReceiver(
     LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, CompletionWatch completions,
     WaitRelay waits, TimeProvider time, ILogger logger) : IFrameSink
 {
+    public WaitRelay Waits => waits;
+
     /// <inheritdoc/>
     public void OnOpened(FramedConnection connection)
     {
