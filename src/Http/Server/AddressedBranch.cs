@@ -12,12 +12,18 @@ internal static class AddressedBranch
     private static readonly AsyncLocal<BranchContext?> Current = new();
 
     /// <summary>Records the request's own branch for the calling async method, unless that is the first one.</summary>
-    public static void Enter(CcrServer server, RequestContext context, BranchContext first)
+    /// <returns>
+    /// False if the branch in which this caller's requests worked has closed. Only that one could detect a duplicate.
+    /// </returns>
+    public static bool TryEnter(CcrServer server, RequestContext context, BranchContext first)
     {
+        BranchContext? own = first;
         if (!context.Branch.Equals(first.Branch))
         {
-            Current.Value = server.Find(context.Action, context.Branch);
+            Current.Value = own = server.Find(context.Action, context.Branch);
         }
+
+        return context.Request is null || (own?.Tag as BranchRequests)?.TryWorkIn(first) == true;
     }
 
     /// <summary>Begins a branch at another service, for a request that works in <paramref name="first"/>.</summary>

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Protocol.Messages;
 
@@ -13,6 +14,7 @@ internal sealed class BranchRequests(AnswerSpace space)
     private readonly Dictionary<long, long> _answered = [];
     private readonly Dictionary<Key, Run> _runs = [];
     private readonly Dictionary<Key, SentResponse> _sent = [];
+    private BranchContext? _workplace;
     private bool _isOver;
 
     private readonly record struct Key(long Caller, long Number, UInt128 Target);
@@ -22,6 +24,10 @@ internal sealed class BranchRequests(AnswerSpace space)
 
     /// <summary>Held by the request that is at work, where they work one after the other.</summary>
     public SemaphoreSlim Turn { get; } = new(1);
+
+    /// <summary>False if earlier requests that were addressed to this branch have worked in another one.</summary>
+    public bool TryWorkIn(BranchContext branch) =>
+        (Interlocked.CompareExchange(ref _workplace, branch, null) ?? branch) == branch;
 
     /// <summary>
     /// A numbered request arrives: the first of its number works, later ones get its end. Null: too many are known.

@@ -62,7 +62,12 @@ public sealed partial class CcrService
                 return doubt;
             }
 
-            AddressedBranch.Enter(server, context, request.Branch);
+            if (!AddressedBranch.TryEnter(server, context, request.Branch))
+            {
+                return new Refusal(RefusalCode.NotBegun,
+                    $"The branch of {context.Action} at {Name} is prepared or finished, and takes no more requests.");
+            }
+
             using CancellationTokenSource either =
                 CancellationTokenSource.CreateLinkedTokenSource(cancellation, request.Branch.Stopped);
             return context.Request is { } number

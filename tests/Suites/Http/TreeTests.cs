@@ -28,6 +28,50 @@ public sealed class TreeTests(World world)
     }
 
     [Fact]
+    public async Task A_late_duplicate_does_not_run_in_the_second_branch_of_a_diamond()
+    {
+        await using TestService stock = await TestService.StartAsync(world.Osaka, world.NewName("osaka"));
+        await using TestService relay = await TestService.StartAsync(world.Nagoya, world.NewName("nagoya"));
+        await world.Nagoya.FindsAsync(stock.Service.Name);
+        await using AtomicAction action = await OpenAsync(stock, relay);
+        int runs = 0;
+        RequestContext context;
+        using (ActionRequest request = action.BeginRequest())
+        {
+            context = request.Numbered(await action.RequestContextAsync(stock.Service.Name));
+            Assert.Null(await SendAsync());
+            request.Answered();
+        }
+
+        // The second branch stays open, because its order to prepare waits behind this work.
+        TaskCompletionSource release = new();
+        await relay.Service.TryRunAsync(await action.RequestContextAsync(relay.Service.Name), async (branch, stop) =>
+        {
+            ServerPlace place = await branch.TransOpenSubAsync(stock.Service.Name, stop);
+            BranchSlot second = stock.Service.Server!.Find(action.Id, place.Begun!.Branch)!.Slot;
+            _ = second.Add(() => new(release.Task)) ? WorkAsync(second) : null;
+        });
+        Task<CcrOutcome> commit = action.TransCloseAsync();
+        Refusal? duplicate;
+        while ((duplicate = await SendAsync())?.Code == RefusalCode.AssociationLost) // the first branch is still open
+        {
+            await Task.Yield();
+        }
+
+        release.SetResult();
+        await commit;
+        Assert.Equal((1, RefusalCode.NotBegun), (runs, duplicate?.Code));
+
+        Task<Refusal?> SendAsync() => stock.Service.TryRunAsync(context, (_, _) => Task.FromResult(++runs));
+
+        static async Task WorkAsync(BranchSlot slot)
+        {
+            await slot.RunAsync();
+            slot.Context.Session!.Flush();
+        }
+    }
+
+    [Fact]
     public async Task Two_services_of_a_node_that_call_a_third_at_once_share_its_branch()
     {
         await using TestService stock = await TestService.StartAsync(
