@@ -16,6 +16,7 @@ public sealed partial class MessageTests
         "src/Ccrctl/CommandLine.cs",
         "src/Client/Actions/DatabaseErrors.cs",
         "src/Cluster/Etcd/",
+        "src/Grpc/CallEnd.cs",
         "src/Resources/Xa/Drivers/UsualDriver.cs",
         "src/Resources/Xa/MySql/MySqlDialect.Refusals.cs",
         "src/Resources/Xa/MySql/MySqlDialect.cs",

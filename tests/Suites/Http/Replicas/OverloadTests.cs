@@ -155,7 +155,7 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
         {
             Work = async (word, call) =>
             {
-                await Task.Delay(word == "stall" ? Timeout.Infinite : 0, call.CancellationToken);
+                await (word == "stall" ? StallAsync(call.CancellationToken) : Task.CompletedTask);
                 throw new RpcException(new(StatusCode.ResourceExhausted, "busy"));
             },
         };
@@ -225,11 +225,13 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
         response.EnsureSuccessStatusCode();
     }
 
+    private static Task StallAsync(CancellationToken cancel) => new TaskCompletionSource().Task.WaitAsync(cancel);
+
     private static void Map(WebApplication app)
     {
         app.MapPost("/none", () => "");
         app.MapPost("/shed", () => Results.StatusCode(503));
-        app.MapPost("/stall", (CancellationToken cancel) => Task.Delay(Timeout.Infinite, cancel));
+        app.MapPost("/stall", StallAsync);
         app.MapPost("/used", async (CcrRuntime ccr) =>
         {
             await InsertAsync(ccr, 0);
