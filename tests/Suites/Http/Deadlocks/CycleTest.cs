@@ -97,7 +97,7 @@ public abstract class CycleTest(World world, ITestOutputHelper output) : Replica
             + "WHERE datname = current_database() AND wait_event_type = 'Lock'") == $"{statements}",
         $"{statements} statements wait in {app.Name}");
 
-    /// <summary>Starts an application. Its last replica knows the others, and gets all requests.</summary>
+    /// <summary>Starts an application. Several replicas are behind a round-robin load balancer.</summary>
     protected async Task<App> DeployAsync(
         string name, App[]? calls = null, int replicas = 1, int pool = 100, string[]? settings = null,
         Action<WebApplicationBuilder>? add = null, Action<WebApplication>? map = null)
@@ -116,7 +116,16 @@ public abstract class CycleTest(World world, ITestOutputHelper output) : Replica
             started[i] = await StartAsync(all, add, map ?? Map);
         }
 
-        return new App(name, database, started);
+        Uri[] addresses = [.. started.Select(one => new Uri(one.Urls.First()))];
+        Uri address = addresses[0];
+        if (replicas > 1)
+        {
+            Gateways balancer = Keep(await Gateways.StartAsync(address));
+            balancer.Handle = attempt => attempt.PassAsync(addresses[attempt.Number % replicas]);
+            address = new Uri(balancer.Addresses[0]);
+        }
+
+        return new App(name, database, started, address);
 
         void Map(WebApplication app) => app.MapPost("/steps/{key}", async (string key) =>
         {
@@ -132,10 +141,8 @@ public abstract class CycleTest(World world, ITestOutputHelper output) : Replica
         });
     }
 
-    protected sealed record App(string Name, string Database, WebApplication[] Replicas)
+    protected sealed record App(string Name, string Database, WebApplication[] Replicas, Uri Address)
     {
-        public Uri Address => new(Replicas[^1].Urls.First());
-
         public WebApplication this[int replica] => Replicas[replica];
     }
 }
