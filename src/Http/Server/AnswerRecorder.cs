@@ -81,6 +81,7 @@ internal sealed class AnswerRecorder(HttpContext http) : IAnswerRecorder
                 Kept = KeptAnswer.Of(http.Response, body) with
                 {
                     Retry = retry,
+                    Branch = _entered?.Branch,
                     GivenTo = retry == RetryRule.WithOtherCredentials ? _credentials : _attempt,
                 };
             }
@@ -96,6 +97,7 @@ internal sealed class AnswerRecorder(HttpContext http) : IAnswerRecorder
     {
         KeptAnswer kept = (KeptAnswer)answer;
         _ended = (kept.Status, kept.Retry != RetryRule.Never);
+        http.Features.Get<ResponseMarker>()?.Branch = kept.Branch;
         return kept.GiveAsync(http.Response, cancellation);
     }
 

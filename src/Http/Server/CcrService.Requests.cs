@@ -196,7 +196,10 @@ public sealed partial class CcrService
 
         return run.Refused ?? new Refusal(RefusalCode.AssociationLost,
             $"A request of {branch.Action} reached {Name} a second time, and the first response is no longer "
-            + "available: its effect is unknown to the caller. Retry as a new transaction.");
+            + "available: its effect is unknown to the caller. Retry as a new transaction.")
+        {
+            OverloadedService = branch.OverloadedService,
+        };
     }
 
     private async Task<Refusal?> InTurnAsync(

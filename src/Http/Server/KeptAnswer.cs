@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
@@ -22,6 +23,9 @@ internal sealed record KeptAnswer(
     private static readonly string[] OfConnection = ["Connection", "Date", "Keep-Alive", "Server", "Transfer-Encoding"];
 
     public RetryRule Retry { get; init; }
+
+    /// <summary>The branch in which the request worked.</summary>
+    public BranchContext? Branch { get; init; }
 
     /// <summary>What <see cref="Retry"/> compares: the request's credentials, or the number of its attempt.</summary>
     public string GivenTo { get; init; } = "";

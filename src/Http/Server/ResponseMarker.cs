@@ -12,7 +12,7 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
     /// <summary>Set when the request reaches <see cref="CcrActionMiddleware"/>.</summary>
     public AnswerRecorder? Recorder { get; set; }
 
-    /// <summary>Set when the handler begins.</summary>
+    /// <summary>Set when the handler begins, or a duplicate gets its response.</summary>
     public BranchContext? Branch { get; set; }
 
     /// <summary>Set when Ccr rejects the request.</summary>

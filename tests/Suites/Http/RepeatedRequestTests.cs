@@ -45,6 +45,25 @@ public sealed class RepeatedRequestTests(World world) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_replayed_response_still_names_the_overloaded_service()
+    {
+        await using TestService billing = await TestService.StartAsync(world.Osaka, world.NewName("osaka"), work: _ =>
+        {
+            TransactionContext.Request!.Branch.NoteOverload("bank");
+            return Task.CompletedTask;
+        });
+        await world.Tokyo.FindsAsync(billing.Service.Name);
+        using ForgetfulProxy proxy = new(billing.Address, answersLost: 1);
+        using HttpClient http = billing.NewClient(proxy.Address);
+        await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
+        using IDisposable entered = CcrAmbient.Enter(action);
+
+        using HttpResponseMessage response = await http.PostAsync(new Uri("/own/0", UriKind.Relative), null);
+
+        Assert.Equal((2, "bank"), (proxy.Passed, RetryBudget.OverloadedServiceOf(action)));
+    }
+
+    [Fact]
     public async Task An_answer_too_long_to_be_kept_is_refused_and_the_action_rolled_back()
     {
         await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
