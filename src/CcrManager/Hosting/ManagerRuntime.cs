@@ -77,10 +77,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         Health = new HealthMonitor(NewFindings, time);
 
         _trace = new TraceStore(
-            options.Trace ? _layout.TraceDirectory : null, Self.Node, options.TraceLimitBytes, logger)
-        {
-            GathersWrites = _home.HasTemporaryDirectory,
-        };
+            options.Trace ? _layout.TraceDirectory : null, Self.Node, options.TraceLimitBytes, logger);
         SessionTable sessions = new(time);
         _drain = new Drain(sessions, UpdateAdmission, time, logger);
         ServerRegistry registry = new(time);

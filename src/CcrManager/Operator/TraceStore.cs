@@ -19,8 +19,6 @@ internal sealed class TraceStore : IDisposable
 {
     private const int EventsPerEntryMax = 1_000; // so that each entry is a frame that can be read
 
-    private const int GatheredOctetsMax = 32 * 1024;
-
     private readonly NodeName _self;
     private readonly long _octetsMax;
     private readonly BerWriter _writer = new();
@@ -44,9 +42,6 @@ internal sealed class TraceStore : IDisposable
 
     /// <summary>The manager's log, for people.</summary>
     public ILogger Logger { get; }
-
-    /// <summary>True if nobody reads the files after this process has ended. Turns then share a write.</summary>
-    public bool GathersWrites { get; init; }
 
     /// <summary>Records what left a lane in one turn.</summary>
     /// <param name="traced">What left in one turn of a lane.</param>
@@ -75,11 +70,7 @@ internal sealed class TraceStore : IDisposable
                 ? [events]
                 : events.Chunk(EventsPerEntryMax))
             {
-                new TraceReply(0, entry).Write(_writer);
-                if (!GathersWrites || _writer.Length >= Math.Min(GatheredOctetsMax, _octetsMax / 8))
-                {
-                    WriteOut();
-                }
+                Append(new TraceReply(0, entry));
             }
         }
     }
@@ -100,7 +91,6 @@ internal sealed class TraceStore : IDisposable
         List<(FileStream, long)> files = [];
         lock (_lock)
         {
-            WriteOut();
             foreach (int index in _paths.Length == 0 ? [] : new[] { 1 - _current, _current })
             {
                 if (File.Exists(_paths[index]))
@@ -145,15 +135,17 @@ internal sealed class TraceStore : IDisposable
     private FileStream OpenFile() =>
         new(_paths[_current], FileMode.OpenOrCreate, FileAccess.ReadWrite, Shared, bufferSize: 0);
 
-    private void WriteOut()
+    private void Append(TraceReply entry)
     {
+        if (_file is null)
+        {
+            return;
+        }
+
         try
         {
-            if (_file is null || _writer.Length == 0)
-            {
-                return;
-            }
-
+            _writer.Reset();
+            entry.Write(_writer);
             if (_file.Position + _writer.Length > _octetsMax)
             {
                 _file.Dispose();
@@ -167,10 +159,6 @@ internal sealed class TraceStore : IDisposable
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             Off(failure);
-        }
-        finally
-        {
-            _writer.Reset();
         }
     }
 

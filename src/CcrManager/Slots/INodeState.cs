@@ -23,9 +23,6 @@ internal interface ILogHome : INodeState
     /// <summary>The log is in the node's directory: its disk can fill up, and no write waits for a server.</summary>
     bool HasLocalLog => true;
 
-    /// <summary>Its directory belongs to this process, and nobody reads the trace in it afterwards.</summary>
-    bool HasTemporaryDirectory => false;
-
     /// <summary>It recognizes its own old copies, and gives a free slot an owner when a peer asks for one.</summary>
     bool IsSupervised => false;
 

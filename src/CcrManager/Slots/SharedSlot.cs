@@ -46,8 +46,6 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 
     public bool HasLocalLog => false;
 
-    public virtual bool HasTemporaryDirectory => false;
-
     public bool IsSupervised => true;
 
     public bool HasUnfinished => Log.HasUnfinished;

@@ -63,8 +63,6 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
     public override NodeLayout Layout => _directory.Layout;
 
-    public override bool HasTemporaryDirectory => true;
-
     public override bool HasSocket => _directory.Exists;
 
     public override Task ConfirmOwnerAsync(CancellationToken cancel) => Task.Run(
