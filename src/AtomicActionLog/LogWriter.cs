@@ -24,6 +24,9 @@ public sealed class LogWriter : IDisposable
     /// <summary>So many unforced records wake the thread.</summary>
     private const int UnforcedRecordsMax = 256;
 
+    /// <summary>A slow disk has a longer idle time, because an idle flush would delay the next forced record.</summary>
+    private const int SlowFlushMs = 50, IdleFlushTimes = 8, IdleMsMax = 1_000;
+
     private readonly IAtomicActionLog _log;
     private readonly Action<int, long> _forced;
     private readonly Action<string> _failed;
@@ -36,6 +39,8 @@ public sealed class LogWriter : IDisposable
     private int _waitingForRoom;
     private long _forces;
     private long _unforced;
+    private long _lastFlushMs;
+    private int _idleMs = IdleMs;
     private bool _waitingForWork;
     private bool _waitsUntilIdle;
     private bool _isWriterWanted;
@@ -184,7 +189,7 @@ public sealed class LogWriter : IDisposable
             while (_writing || (_inbox.Count == 0 && !_stopping && !_failedAlready && !idle))
             {
                 (_waitingForWork, _waitsUntilIdle) = (true, _restless);
-                bool rested = !Monitor.Wait(_gate, _restless ? IdleMs : Timeout.Infinite);
+                bool rested = !Monitor.Wait(_gate, _restless ? _idleMs : Timeout.Infinite);
                 idle = rested && !_isWriterWanted && !_writing;
                 (_waitingForWork, _waitsUntilIdle) = (false, false);
             }
@@ -215,6 +220,7 @@ public sealed class LogWriter : IDisposable
     private bool Write(bool idle)
     {
         bool forced;
+        long beganMs = Environment.TickCount64;
         try
         {
             forced = WriteBatch(idle);
@@ -223,6 +229,14 @@ public sealed class LogWriter : IDisposable
         {
             Fail(failure.Message); // whatever it is: what is durable is unknown
             return false;
+        }
+
+        if (forced && !idle)
+        {
+            long tookMs = Environment.TickCount64 - beganMs;
+            long usualMs = Math.Min(tookMs, _lastFlushMs); // one slow flush alone changes nothing
+            _idleMs = usualMs < SlowFlushMs ? IdleMs : (int)Math.Min(IdleFlushTimes * usualMs, IdleMsMax);
+            _lastFlushMs = tookMs;
         }
 
         if (forced)

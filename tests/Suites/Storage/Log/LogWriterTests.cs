@@ -78,6 +78,28 @@ public sealed class LogWriterTests : IDisposable
     }
 
     [Fact]
+    public async Task On_a_slow_disk_the_idle_flush_waits_longer()
+    {
+        using LogWriter writer = Start(lanes: 1);
+        long releasedMs = 0;
+        for (int flush = 0; flush < 2; flush++)
+        {
+            _log.HoldForces();
+            writer.Hand(0, [Note("slow", forced: true)]);
+            Assert.True(_log.Forcing.Wait(Patience));
+            await Until.PassedAsync(TimeSpan.FromMilliseconds(80));
+            releasedMs = Environment.TickCount64;
+            _log.LetForces();
+            NextForced();
+        }
+
+        writer.Hand(0, [Note("lazy", forced: false)]);
+
+        Assert.Equal((0, 3L), NextForced());
+        Assert.InRange(Environment.TickCount64 - releasedMs, 3 * LogWriter.IdleMs, long.MaxValue);
+    }
+
+    [Fact]
     public void A_failed_force_is_reported_once_and_nothing_afterwards()
     {
         using LogWriter writer = Start(lanes: 1);
