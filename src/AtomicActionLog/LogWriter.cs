@@ -18,7 +18,7 @@ public sealed class LogWriter : IDisposable
     /// <summary>Records that may wait for the log; a lane that hands over more waits for room.</summary>
     public const int QueuedRecordsMax = 65_536;
 
-    /// <summary>After this idle time, unflushed records and the high-water mark are flushed.</summary>
+    /// <summary>The shortest idle time after which unflushed records and the high-water mark are flushed.</summary>
     public const int IdleMs = 100;
 
     /// <summary>So many unforced records wake the thread.</summary>

@@ -5,7 +5,7 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// The steps of a round that find cycles through calls to services (SEM-12, ADR 0029). Chains of waits travel from a
-/// transaction's waiting part to its other parts, and from there to whoever waits for those.
+/// transaction's waiting part to its other parts, and from there to the transactions that wait for those.
 /// </summary>
 internal sealed class ServiceDeadlocks
 {
