@@ -17,6 +17,8 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     private readonly ServiceRequest _request;
     private readonly CancellationTokenSource _abandoned = new(); // without a timer: nothing to dispose of
     private readonly Task<SentCall<TRequest, TResponse>> _sending;
+    private readonly DateTime? _deadline;
+    private CancellationTokenRegistration _cancelling;
     private SentCall<TRequest, TResponse>? _sent;
     private Status? _unsent;
     private Exception? _rolledBack;
@@ -24,7 +26,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     public OutgoingCall(
         ServiceRequest request, CallOptions options, Func<CallOptions, SentCall<TRequest, TResponse>> send)
     {
-        _request = request;
+        (_request, _deadline) = (request, options.Deadline);
         WriteOptions = options.WriteOptions;
         _sending = SendAsync(options, send);
     }
@@ -64,6 +66,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     public void Dispose()
     {
         _request.Lost("was disposed of before the end of its response", isOverload: true);
+        _cancelling.Unregister();
         _abandoned.Cancel();
     }
 
@@ -86,6 +89,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
         {
             headers.Add(ServiceRequest.GrpcHeader, (await ContextAsync(options).ConfigureAwait(false)).ToOctets());
             _sent = send(options.WithHeaders(headers));
+            _cancelling = options.CancellationToken.Register(_request.NoteCancellation); // runs before the channel's
             _abandoned.Token.Register(_sent.Call.Dispose);
             return _sent;
         }
@@ -192,6 +196,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
 
     private void Succeeded()
     {
+        _cancelling.Unregister();
         if (Sent.GetTrailers().Get(CallEnd.Trailer) is null)
         {
             throw new CcrRefusedException(_request.SucceededOutside(
@@ -207,6 +212,12 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     private async Task FailedAsync(Exception failure)
     {
         _request.ReadOverload((failure as RpcException)?.Trailers.GetValue(OverloadSigns.Header));
+        _cancelling.Unregister();
+        if (_deadline <= DateTime.UtcNow && !(failure is RpcException late && CallEnd.IsAnswer(late.StatusCode)))
+        {
+            _request.NoteTimeout();
+        }
+
         await _request.WaitForReasonAsync().ConfigureAwait(false);
         switch (failure)
         {

@@ -135,6 +135,26 @@ internal abstract class ServiceRequest(string server)
         _ => false,
     };
 
+    /// <summary>
+    /// Records that the caller's time is up. A gRPC service then rolls back, which can overtake the call's error.
+    /// </summary>
+    public void NoteTimeout()
+    {
+        if (!_hasOtherCause && Volatile.Read(ref _ended) == 0)
+        {
+            NoteOverload(server);
+        }
+    }
+
+    /// <summary>The caller's token is cancelled. That is a timeout, unless a rollback has caused it.</summary>
+    public void NoteCancellation()
+    {
+        if (!IsRolledBack)
+        {
+            NoteTimeout();
+        }
+    }
+
     /// <summary>Takes the value of <see cref="OverloadSigns.Header"/> from a response.</summary>
     public void ReadOverload(string? value)
     {

@@ -179,6 +179,34 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
                 new(deadline: service == "bank" && word == "stall" ? DateTime.UtcNow.AddSeconds(0.1) : null))).Words;
     }
 
+    /// <summary>The service sees the cancellation first, and its rollback overtakes the caller's own error.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_grpc_timeout_uses_the_budget_although_the_rollback_comes_first(bool isDeadline)
+    {
+        GrpcService stalls =
+            new() { Work = (_, call) => new TaskCompletionSource<string>().Task.WaitAsync(call.CancellationToken) };
+        WebApplication bank = await StartGrpcAsync("bank", await NewDatabaseAsync(), stalls);
+        using GrpcChannel toBank = GrpcChannel.ForAddress(bank.Urls.First(), new() { HttpHandler = new FailsLate() });
+        WebApplication depot = await StartGrpcAsync(
+            "depot", Depot, new() { Work = (_, _) => CallBankAsync() }, $"--Ccr:Services:bank={bank.Urls.First()}");
+        using GrpcChannel toDepot = GrpcChannel.ForAddress(depot.Urls.First());
+        WebApplication shop = await StartCallerAsync(new Uri(depot.Urls.First()));
+        CallInvoker client = toDepot.Intercept(new CcrClientInterceptor("depot"));
+
+        Assert.Equal("4", await AttemptsAsync(shop, _ => client.CallAsync(MethodType.Unary), times: 1));
+
+        async Task<string> CallBankAsync()
+        {
+            using CancellationTokenSource late = new(TimeSpan.FromSeconds(0.2));
+            CallOptions options =
+                isDeadline ? new(deadline: DateTime.UtcNow.AddSeconds(0.2)) : new(cancellationToken: late.Token);
+            return (await toBank.Intercept(new CcrClientInterceptor("bank"))
+                .CallAsync(MethodType.Unary, "stall", options)).Words;
+        }
+    }
+
     /// <summary>The texts are those of Grpc.Net.Client, for a gateway that responds with an HTTP status.</summary>
     [Theory]
     [InlineData(502, "6")]
@@ -264,6 +292,22 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
             builder.Services.AddGrpc().AddCcrInterceptor();
         },
         app => app.MapGrpcService<GrpcService>());
+
+    private sealed class FailsLate() : DelegatingHandler(new SocketsHttpHandler())
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            try
+            {
+                return await base.SendAsync(request, cancellationToken);
+            }
+            finally
+            {
+                await Until.PassedAsync(TimeSpan.FromSeconds(0.5));
+            }
+        }
+    }
 
     private sealed class Fails(int status) : HttpMessageHandler
     {
