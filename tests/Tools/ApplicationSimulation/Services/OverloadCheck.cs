@@ -26,12 +26,13 @@ internal sealed class OverloadCheck(Deployment world, Replica replica)
 
     public void Ended(Call call)
     {
-        _retries += call.Attempts.Count - 1;
+        // A rollback ends the session of a handler that goes on. The simulated pool hands that session out again.
+        int retries = call.Attempts.SkipLast(1).Count(one => !one.HasDatabaseError);
+        _retries += retries;
         _commits += call.Told == Told.Committed ? 1 : 0;
-        if (call.Attempts.Count - 1 > RetriesOfCall || _retries > Reserve + (_commits / CommitsPerRetry))
+        if (retries > RetriesOfCall || _retries > Reserve + (_commits / CommitsPerRetry))
         {
-            world.Scheduler.Fail(
-                $"Budget: {replica.Name} has {_retries} retries, {call.Attempts.Count - 1} of call {call.Number}.");
+            world.Scheduler.Fail($"Budget: {replica.Name} has {_retries} retries, {retries} of call {call.Number}.");
         }
 
         if (call is { Told: Told.RolledBack, Attempts.Count: <= RetriesOfCall } && _retries >= Reserve)

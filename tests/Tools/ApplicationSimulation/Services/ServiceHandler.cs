@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Ccr.ApplicationSimulation.World;
 using Microsoft.AspNetCore.Http;
 
@@ -67,12 +68,7 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
         catch (Exception e)
         {
             request.HasFailed = true;
-            world.Transcript.Event(replica.Name, "failed handler", $"{request} {e.GetType().Name}: {e.Message}");
-            if (!Workload.IsExpected(e) && !replica.Process.IsDead)
-            {
-                world.Scheduler.Fail($"Exception in {replica.Name}: {e}"); // error middleware would hide it
-            }
-
+            ReportFailure(request, e);
             if (world.Plan.Services!.Overloading is not null && Random.Chance(0.5))
             {
                 http.Response.StatusCode = StatusCodes.Status502BadGateway; // it looks like a lost connection
@@ -92,15 +88,34 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
         }
     }
 
+    private void ReportFailure(ServiceCall request, Exception error)
+    {
+        request.Attempt.HasDatabaseError |= error is DbException;
+        world.Transcript.Event(replica.Name, "failed handler", $"{request} {error.GetType().Name}: {error.Message}");
+        if (!Workload.IsExpected(error) && !replica.Process.IsDead)
+        {
+            world.Scheduler.Fail($"Exception in {replica.Name}: {error}"); // error middleware would hide it
+        }
+    }
+
     private async Task FailUnderLoadAsync(HttpContext http, ServiceCall request, Overloading how)
     {
         world.Transcript.Event(replica.Name, $"overload {how}", $"{request}");
-        await (how switch
+        try
         {
-            Overloading.GivesUp => WorkAsync(request, Handling.Ordinary, http.RequestAborted),
-            Overloading.Stalls => Deployment.PauseAsync(2_000 * OverloadCheck.TimeoutMs),
-            _ => Task.CompletedTask,
-        });
+            await (how switch
+            {
+                Overloading.GivesUp => WorkAsync(request, Handling.Ordinary, http.RequestAborted),
+                Overloading.Stalls => Deployment.PauseAsync(2_000 * OverloadCheck.TimeoutMs),
+                _ => Task.CompletedTask,
+            });
+        }
+        catch (Exception e)
+        {
+            ReportFailure(request, e);
+            throw;
+        }
+
         http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
     }
 
