@@ -18,7 +18,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
     private const int ServerLimitMsPerConnection = 500;
 
     /// <summary>An outer transaction ends during an inner one only if it does not wait for that one.</summary>
-    private static readonly TimeSpan OuterLockTimeout = TimeSpan.FromSeconds(2);
+    private const int OuterLockTimeoutMs = 2_000;
 
     private readonly LinkedList<PoolTicket> _admitted = [], _starting = [], _continuing = [];
     private (int Count, long UntilMs) _reserve, _serverLimit;
@@ -99,18 +99,9 @@ internal sealed partial class PoolQueue(DriverPool driver)
     /// <summary>Gives the free places to waiting tickets. The caller holds the lock.</summary>
     public void Admit()
     {
-        while (Next() is { } ticket)
+        while (Next() is { } ticket && !IsGrowing)
         {
-            Move(ticket, TicketState.Opening, _admitted);
-            ticket.AdmittedAtMs = NowMs;
-            ticket.Admitted?.TrySetResult();
-            foreach (PoolTicket other in ticket.Transaction.Tickets)
-            {
-                if (other.Node.List == other.Pool._starting)
-                {
-                    Move(other, TicketState.Queued, other.Pool._continuing); // both were opened in parallel
-                }
-            }
+            Admit(ticket);
         }
     }
 
@@ -131,7 +122,22 @@ internal sealed partial class PoolQueue(DriverPool driver)
     {
         ticket.Node.List?.Remove(ticket.Node);
         list?.AddLast(ticket.Node);
+        ticket.Pool.CountMove(ticket.State, state);
         ticket.State = state;
+    }
+
+    private void Admit(PoolTicket ticket)
+    {
+        Move(ticket, TicketState.Opening, _admitted);
+        ticket.AdmittedAtMs = NowMs;
+        ticket.Admitted?.TrySetResult();
+        foreach (PoolTicket other in ticket.Transaction.Tickets)
+        {
+            if (other.Node.List == other.Pool._starting)
+            {
+                Move(other, TicketState.Queued, other.Pool._continuing); // both were opened in parallel
+            }
+        }
     }
 
     private PoolTicket? Next()
@@ -180,11 +186,11 @@ internal sealed partial class PoolQueue(DriverPool driver)
 
         using CancellationTokenSource either =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, ticket.Transaction.RolledBack);
-        TimeSpan left = driver.TimeoutSeconds == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(
-            Math.Clamp(began + (driver.TimeoutSeconds * 1_000L) - NowMs, 0, int.MaxValue));
+        long untilMs = isLockedByOuter ? NowMs + OuterLockTimeoutMs
+            : driver.TimeoutSeconds == 0 ? long.MaxValue
+            : began + (driver.TimeoutSeconds * 1_000L);
         Task admitted = ticket.Admitted!.Task;
-        await admitted.WaitAsync(isLockedByOuter ? OuterLockTimeout : left, driver.Time, either.Token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await WaitUntilAsync(ticket, untilMs, either.Token).ConfigureAwait(false);
         if (driver.IsWriteLock && ticket.Transaction.Deadlock is { } why)
         {
             throw new XaSessionEndedException(why.Text, new CcrRefusedException(why))
@@ -202,6 +208,30 @@ internal sealed partial class PoolQueue(DriverPool driver)
                     $"{driver.Database} allows one writing transaction at a time, and the outer transaction is that "
                     + "one. Do this work in the outer transaction, or after it.")
                 : driver.Exhausted(ServerLimit);
+        }
+    }
+
+    private async Task WaitUntilAsync(PoolTicket ticket, long untilMs, CancellationToken cancellation)
+    {
+        Task admitted = ticket.Admitted!.Task;
+        for (bool isLate = false; !isLate;)
+        {
+            TimeSpan pause = TimeSpan.FromMilliseconds(Math.Clamp(untilMs - NowMs, 0, ConnectStallMs));
+            await admitted.WaitAsync(pause, driver.Time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (admitted.IsCompleted || cancellation.IsCancellationRequested)
+            {
+                return;
+            }
+
+            lock (OpenTransaction.Lock)
+            {
+                Admit(); // the connects may have stalled
+                if (isLate = NowMs >= untilMs)
+                {
+                    AdmitIfRoom(ticket);
+                }
+            }
         }
     }
 
@@ -246,6 +276,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
                 if (connection is not null && !isUnpooled)
                 {
                     Move(ticket, TicketState.Open, _admitted);
+                    Admit();
                 }
             }
         }

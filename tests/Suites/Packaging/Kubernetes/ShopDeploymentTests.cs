@@ -49,13 +49,14 @@ public sealed class ShopDeploymentTests(ShopCluster cluster, ITestOutputHelper o
             Cluster.RunAsync($"cksum </proc/{pod.Process}/root/etc/ccr/tls.crt");
     }
 
-    /// <summary>On a busy machine a few orders can fail with the driver's timeout. The output counts them.</summary>
     [Fact]
-    public async Task A_burst_of_300_orders_splits_no_order_and_the_shop_recovers()
+    public async Task A_burst_of_300_orders_fails_no_request()
     {
         await Cluster.DeployAsync();
 
-        await DuringAsync(customers => customers.BurstAsync(300)); // asserts both
+        string[] failures = await DuringAsync(customers => customers.BurstAsync(300));
+
+        Assert.Empty(failures);
     }
 
     [Fact]
