@@ -216,7 +216,8 @@ internal abstract class ServiceRequest(string server)
     protected abstract void Warn(string line);
 
     private Refusal Unknown(string instead, bool isOverload) => new(RefusalCode.AssociationLost,
-        $"A request to {server} {instead}, so its effect is unknown: retry as a new transaction.")
+        $"A request to {server} {instead}, so its effect is unknown: retry as a new transaction."
+        + (isOverload && !IsRolledBack ? " After an overload, RunAsync does so only within its retry budget." : ""))
     {
         OverloadedService = isOverload && !IsRolledBack ? server : null,
     };

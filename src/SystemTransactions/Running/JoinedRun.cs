@@ -45,9 +45,12 @@ internal static class JoinedRun
         }
         catch (Exception e)
         {
+            string run = entered is TransactionContext.Subordinate request
+                ? $"RunAsync at the service {request.Branch.ServerOptions.Name}"
+                : "an inner RunAsync";
             Refusal why = new(
                 TransientErrors.IsConflict(e) ? RefusalCode.Deadlock : RefusalCode.Resource,
-                $"The work of an inner RunAsync failed: {TransientErrors.MessageOf(e)}");
+                $"The work of {run} failed: {TransientErrors.MessageOf(e)}");
             fence?.End(hasCommitted: false);
             entered?.ForbidCommit(why, e);
             PreventCommit(scope, e);

@@ -238,7 +238,8 @@ public sealed partial class XaBranch
     }
 
     internal Refusal Of(Refusal why) => new(why.Code, $"{Database}: {why.Text}"
-        + (why.Code == RefusalCode.Deadlock && NeedsSerializationAdvice ? $" {SerializationAdvice.Text}" : ""));
+        + (why.Code == RefusalCode.Deadlock && NeedsSerializationAdvice ? $" {SerializationAdvice.Text}" : "")
+        + (Context?.ServerOptions.Name is { } service && service != Database ? $" (at the service {service})" : ""));
 
     internal static XaName NameOf(AtomicAction action, BranchId branch, XaDatabase? decider) =>
         new(action.Id, branch, action.Manager) { DecidedBy = decider?.Decider.Id ?? 0 };

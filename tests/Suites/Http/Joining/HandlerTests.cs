@@ -32,7 +32,7 @@ public sealed class HandlerTests(World world, ITestOutputHelper output) : Joinin
         CcrException error = await Assert.ThrowsAsync<CcrRolledBackException>(
             () => Caller.RunAsync(_ => PostAsync(() => AtPrepareAsync("SELECT 1 / 0"))));
 
-        Assert.Contains("division by zero", error.Message);
+        Assert.Matches(@"division by zero.*\(at the service \w+\)", error.Message);
         Assert.False(error.IsTransient);
 
         async Task AtPrepareAsync(string statement) =>
@@ -57,6 +57,17 @@ public sealed class HandlerTests(World world, ITestOutputHelper output) : Joinin
             _ => Record.ExceptionAsync(() => PostAsync(() => Ways.All["UseCcr"](-1)))));
 
         Assert.Contains("positive", error.Message);
+    }
+
+    [Fact]
+    public async Task The_error_of_a_handlers_work_names_the_service()
+    {
+        CcrException error = await Assert.ThrowsAsync<CcrRolledBackException>(() => Caller.RunAsync(
+            _ => Record.ExceptionAsync(() => PostAsync(() => Ccr.RunAsync(FailAsync)))));
+
+        Assert.Contains("RunAsync at the service middle failed: no card", error.Message);
+
+        static Task FailAsync(CancellationToken cancel) => throw new FormatException("no card");
     }
 
     [Fact]
