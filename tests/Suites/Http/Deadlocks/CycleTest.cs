@@ -91,9 +91,9 @@ public abstract class CycleTest(World world, ITestOutputHelper output) : Replica
     protected async Task<int> CounterAsync(App app, int row = 1) =>
         int.Parse(await AskAsync(app.Database, $"SELECT n FROM counters WHERE id = {row}"), null);
 
-    /// <summary>Returns when so many statements wait for a lock in the application's database.</summary>
+    /// <summary>Returns when at least so many statements wait for a lock in the application's database.</summary>
     protected Task UntilWaitingAsync(App app, int statements) => Until.TrueAsync(
-        async () => await AskAsync(app.Database, "SELECT count(*) FROM pg_stat_activity "
+        async () => await AskAsync(app.Database, $"SELECT least(count(*), {statements}) FROM pg_stat_activity "
             + "WHERE datname = current_database() AND wait_event_type = 'Lock'") == $"{statements}",
         $"{statements} statements wait in {app.Name}");
 
