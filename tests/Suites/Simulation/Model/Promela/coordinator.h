@@ -8,6 +8,7 @@ static int excused(int n) { /* decided by hand here, or by an intermediate above
 }
 
 static void serverRolledBack(int n) {
+  if (now.server[n] == E_Committed && excused(n)) return; /* an operator cannot undo what is committed */
   if (now.server[n] == E_Prepared && now.wasReady[n] && now.told[n] != D_Rollback && now.hand[n] == D_None && n > 0)
     broken(I5, "rolled back after READY, by nobody's order", n);
   now.server[n] = E_RolledBack;
