@@ -4,7 +4,7 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.Http;
 
-/// <summary>The requests of one branch: whose turn it is, and which have been here before.</summary>
+/// <summary>The requests of one branch that have been here before.</summary>
 internal sealed class BranchRequests(AnswerSpace space)
 {
     /// <summary>Requests and callers that are known at a time; callers that count theirs need a few.</summary>
@@ -21,9 +21,6 @@ internal sealed class BranchRequests(AnswerSpace space)
 
     /// <summary>The service's links to other applications. Null unless its manager is embedded.</summary>
     public IServiceNetwork? Network { get; init; }
-
-    /// <summary>Held by the request that is at work, where they work one after the other.</summary>
-    public SemaphoreSlim Turn { get; } = new(1);
 
     /// <summary>False if earlier requests that were addressed to this branch have worked in another one.</summary>
     public bool TryWorkIn(BranchContext branch) =>

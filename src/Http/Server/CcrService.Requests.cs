@@ -9,6 +9,8 @@ namespace Ccr.Http;
 /// <content>Requests that work in a branch, whatever carried them here.</content>
 public sealed partial class CcrService
 {
+    private readonly RequestTurns _turns = new();
+
     /// <summary>
     /// Does work of a request that carried these octets (<see cref="RequestContext.ToOctets"/>) in the branch that they
     /// name. Work that throws gives the branch up: the whole transaction is rolled back.
@@ -206,7 +208,8 @@ public sealed partial class CcrService
         BranchContext branch, Func<BranchContext, CancellationToken, Task> work, CancellationToken either,
         CancellationToken callers)
     {
-        SemaphoreSlim? turn = _options.OneRequestAtATime ? ((BranchRequests)branch.Tag!).Turn : null;
+        SemaphoreSlim? turn = _options.OneRequestAtATime ? _turns.Join(branch.Action) : null;
+        bool mayWork = false;
         try
         {
             if (turn is not null && !await turn.WaitAsync(_options.RequestWaitMs, either).ConfigureAwait(false))
@@ -217,20 +220,22 @@ public sealed partial class CcrService
                     + $"{CcrServiceOptions.Section}:{nameof(CcrServiceOptions.OneRequestAtATime)} to false there. "
                     + "Two services that call each other wait too: make their caller call them one after the other.");
             }
-        }
-        catch (OperationCanceledException) when (!callers.IsCancellationRequested)
-        {
-            return RolledBack(branch);
-        }
 
-        try
-        {
+            mayWork = true;
             await WorkAsync(branch, work, either).ConfigureAwait(false);
             return null;
         }
+        catch (OperationCanceledException) when (!mayWork && !callers.IsCancellationRequested)
+        {
+            return RolledBack(branch);
+        }
         finally
         {
-            turn?.Release();
+            if (turn is not null)
+            {
+                _ = mayWork ? turn.Release() : 0;
+                _turns.Leave(branch.Action);
+            }
         }
     }
 
