@@ -59,8 +59,9 @@ internal abstract class ServiceRequest(string server)
             ServiceMarks = place.Begun!.Addresses.Contains(ResponseMarks.Announcement);
             return context;
         }
-        catch
+        catch (Exception e)
         {
+            NoteOverloadOf((e as CcrRefusedException)?.Refusal); // a parallel call may have met it
             End(unknown: null); // nothing was sent
             throw;
         }

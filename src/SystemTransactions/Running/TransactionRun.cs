@@ -226,7 +226,7 @@ internal sealed class TransactionRun(
     /// <summary>A service's error response can overtake its reason, which comes through the managers.</summary>
     private static async Task WaitForServiceReasonAsync(Exception error, AtomicAction? action)
     {
-        if (action is { AtManager.IsExtended: true, RolledBackBecause: null }
+        if (action is { AtManager.IsExtended: true, RolledBackBecause: null or { Code: RefusalCode.NotBegun } }
             && TransientErrors.CausesOf(error).Any(static cause =>
                 cause is CcrRefusedException { Refusal.Code: RefusalCode.NotBegun }
                 || $"{ServiceNames.StatusCode.ValueOf(cause)}" is "InternalServerError" or "Unknown")) // HTTP, gRPC
