@@ -304,7 +304,7 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
             }
             finally
             {
-                await Until.PassedAsync(TimeSpan.FromSeconds(0.5));
+                await Until.PassedAsync(TimeSpan.FromSeconds(0.5), CancellationToken.None);
             }
         }
     }
