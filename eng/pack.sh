@@ -52,7 +52,6 @@ publish() {
 documents() {
   mkdir -p "$1/deploy"
   cp -r README.md CHANGELOG.md LICENSE docs "$1"
-  find src -path '*/notes/*.md' -exec cp --parents -t "$1" {} +
   find deploy -maxdepth 1 -type f -exec cp -t "$1/deploy" {} +
   eng/pack/notices.sh "$stage/$2" >"$1/THIRD-PARTY-NOTICES"
 }

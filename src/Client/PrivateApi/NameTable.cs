@@ -4,7 +4,7 @@ namespace Ccr.Client;
 
 /// <summary>
 /// Every member and type of another assembly that Ccr finds by name. The directory Table has the rows. One test rejects
-/// any other lookup, and another compares the rows with src/Runtime/notes/hosting.md.
+/// any other lookup, and another compares the rows with docs/reference/hosting.md.
 /// </summary>
 internal static class NameTable
 {

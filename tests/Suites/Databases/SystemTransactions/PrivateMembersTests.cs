@@ -62,7 +62,7 @@ public sealed class PrivateMembersTests
     public void The_manual_has_the_table() => Assert.Equal(
         NameTable.Rows.Select(use =>
             $"| {use.Library} | {(use.IsGuarantee ? "guarantee" : "convenience")} | {use.Purpose} | {use.Without} |"),
-        File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "src/Runtime/notes/hosting.md"))
+        File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "docs/reference/hosting.md"))
             .SkipWhile(line => line != "| Library | Serves a | What Ccr does | Without the members |").Skip(2)
             .TakeWhile(line => line.Length > 0));
 
