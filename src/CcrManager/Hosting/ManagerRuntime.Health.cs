@@ -37,7 +37,7 @@ internal sealed partial class ManagerRuntime
     private HealthFindings NewFindings()
     {
         HealthFindings findings = new(Self.Node.Value, _home.HasSocket ? _layout.Root : null);
-        if (_sessionReceiver.AreClientsWaiting)
+        if (_communication.SessionReceiver.AreClientsWaiting)
         {
             findings.Failed("", "The manager is still starting, so its databases were not checked.");
         }
@@ -51,28 +51,24 @@ internal sealed partial class ManagerRuntime
         _disk = _home.HasLocalLog && !_options.IsAdopted
             ? new DiskWatch(_layout.LogDirectory, _layout.Root, FreeSpace.Of, _logger)
             : null;
-        Health.Add(TransactionHealth = new TransactionHealth(_lanes, _failure, _links.Book, _time));
+        Health.Add(TransactionHealth = new TransactionHealth(_lanes, _failure, Links.Book, _time));
         Health.Add(new LogHealth(_log, _feed!, _disk));
         Health.Add(_drain);
         if (!_options.IsAdopted)
         {
             _options.Network?.IsDrained = false;
-            Health.Add(new PeerHealth(_links, _dialer, _options));
-            Health.Add(new ServerHealth(_handlers.Registry, _layout));
-            Health.Add(_credentials is null
-                ? null
-                : new CertificateHealth(_credentials, _options.Network?.Certificate?.Directory, _time));
+            _communication.ReportTo(Health);
         }
 
-        _handlers.Maintenance =
-            new MaintenanceHandler(Health, _drain, new PeerRetirement(_lanes, _links, _handlers.Location, _logger));
+        PeerRetirement retirement = new(_lanes, Links, _communication.Handlers.Location, _logger);
+        _communication.Handlers.Maintenance = new MaintenanceHandler(Health, _drain, retirement);
     }
 
     private void UpdateAdmission()
     {
         lock (_admission)
         {
-            _sessionReceiver.Admit(WhyNotAdmitted);
+            _communication.SessionReceiver.Admit(WhyNotAdmitted);
             if (!_options.IsAdopted)
             {
                 _options.Network?.IsDrained = _drain.IsOn;
