@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Style.Tests;
 
-/// <summary>The manual stays short. Details belong in the notes beside the code, or in a test.</summary>
+/// <summary>The manual stays short. Each fact stands once, and a fixed edge case belongs in a test.</summary>
 public sealed partial class BudgetTests
 {
     private static readonly string[] PathToProduction =
@@ -11,18 +11,9 @@ public sealed partial class BudgetTests
         "docs/TRANSACTIONS.md", "docs/DATABASES.md", "docs/DBA.md", "docs/PRODUCTION.md",
     ];
 
-    private static string[] Reference =>
-        [.. Section("Reference"), .. Repository.Files.Where(f => f.IsIn("docs/analyzers")).Select(f => f.Path)];
-
     [Fact]
-    public void The_guides_have_at_most_30000_words() => AtMost(
-        30_000,
-        Repository.Files.Where(f => f.IsIn("docs") && !f.IsIn("docs/adr")).Select(f => f.Path)
-            .Concat(["README.md", "deploy/README.md", "deploy/kubernetes/README.md"])
-            .Except(Reference).Except(Section("Internals")));
-
-    [Fact]
-    public void The_reference_has_at_most_10000_words() => AtMost(10_000, Reference);
+    public void All_Markdown_keeps_one_budget() => AtMost(
+        100_000, Repository.Files.Select(f => f.Path).Where(path => path.EndsWith(".md", StringComparison.Ordinal)));
 
     [Fact]
     public void The_path_to_production_has_at_most_8000_words() => AtMost(8_000, PathToProduction);
@@ -45,11 +36,6 @@ public sealed partial class BudgetTests
         Assert.True(
             total > 0 && total <= budget, $"{total} words, for a budget of {budget}: {string.Join(", ", counts)}");
     }
-
-    /// <summary>The pages that the index lists under a heading.</summary>
-    private static IEnumerable<string> Section(string heading) => LinkTarget()
-        .Matches(ManualPage.Read("docs/README.md").Split($"\n## {heading}")[1].Split("\n## ")[0])
-        .Select(link => DocumentationRules.Within("docs", link.Groups["to"].Value));
 
     /// <summary>What a reader sees, including the code.</summary>
     private static string Text(string page) => Comment().Replace(LinkTarget().Replace(ManualPage.Read(page), "]"), "");

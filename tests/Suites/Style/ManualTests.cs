@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Ccr.Style.Tests;
 
 /// <summary>docs/ stays a manual, and does not become a diary again.</summary>
@@ -14,6 +16,19 @@ public sealed class ManualTests
         Finding.None(Repository.Files.Where(f => f.IsIn("src")).Select(FolderOfSrc).Distinct()
             .Where(folder => folder is not null && !map.Contains($"`{folder}`", StringComparison.Ordinal))
             .Select(folder => $"docs/ARCHITECTURE.md: say what {folder} holds, and what it may use"));
+    }
+
+    [Theory]
+    [InlineData("docs/reference", "^(docs/(?!README)[A-Z-]+|deploy/.*README)\\.md$")]
+    [InlineData("docs/adr", "^docs/adr/README\\.md$")]
+    public void Each_page_has_a_link_from_its_guide_or_index(string directory, string guides)
+    {
+        SourceFile[] linking = [.. Repository.Files.Where(f => Regex.IsMatch(f.Path, guides))];
+        Finding.None(
+            from page in Repository.Files.Where(f => f.IsIn(directory)).Except(linking)
+            where !linking.Any(guide => guide.Text.Contains(
+                $"]({Path.GetRelativePath(Path.GetDirectoryName(guide.Path)!, page.Path)}", StringComparison.Ordinal))
+            select $"{page.Path}: no guide links to it");
     }
 
     [Theory]
