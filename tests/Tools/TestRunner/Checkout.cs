@@ -43,9 +43,9 @@ internal sealed record Checkout(string Root, string Artifacts)
     public string PathOf(string file) => Path.Combine(Root, file);
 
     /// <param name="suite">A directory of tests/Suites.</param>
-    /// <param name="isPrecompiled">True: the copy of eng/precompile.sh.</param>
-    public string AssemblyOf(string suite, bool isPrecompiled = false) => Path.Combine(
-        Artifacts, isPrecompiled ? "precompiled" : "bin", $"Ccr.{suite}.Tests", "release", $"Ccr.{suite}.Tests.dll");
+    /// <param name="build">The directory of the build, or of a copy of it.</param>
+    public string AssemblyOf(string suite, string build = "bin") =>
+        Path.Combine(Artifacts, build, $"Ccr.{suite}.Tests", "release", $"Ccr.{suite}.Tests.dll");
 
     /// <summary>The directory, relative to tests/Suites, that a name of --group stands for.</summary>
     public string GroupOf(string name)
@@ -72,9 +72,13 @@ internal sealed record Checkout(string Root, string Artifacts)
     }
 
     /// <summary>The current commit, with "-dirty" if a tracked file is changed. Empty without a history.</summary>
-    public async Task<string> CommitAsync() => Path.Exists(PathOf(".git"))
-        ? (await RunAsync("git", "describe", "--always", "--abbrev=8", "--exclude=*", "--dirty")).Output.Trim()
-        : "";
+    public Task<string> CommitAsync() => GitAsync("describe", "--always", "--abbrev=8", "--exclude=*", "--dirty");
+
+    /// <summary>The output of a git command. Empty if it fails, as it does without a history.</summary>
+    public async Task<string> GitAsync(params string[] arguments) =>
+        Path.Exists(PathOf(".git")) && await RunAsync(["git", .. arguments]) is (true, string output)
+            ? output.Trim()
+            : "";
 
     /// <summary>Runs a command in the root. Its standard error is this program's.</summary>
     public async Task<(bool Succeeded, string Output)> RunAsync(params string[] command)

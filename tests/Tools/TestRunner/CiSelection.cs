@@ -16,12 +16,12 @@ internal sealed record CiSelection(List<Cost> Classes, string[] ChangedAreas, Li
             [.. changes?.SelectMany(areas.Of).Distinct().Order(StringComparer.Ordinal) ?? areas.All];
 
         // The repetition of an edited class on other servers counts only for its area.
-        bool IsEdited(Cost row) => !row.Class.UsesConda && changes?.Contains(row.Class.Files[0]) == true;
+        bool IsEdited(Cost row) => row.Class.Suffix is "" && changes?.Contains(row.Class.Files[0]) == true;
         Cost[] longs = [.. all.Where(row => row.Class.Tier == Tier.Long)];
-        List<Cost> classes = [.. longs.Where(row => row.Slice == slice || row.Slice == 0)], deferred = [];
+        List<Cost> classes = [.. longs.Where(row => row.Slice == slice)], deferred = [];
         double Left() => CostTable.LongMinutes - classes.Sum(row => row.Minutes);
         Add(IsEdited, Math.Max(Left(), CostTable.EditedMinutes));
-        Add(row => changedAreas.Contains(row.Area), Left());
+        Add(row => row.Class.Platform is null && changedAreas.Contains(row.Area), Left());
 
         classes.AddRange(all.Where(row => row.Class.Tier == Tier.Integration));
         return new CiSelection(classes, changedAreas, deferred);

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Ccr.TestRunner;
 
-/// <summary>tests/costs.tsv: the area, tier, slice and cost of each test class.</summary>
+/// <summary>tests/costs.tsv: the area, tier, slice and cost of test classes. A class needs no row.</summary>
 internal sealed class CostTable(IEnumerable<Cost> rows)
 {
     public const string File = "tests/costs.tsv";
@@ -32,17 +32,15 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
             : new CostTable(parsed);
     }
 
-    public bool Has(TestClass tests) => _rows.ContainsKey(tests.Key);
-
-    /// <summary>The row of a class. One that has none gets a guess, and no slice.</summary>
+    /// <summary>The row of a class. A class without one gets an estimate, and a slice if it is long.</summary>
     public Cost Of(TestClass tests, Areas areas) => _rows.TryGetValue(tests.Key, out Cost? row)
         ? row with { Class = tests }
-        : new Cost(tests, areas.OfTests(tests), 0, 0.5, tests.Methods.Count * Math.Pow(8, (int)tests.Tier) / 4);
+        : new Cost(
+            tests, areas.OfTests(tests), tests.Tier == Tier.Long ? SliceOfNeighbors(tests) : 0, 0.5,
+            tests.Methods.Count * Math.Pow(8, (int)(tests.UsesConda ? Tier.Quick : tests.Tier)) / 4);
 
-    /// <summary>Adds or replaces a row. A new long class joins the cheapest slice.</summary>
-    public void Record(Cost row) => _rows[row.Class.Key] = row is { Class.Tier: Tier.Long, Slice: 0 }
-        ? row with { Slice = Enumerable.Range(1, SliceCount).MinBy(slice => MinutesOf(one => one.Slice == slice)) }
-        : row;
+    /// <summary>Adds or replaces a row.</summary>
+    public void Record(Cost row) => _rows[row.Class.Key] = row;
 
     /// <summary>The rows of these suites whose tests no longer exist.</summary>
     public List<Cost> Obsolete(IReadOnlyCollection<TestClass> existing, IReadOnlyCollection<string> suites)
@@ -97,6 +95,17 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
         throw new UsageException(
             $"{File}: cannot read '{line}'. The columns are: {Header.Replace('\t', ' ')}. "
             + "A long class has a slice from 1 up, and the others have '-'.");
+    }
+
+    /// <summary>
+    /// The cheapest slice that has tests of the same directory, because those may share servers or a build. Otherwise
+    /// the cheapest of all. Only the table decides, so another new class does not move this one.
+    /// </summary>
+    private int SliceOfNeighbors(TestClass tests)
+    {
+        int[] near = [.. Rows.Where(row => row.Slice > 0 && row.Class.Group == tests.Group).Select(row => row.Slice)];
+        return (near.Length > 0 ? near.Distinct().Order() : Enumerable.Range(1, SliceCount))
+            .MinBy(slice => MinutesOf(row => row.Slice == slice));
     }
 
     private double MinutesOf(Func<Cost, bool> isCounted) => Rows.Where(isCounted).Sum(row => row.Minutes);

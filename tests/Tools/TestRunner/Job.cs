@@ -54,5 +54,5 @@ internal sealed record Job(string Name, IReadOnlyList<Cost> Classes)
     /// <summary>Only classes of the same kind can share a process.</summary>
     private static string KindOf(Cost row) =>
         (UnsplitGroups.Concat(UntunedGroups).FirstOrDefault(row.Class.IsIn) ?? row.Class.Suite).Replace('/', '.')
-        + (row.Class.UsesConda ? TestClass.Conda : "") + (row.Cores is Cost.AllCores ? ".alone" : "");
+        + row.Class.Suffix + (row.Cores is Cost.AllCores ? ".alone" : "");
 }

@@ -11,7 +11,11 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
     /// <summary>The first two mostly compute. The others inspect or ship the assemblies as they were built.</summary>
     private static readonly string[] UnprecompiledSuites = ["Core", "Simulation", "EfCore", "Packaging", "Style"];
 
-    public static bool GainsFromPrecompiling(TestClass tests) => !UnprecompiledSuites.Contains(tests.Suite);
+    /// <summary>A shell makes its background jobs ignore these signals. Only GNU's env has the option.</summary>
+    private static readonly string[] DefaultSignals = ["env", "--default-signal=INT,QUIT"];
+
+    public static bool GainsFromPrecompiling(TestClass tests) =>
+        !UnprecompiledSuites.Contains(tests.Suite) && tests.Platform is not { HasOwnBuild: true };
 
     public async Task<JobResult> RunAsync(Job job)
     {
@@ -23,9 +27,9 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
             "sh",
             [
                 "-c", "exec \"$@\" >\"$0\" 2>&1 </dev/null", files + ".log",
-                "env", "--default-signal=INT,QUIT", // a shell makes its background jobs ignore them
-                "dotnet", "vstest",
-                checkout.AssemblyOf(job.First.Suite, hasPrecompiled && GainsFromPrecompiling(job.First)),
+                .. OperatingSystem.IsLinux() ? DefaultSignals : [],
+                .. job.First.Platform is { } platform ? [checkout.PathOf(platform.Script)] : Array.Empty<string>(),
+                "dotnet", "vstest", checkout.AssemblyOf(job.First.Suite, BuildOf(job.First)),
                 $"--TestCaseFilter:{string.Join('|', job.Classes.Select(row => $"({row.Class.Filter})"))}",
                 $"--logger:trx;LogFileName={job.Name}.trx", $"--ResultsDirectory:{results}",
             ]);
@@ -43,6 +47,10 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
 
         return JobResult.Read(job, files, process.ExitCode, watch.Elapsed);
     }
+
+    private string BuildOf(TestClass tests) => tests.Platform is { HasOwnBuild: true } platform ? platform.Name
+        : hasPrecompiled && GainsFromPrecompiling(tests) ? "precompiled"
+        : "bin";
 
     private void SetEnvironment(IDictionary<string, string?> variables, Job job, string files)
     {

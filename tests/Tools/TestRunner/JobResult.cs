@@ -18,6 +18,9 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
     /// <summary>The reason for each skipped test.</summary>
     public List<string> Skips { get; } = [];
 
+    /// <summary>Counts the tests that need Linux, where that is expected to be missing.</summary>
+    public int NeedLinux { get; private set; }
+
     /// <summary>The classes whose tests have all passed, with their measured costs.</summary>
     public List<Cost> PassedClasses { get; } = [];
 
@@ -82,10 +85,17 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
             .Where(element => element.Name.LocalName == "UnitTestResult"))
         {
             (string name, string outcome) = (test.Attribute("testName")!.Value, test.Attribute("outcome")!.Value);
-            outcomes.Add((name.Split('(', '<')[0], outcome == "Passed"));
+            bool needsLinux = outcome == "NotExecuted"
+                && (job.First.Platform == Platform.Portable || !OperatingSystem.IsLinux())
+                && TextOf(test, "Message").StartsWith("Needs Linux", StringComparison.OrdinalIgnoreCase);
+            outcomes.Add((name.Split('(', '<')[0], outcome == "Passed" || needsLinux));
             if (outcome == "Passed")
             {
                 Passed++;
+            }
+            else if (needsLinux)
+            {
+                NeedLinux++;
             }
             else if (outcome == "NotExecuted")
             {
@@ -93,7 +103,7 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
             }
             else
             {
-                Failures.Add(Describe(name + (job.First.UsesConda ? TestClass.Conda : ""), test));
+                Failures.Add(Describe(name + job.First.Suffix, test));
             }
         }
 

@@ -9,14 +9,15 @@ internal sealed class Options
         ./ccr test [--quick] [--integration] [--long] [--group NAME]... [OPTION]...
           --quick        the quick tier. It is the default, and what dotnet test runs
           --integration  the slower tests that every CI run has
-          --long         all slices: kill campaigns, exhaustive search, Wine, packages, earlier releases, MySQL and
-                         PostgreSQL 18. Some need root
+          --long         all slices: kill campaigns, exhaustive search, Wine, packages, earlier releases, other
+                         servers and other platforms. Some need root
           --slice N      one slice of the long tests; may be repeated
           --resume       leaves out the classes that have passed since the last run without --resume
           --group NAME   only this directory of tests/Suites, such as Runtime or Runtime/Store; may be repeated.
                          Without a tier it runs the quick and the integration tests
           --class NAME   only this class, such as OutboxTests; may be repeated
           --area NAME    only this area of tests/costs.tsv; may be repeated
+          --on PLATFORM  only the tests that are repeated on net11, portable or debian13
           --ci           the integration tier, long tests of the areas that changed, and the next slice
           --record       writes the measured costs to tests/costs.tsv
           --list         prints the selected classes, and runs nothing
@@ -35,6 +36,8 @@ internal sealed class Options
     public List<string> Areas { get; } = [];
 
     public List<int> Slices { get; } = [];
+
+    public Platform? Platform { get; private set; }
 
     public bool IsCi { get; private set; }
 
@@ -59,6 +62,11 @@ internal sealed class Options
         {
             string Value() => words.Count > 0 ? words.Dequeue() : throw new UsageException($"{word} needs a value.");
             options.Set(word, Value, groupOf);
+        }
+
+        if (options.Platform is not null && options.Tiers.Count + options.Slices.Count == 0)
+        {
+            options.Tiers.UnionWith([Tier.Integration, Tier.Long]);
         }
 
         bool isNarrowed = options.Groups.Count + options.Areas.Count + options.Classes.Count > 0;
@@ -96,6 +104,11 @@ internal sealed class Options
                 break;
             case "--area":
                 Areas.Add(value());
+                break;
+            case "--on":
+                string name = value();
+                Platform = Platform.All.FirstOrDefault(platform => platform.Name == name) ?? throw new UsageException(
+                    $"--on takes one of: {string.Join(", ", Platform.All.Select(platform => platform.Name))}.");
                 break;
             case "--slice":
                 Slices.Add(Number(value(), 1, "--slice takes a number above 0."));

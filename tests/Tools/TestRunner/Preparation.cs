@@ -25,10 +25,28 @@ internal sealed class Preparation(Checkout checkout)
     public Task InstallAsync(IEnumerable<Cost> classes) =>
         checkout.RunAsync(["eng/packages.sh", .. classes.SelectMany(row => UsersOf(row.Class)).Distinct()]);
 
+    /// <summary>Sets up the platforms of these classes. Returns those for which that has failed.</summary>
+    public async Task<List<Platform>> SetUpPlatformsAsync(IEnumerable<Cost> classes)
+    {
+        List<Platform> failed = [];
+        foreach (Platform platform in classes.Select(row => row.Class.Platform).OfType<Platform>().Distinct())
+        {
+            (bool succeeded, string output) = await checkout.RunAsync(platform.Script);
+            if (!succeeded)
+            {
+                Console.Write(output);
+                failed.Add(platform);
+            }
+        }
+
+        return failed;
+    }
+
     /// <summary>Returns true if there is an up-to-date precompiled copy of the build.</summary>
     public async Task<bool> PrecompileAsync(IEnumerable<Cost> classes)
     {
-        if (classes.Where(row => JobProcess.GainsFromPrecompiling(row.Class)).Sum(row => row.Minutes)
+        if (!OperatingSystem.IsLinux()
+            || classes.Where(row => JobProcess.GainsFromPrecompiling(row.Class)).Sum(row => row.Minutes)
             < PrecompilingPaysFromMinutes)
         {
             return false;
@@ -58,6 +76,7 @@ internal sealed class Preparation(Checkout checkout)
     private static IEnumerable<string> UsersOf(TestClass tests) =>
     [
         .. tests.UsesConda ? ["conda-servers"] : Array.Empty<string>(),
-        .. new[] { tests.Suite, $"{tests.Suite}:integration", $"{tests.Suite}:long" }.Take((int)tests.Tier + 1),
+        .. new[] { tests.Suite, $"{tests.Suite}:integration", $"{tests.Suite}:long" }
+            .Take((int)tests.RepeatedTiers.DefaultIfEmpty(tests.Tier).Max() + 1),
     ];
 }

@@ -11,8 +11,6 @@ internal sealed class Report(string results)
     /// <summary>Faults in the tables. Each counts as a failure.</summary>
     public List<string> Problems { get; } = [];
 
-    public IEnumerable<Cost> PassedClasses => _jobs.SelectMany(job => job.PassedClasses);
-
     /// <summary>True if every test has run and passed.</summary>
     public bool IsClean => Problems.Count == 0 && _jobs.All(job => job.Failures.Count + job.Skips.Count == 0);
 
@@ -23,8 +21,8 @@ internal sealed class Report(string results)
     {
         _jobs.Add(job);
         PrintRow(
-            job.Job.Name, job.Passed, job.Failures.Count, job.Skips.Count, $"{job.Elapsed.TotalMinutes:0.0}",
-            $"{job.CpuSeconds / 60:0.0}");
+            job.Job.Name, job.Passed, job.Failures.Count, job.Skips.Count + job.NeedLinux,
+            $"{job.Elapsed.TotalMinutes:0.0}", $"{job.CpuSeconds / 60:0.0}");
         job.Failures.ForEach(Console.WriteLine);
     }
 
@@ -52,6 +50,8 @@ internal sealed class Report(string results)
             }
         }
 
+        int needLinux = _jobs.Sum(job => job.NeedLinux);
+        Console.Write(needLinux == 0 ? "" : $"\n{needLinux} tests were skipped, because they need Linux.\n");
         string logs = results.Replace(Environment.CurrentDirectory + "/", "", StringComparison.Ordinal);
         string total = $"{_jobs.Sum(job => job.Passed)} passed, {failed} failed"
             + (skipped > 0 ? $", {skipped} skipped" : "");

@@ -2,7 +2,7 @@ namespace Ccr.TestRunner;
 
 /// <summary>The tests of one class that are in one tier. They are selected, scheduled and measured together.</summary>
 /// <param name="Group">The directory of the class, relative to tests/Suites.</param>
-/// <param name="Name">The full name of the class. It ends in <see cref="Conda"/> for the repeated run.</param>
+/// <param name="Name">The full name of the class. A repeated run adds <see cref="Conda"/> or @PLATFORM.</param>
 /// <param name="Tier">The tier.</param>
 internal sealed record TestClass(string Group, string Name, Tier Tier)
 {
@@ -14,23 +14,36 @@ internal sealed record TestClass(string Group, string Name, Tier Tier)
     /// <summary>Its source files and those of its base classes, relative to the root.</summary>
     public IReadOnlyList<string> Files { get; init; } = [];
 
+    /// <summary>Null unless this is a repetition on another platform.</summary>
+    public Platform? Platform { get; init; }
+
+    /// <summary>The tiers whose tests the <see cref="Platform"/> repeats.</summary>
+    public IReadOnlyList<Tier> RepeatedTiers { get; init; } = [];
+
     public string Suite => Group.Split('/')[0];
 
     public bool UsesConda => Name.EndsWith(Conda, StringComparison.Ordinal);
 
-    public string TypeName => UsesConda ? Name[..^Conda.Length] : Name;
+    public string TypeName => Name.Split('@')[0];
+
+    /// <summary>The end of the name of a repeated run, such as "@conda". Otherwise empty.</summary>
+    public string Suffix => Name[TypeName.Length..];
 
     /// <summary>Identifies the class in tests/costs.tsv.</summary>
     public string Key => $"{Name}\t{Tier.ToString().ToLowerInvariant()}";
 
-    /// <summary>The VSTest filter for its tests. That of the quick tier is also in eng/Test.targets.</summary>
-    public string Filter => $"FullyQualifiedName~{TypeName}.&" + Tier switch
+    /// <summary>The VSTest filter for its tests.</summary>
+    public string Filter => $"FullyQualifiedName~{TypeName}.&" + (UsesConda
+        ? "(Category!=Long|Servers=All)&Servers!=MariaDB"
+        : $"({string.Join('|', RepeatedTiers.DefaultIfEmpty(Tier).Select(FilterOf))})");
+
+    public bool IsIn(string group) => $"{Group}/".StartsWith($"{group}/", StringComparison.Ordinal);
+
+    /// <summary>The filter of the quick tier is also in eng/Test.targets.</summary>
+    private static string FilterOf(Tier tier) => tier switch
     {
-        _ when UsesConda => "(Category!=Long|Servers=All)&Servers!=MariaDB",
         Tier.Quick => "Category!=Integration&Category!=Long",
         Tier.Integration => "Category=Integration&Category!=Long",
         _ => "Category=Long",
     };
-
-    public bool IsIn(string group) => $"{Group}/".StartsWith($"{group}/", StringComparison.Ordinal);
 }

@@ -21,6 +21,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
         : options.Tiers.Contains(Tier.Long) || options.Slices.Count > 0 ? "test-long"
         : "test");
 
+    private int SliceCount => _table.SliceCount + Platform.SliceCount;
+
     private string PassedFile => Path.Combine(Results, "passed");
 
     /// <summary>Returns the exit code.</summary>
@@ -41,7 +43,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
 
         TestClass[] found =
             [.. suites.SelectMany(suite => Discovery.Of(checkout.Root, suite, checkout.AssemblyOf(suite)))];
-        List<Cost> all = [.. found.Select(tests => _table.Of(tests, _areas))];
+        Cost[] rows = [.. found.Select(tests => _table.Of(tests, _areas))];
+        List<Cost> all = [.. rows, .. Platform.All.SelectMany(platform => platform.RowsFor(rows, _table.SliceCount))];
         List<Cost> selected = WithoutPassed(options.IsCi ? await SelectForCiAsync(all) : Select(all));
         if (options.Lists)
         {
@@ -50,11 +53,16 @@ internal sealed class TestRun(Checkout checkout, Options options)
         }
 
         await ExecuteAsync(selected, report);
-        await UpdateTableAsync(found, options.IsCi ? all : selected, suites, report);
+        if (options.Records)
+        {
+            _table.Obsolete(found, suites).ForEach(_table.Remove);
+            await File.WriteAllLinesAsync(checkout.PathOf(CostTable.File), _table.ToLines());
+            report.Problems.AddRange(_table.OverBudget());
+        }
+
         if (report.IsClean && _afterPass is not null)
         {
-            await _afterPass.WriteAsync(checkout, Cache);
-            Console.WriteLine($"{Rotation.File} now names commit {_afterPass.Passed} and slice {_afterPass.Slice}.");
+            await _afterPass.WriteAsync(Cache);
         }
 
         return report.End();
@@ -76,9 +84,9 @@ internal sealed class TestRun(Checkout checkout, Options options)
             throw new UsageException($"there is no area '{area}'. The areas are: {string.Join(", ", _areas.All)}.");
         }
 
-        if (options.Slices.Any(slice => slice > _table.SliceCount))
+        if (options.Slices.Any(slice => slice > SliceCount))
         {
-            throw new UsageException($"the slices are 1 to {_table.SliceCount}.");
+            throw new UsageException($"the slices are 1 to {SliceCount}.");
         }
     }
 
@@ -88,7 +96,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
         [
             .. all.Where(row => options.Groups.Count == 0 || options.Groups.Any(row.Class.IsIn))
                 .Where(row => options.Classes.Count == 0 || options.Classes.Contains(row.Class.TypeName.Split('.')[^1]))
-                .Where(row => options.Areas.Count == 0 || options.Areas.Contains(row.Area)),
+                .Where(row => options.Areas.Count == 0 || options.Areas.Contains(row.Area))
+                .Where(row => options.Platform is null || row.Class.Platform == options.Platform),
         ];
         List<Cost> selected =
             narrowed.FindAll(row => options.Tiers.Contains(row.Class.Tier) || options.Slices.Contains(row.Slice));
@@ -99,12 +108,17 @@ internal sealed class TestRun(Checkout checkout, Options options)
 
     private async Task<List<Cost>> SelectForCiAsync(List<Cost> all)
     {
-        Rotation rotation = await Rotation.ReadAsync(checkout, Cache);
-        int slice = rotation.Slice > _table.SliceCount ? 1 : rotation.Slice;
+        Rotation rotation = await Rotation.ReadAsync(checkout, Cache, SliceCount);
+        int slice = rotation.Slice;
+        if (!options.Lists)
+        {
+            await rotation.WriteAsync(Cache); // so that a new machine repeats a slice that fails
+        }
+
         CiSelection selection = CiSelection.Of(all, _areas, await rotation.ChangesAsync(checkout), slice);
-        Console.WriteLine($"Slice {slice} of {_table.SliceCount} is next. Repeat it with ./ccr test --slice {slice}.");
+        Console.WriteLine($"Slice {slice} of {SliceCount} is next. Repeat it with ./ccr test --slice {slice}.");
         string changed = string.Join(", ", selection.ChangedAreas.DefaultIfEmpty("none"));
-        Console.WriteLine($"Areas changed since {rotation.Passed}: {changed}.");
+        Console.WriteLine($"Areas changed since {(rotation.Since is "" ? "the start" : rotation.Since)}: {changed}.");
         if (selection.Deferred.Count > 0)
         {
             Console.WriteLine(
@@ -113,8 +127,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
                 + string.Concat(selection.Deferred.Select(row => $" --area {row.Area}").Distinct()));
         }
 
-        string head = (await checkout.RunAsync("git", "rev-parse", "--short=8", "HEAD")).Output.Trim();
-        _afterPass = new Rotation(head.Length > 0 ? head : rotation.Passed, (slice % _table.SliceCount) + 1);
+        _afterPass = new Rotation(await checkout.GitAsync("rev-parse", "--short=8", "HEAD"), (slice % SliceCount) + 1);
         return selection.Classes;
     }
 
@@ -139,6 +152,12 @@ internal sealed class TestRun(Checkout checkout, Options options)
 
         Directory.CreateDirectory(Results);
         await _preparation.InstallAsync(selected);
+        foreach (Platform failed in await _preparation.SetUpPlatformsAsync(selected))
+        {
+            int classes = selected.RemoveAll(row => row.Class.Platform == failed);
+            report.Problems.Add($"{failed.Script} has failed, so {classes} classes did not run.");
+        }
+
         JobProcess process = new(checkout, Results, options.Seed, await _preparation.PrecompileAsync(selected));
         int cores = Environment.ProcessorCount;
         Scheduler scheduler = new(Job.Of(selected, cores), cores, options.Jobs);
@@ -173,29 +192,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
             PassedFile, result.PassedClasses.Select(row => PassedClasses.LineOf(row.Class, _commit)));
         if (options.Records)
         {
-            result.PassedClasses.ForEach(_table.Record);
+            result.PassedClasses.FindAll(row => row.Class.Platform is null).ForEach(_table.Record);
             await File.WriteAllLinesAsync(checkout.PathOf(CostTable.File), _table.ToLines());
-        }
-    }
-
-    /// <summary>A table that does not match the tests fails only CI. Other runs mention it.</summary>
-    private async Task UpdateTableAsync(TestClass[] found, List<Cost> relevant, string[] suites, Report report)
-    {
-        if (options.Records)
-        {
-            _table.Obsolete(found, suites).ForEach(_table.Remove);
-            await File.WriteAllLinesAsync(checkout.PathOf(CostTable.File), _table.ToLines());
-            report.Problems.AddRange(_table.OverBudget());
-        }
-
-        IEnumerable<TestClass> wrong = relevant.Where(row => !_table.Has(row.Class))
-            .Concat(_table.Obsolete(found, suites)).Select(row => row.Class);
-        foreach (IGrouping<string, TestClass> group in wrong.GroupBy(one => one.Group))
-        {
-            string tiers = string.Concat(group.Select(one => $" --{one.Tier}".ToLowerInvariant()).Distinct());
-            string problem = $"{CostTable.File} is out of date for {group.First().Name}. "
-                + $"Run ./ccr test --record{tiers} --group {group.Key}";
-            (options.IsCi ? report.Problems.Add : (Action<string>)Console.WriteLine)(problem);
         }
     }
 }

@@ -16,6 +16,10 @@ public sealed class SelectionTests : IDisposable
 
     private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("ccr-rotation-");
 
+    private string Cache => _scratch.CreateSubdirectory("cache").FullName;
+
+    private Checkout Clone => new(_scratch.CreateSubdirectory("clone").FullName, _scratch.FullName);
+
     public void Dispose() => _scratch.Delete(recursive: true);
 
     [Theory]
@@ -24,6 +28,7 @@ public sealed class SelectionTests : IDisposable
     [InlineData("--quick --group Xa", "Quick")]
     [InlineData("--long --seed 7 --jobs 1", "Long")]
     [InlineData("--slice 3", "")]
+    [InlineData("--on net11", "Integration Long")]
     public void The_command_line_selects_tiers(string line, string tiers) => Assert.Equal(
         tiers, string.Join(' ', Options.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries), g => g).Tiers));
 
@@ -33,6 +38,7 @@ public sealed class SelectionTests : IDisposable
     [InlineData("--slice")]
     [InlineData("--ci --long")]
     [InlineData("--fast")]
+    [InlineData("--on net12")]
     public void A_wrong_command_line_is_rejected(string line) =>
         Assert.Throws<UsageException>(() => Options.Parse(line.Split(' '), group => group));
 
@@ -54,8 +60,25 @@ public sealed class SelectionTests : IDisposable
     }
 
     [Fact]
-    public void A_long_class_without_a_slice_runs_in_every_CI_run() => Assert.Equal(
-        "New", NamesOf(CiSelection.Of([Row("New", Tier.Long, "nodes", 0, 60)], s_areas, [], slice: 1).Classes));
+    public void A_platform_repeats_the_tiers_of_a_class_together_in_a_slice_of_its_own()
+    {
+        Cost In(string group, Cost row) => row with { Class = row.Class with { Group = group } };
+        Cost[] all =
+        [
+            In("Crashes", Row("Kills", Tier.Quick, "nodes", 0, 1)),
+            In("Crashes", Row("Kills", Tier.Long, "nodes", 1, 2)),
+            In("Storage", Row("Log", Tier.Quick, "nodes", 0, 1)), Row("Other", Tier.Long, "nodes", 1, 1),
+        ];
+
+        Cost[] repeated = [.. Platform.Net11.RowsFor(all, lastSliceOfTable: 3)];
+
+        Assert.Equal(
+            [("Kills@net11", Tier.Long, 4, 3.0), ("Log@net11", Tier.Integration, 0, 1.0)],
+            repeated.Select(row => (row.Class.Name, row.Class.Tier, row.Slice, row.Minutes)));
+        Assert.Equal(
+            "FullyQualifiedName~Kills.&(Category!=Integration&Category!=Long|Category=Long)", repeated[0].Class.Filter);
+        Assert.Equal("Log@net11", NamesOf(CiSelection.Of(repeated, s_areas, changes: null, slice: 1).Classes));
+    }
 
     [Fact]
     public void A_cheap_packaging_class_does_not_run_without_the_one_that_pays_for_its_build()
@@ -75,21 +98,46 @@ public sealed class SelectionTests : IDisposable
         Assert.Equal(s_areas.All, CiSelection.Of(s_classes, s_areas, changes: null, slice: 1).ChangedAreas);
 
     [Fact]
-    public async Task Fresh_clones_advance_only_after_a_pass_and_follow_a_committed_state()
+    public async Task New_machines_take_each_slice_in_turn_and_count_the_changes_of_the_last_day()
     {
-        string cache = Path.Combine(_scratch.FullName, "cache");
-        Rotation committed = new("aaaa", 1), next = new("bbbb", 2), later = new("cccc", 3), other = new("dddd", 9);
-        Assert.Equal(committed, await Rotation.ReadAsync(Clone(committed), cache));
-        Assert.Equal(committed, await Rotation.ReadAsync(Clone(committed), cache));
+        List<int> slices = [];
+        foreach (int day in new[] { 1, 2, 3 })
+        {
+            await CommitAsync($"morning-{day}", $"2030-01-0{day}T08:00:00Z");
+            await CommitAsync($"evening-{day}", $"2030-01-0{day}T20:00:00Z");
+            slices.Add((await Rotation.ReadAsync(Clone, Cache, slices: 3)).Slice);
+        }
 
-        await next.WriteAsync(Clone(committed), cache);
-        Assert.Equal(next, await Rotation.ReadAsync(Clone(committed), cache));
+        Assert.Equal([1, 2, 3], slices.Order());
+        Rotation last = await Rotation.ReadAsync(Clone, Cache, slices: 3);
+        Assert.Equal("evening-3 morning-3", string.Join(' ', (await last.ChangesAsync(Clone))!));
+    }
 
-        Checkout third = Clone(committed);
-        await later.WriteAsync(third, cache);
-        Assert.Equal(later, await Rotation.ReadAsync(third, cache));
-        Assert.Equal(later, await Rotation.ReadAsync(Clone(committed), cache));
-        Assert.Equal(other, await Rotation.ReadAsync(Clone(other), cache));
+    [Fact]
+    public async Task A_machine_keeps_its_slice_whatever_is_committed_later()
+    {
+        await CommitAsync("first", "2030-01-01T08:00:00Z");
+        Rotation failed = await Rotation.ReadAsync(Clone, Cache, slices: 3);
+        await failed.WriteAsync(Cache);
+        await CommitAsync("fix", "2030-01-02T08:00:00Z");
+
+        Assert.Equal(failed, await Rotation.ReadAsync(Clone, Cache, slices: 3));
+        Assert.Equal("", await Clone.GitAsync("status", "--porcelain"));
+    }
+
+    [Theory]
+    [InlineData("abcd 2\n", "abcd", 2)]
+    [InlineData("abcd 9\n", "abcd", 1)]
+    [InlineData("abcd 2", "", 1)]
+    [InlineData("", "", 1)]
+    public async Task A_state_that_is_outdated_or_cut_short_stops_no_run(string state, string since, int slice)
+    {
+        await File.WriteAllTextAsync(Path.Combine(Cache, "rotation"), state);
+
+        Rotation rotation = await Rotation.ReadAsync(Clone, Cache, slices: 3);
+
+        Assert.Equal(new Rotation(since, slice), rotation);
+        Assert.Null(await rotation.ChangesAsync(Clone));
     }
 
     [Fact]
@@ -114,11 +162,12 @@ public sealed class SelectionTests : IDisposable
     private static string NamesOf(IEnumerable<Cost> rows) =>
         string.Join(' ', rows.Select(row => row.Class.Name).Order(StringComparer.Ordinal));
 
-    private Checkout Clone(Rotation tracked)
+    private async Task CommitAsync(string file, string time)
     {
-        DirectoryInfo root = _scratch.CreateSubdirectory(Path.GetRandomFileName());
-        root.CreateSubdirectory("tests");
-        File.WriteAllText(Path.Combine(root.FullName, Rotation.File), tracked.ToString());
-        return new Checkout(root.FullName, root.FullName);
+        const string Script = """
+            git init -q && touch "$0" && git add "$0"
+            GIT_COMMITTER_DATE=$1 git -c user.name=test -c user.email=test -c commit.gpgsign=false commit -qm "$0"
+            """;
+        Assert.True((await Clone.RunAsync("sh", "-ec", Script, file, time)).Succeeded);
     }
 }

@@ -66,6 +66,14 @@ public sealed class TableTests
             table.ToLines().Skip(1).Select(line => line.Replace('\t', ' ')));
     }
 
+    [Fact]
+    public void A_long_class_without_a_row_runs_in_a_slice_of_its_directory()
+    {
+        CostTable table = CostTable.Parse(["Core A long core 1 all 90", "Http B long services 2 1 10"]);
+
+        Assert.Equal(1, table.Of(new TestClass("Core", "New", Tier.Long), Areas).Slice);
+    }
+
     [Theory]
     [InlineData("Runtime", "Runtime")]
     [InlineData("tests/Suites/Runtime/Store/", "Runtime/Store")]

@@ -1,0 +1,60 @@
+namespace Ccr.TestRunner;
+
+/// <summary>A platform on which existing tests run again, as CLASS@NAME. They need no rows in the table.</summary>
+/// <param name="Name">The script eng/platforms/NAME.sh sets the platform up, and runs a command on it.</param>
+/// <param name="Slice">The slice of its long tests, counted from the last slice of the table.</param>
+/// <param name="Repeats">Selects the tests.</param>
+internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Repeats)
+{
+    /// <summary>.NET 11, with the next major versions of EF Core and the drivers.</summary>
+    public static readonly Platform Net11 = new(
+        "net11", 1,
+        tests => tests.Tier == Tier.Quick || tests.IsIn("Storage") || (tests.IsIn("Crashes") && tests.Tier == Tier.Long))
+    {
+        HasOwnBuild = true,
+        SuiteOfEveryRun = "Storage",
+    };
+
+    /// <summary>The code for systems other than Linux and Windows.</summary>
+    public static readonly Platform Portable = new(
+        "portable", 2, tests => tests is { Tier: Tier.Quick, Suite: "Runtime" or "Http" or "EfCore" });
+
+    /// <summary>Debian 13's glibc. Tests that bring their own kernel, glibc or runtime are left out.</summary>
+    public static readonly Platform Debian13 = new(
+        "debian13", 2,
+        tests => tests.IsIn("Artemis/Processes")
+            && tests.TypeName.Split('.')[^1] is not ("KernelTests" or "NewGlibcTests" or "NextRuntimeTests"));
+
+    public static IReadOnlyList<Platform> All { get; } = [Net11, Portable, Debian13];
+
+    /// <summary>The number of slices that follow those of the table.</summary>
+    public static int SliceCount => All.Max(platform => platform.Slice);
+
+    /// <summary>True if its script makes a copy of the build in artifacts/NAME.</summary>
+    public bool HasOwnBuild { get; private init; }
+
+    public string Script => $"eng/platforms/{Name}.sh";
+
+    /// <summary>The quick and the integration tests of this suite are repeated in the integration tier.</summary>
+    private string? SuiteOfEveryRun { get; init; }
+
+    /// <summary>The repetitions of these classes. Each costs as much as the tests that it repeats.</summary>
+    public IEnumerable<Cost> RowsFor(IEnumerable<Cost> classes, int lastSliceOfTable) =>
+        from row in classes
+        where !row.Class.UsesConda && Repeats(row.Class)
+        let tier = row.Class.Suite == SuiteOfEveryRun && row.Class.Tier != Tier.Long ? Tier.Integration : Tier.Long
+        group row by (row.Class.Name, Tier: tier) into parts
+        select parts.MaxBy(row => row.Seconds)! with
+        {
+            Class = parts.First().Class with
+            {
+                Name = $"{parts.Key.Name}@{Name}",
+                Tier = parts.Key.Tier,
+                Platform = this,
+                RepeatedTiers = [.. parts.Select(row => row.Class.Tier)],
+                Methods = [.. parts.SelectMany(row => row.Class.Methods)],
+            },
+            Slice = parts.Key.Tier == Tier.Long ? lastSliceOfTable + Slice : 0,
+            Seconds = parts.Sum(row => row.Seconds),
+        };
+}
