@@ -57,6 +57,7 @@ public sealed class DoorService : IDisposable
     public static void Serve(GroupFolder folder, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(folder);
+        SupportedSystem.Require();
         using IDisposable claim = folder.ClaimDoor();
         _ = Libc.setsid(); // the keys of the terminal are for the program
         Directory.SetCurrentDirectory("/");

@@ -71,6 +71,7 @@ public sealed class GroupHost : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(folder);
         ArgumentNullException.ThrowIfNull(settings);
+        SupportedSystem.Require();
         if ((settings.Contradiction ?? ReservedDirectories.Objection(settings.Files, folder.GroupRoot))
             is { } contradiction)
         {
@@ -155,6 +156,7 @@ public sealed class GroupHost : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(folder);
         ArgumentNullException.ThrowIfNull(settings);
+        SupportedSystem.Require();
         NodeLayout layout = new(settings.Node
             ?? throw new ArgumentException("A backup needs a node: the settings must name its data directory."));
         string node = await GroupServer.NodeOfAsync(layout, cancellation).ConfigureAwait(false);

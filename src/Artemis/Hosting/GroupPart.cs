@@ -35,6 +35,7 @@ public sealed class GroupPart
     public static async Task<int> ServeAsync(PartRequest request, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(request);
+        SupportedSystem.Require();
         if (request.Settings is not { Node: { } data, Home: { } home } || !NodeName.TryParse(home, out _))
         {
             throw new IOException("A part needs this node's data directory, and the name of the group's home node.");

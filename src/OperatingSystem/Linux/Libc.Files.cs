@@ -96,18 +96,11 @@ internal static partial class Libc
     internal static partial int unlinkat(SafeFileHandle folder, string name, int flags);
 
     [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]
-    internal static partial int renameat2(
-        SafeFileHandle fromFolder, string from, SafeFileHandle toFolder, string to, uint flags);
-
-    [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]
     internal static partial int linkat(
         SafeFileHandle fromFolder, string from, SafeFileHandle toFolder, string to, int flags);
 
     [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]
     internal static partial int faccessat(SafeFileHandle folder, string name, int mode, int flags);
-
-    [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]
-    internal static partial int statx(SafeFileHandle folder, string name, int flags, uint mask, ref byte result);
 
     [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]
     internal static partial int statfs(string path, ref byte result);

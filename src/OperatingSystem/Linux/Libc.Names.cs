@@ -21,9 +21,6 @@ internal static partial class Libc
     [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]
     internal static partial int chmod(string path, uint mode);
 
-    [LibraryImport("libc", SetLastError = true)]
-    internal static partial nint getdents64(SafeFileHandle folder, byte[] entries, nint length);
-
     [LibraryImport("libc")]
     internal static partial int fstatfs(SafeFileHandle file, ref byte result);
 

@@ -17,9 +17,6 @@ internal static partial class Libc
     [LibraryImport("libc", SetLastError = true)]
     internal static partial int kill(int pid, int signal);
 
-    [LibraryImport("libc", SetLastError = true)]
-    internal static partial int tgkill(int pid, int thread, int signal);
-
     [LibraryImport("libc", EntryPoint = "_exit")]
     internal static partial void ExitNow(int code);
 

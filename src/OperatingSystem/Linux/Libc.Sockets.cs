@@ -50,7 +50,7 @@ internal static partial class Libc
     [LibraryImport("libc")]
     internal static partial int setsid();
 
-    /// <summary>struct epoll_event.</summary>
+    /// <summary>struct epoll_event. Other processors do not pack it, so only ARTEMIS may use it.</summary>
     [StructLayout(LayoutKind.Sequential, Pack = 4)]
     internal readonly record struct PollEvent(uint Events, long Token);
 

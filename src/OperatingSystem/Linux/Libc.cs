@@ -45,6 +45,7 @@ internal static partial class Libc
         _ = mkdirat(AtFdCwd, "", 0);
         _ = unlinkat(AtFdCwd, "", 0);
         _ = renameat2(AtFdCwd, "", AtFdCwd, "", 0);
+        _ = renameat2(AtFdCwd, "", AtFdCwd, "", RenameNoReplace);
         _ = linkat(AtFdCwd, "", AtFdCwd, "", 0);
         _ = faccessat(AtFdCwd, "", 0, 0);
         Span<byte> stat = stackalloc byte[StatxOctets];

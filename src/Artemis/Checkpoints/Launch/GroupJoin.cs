@@ -22,6 +22,7 @@ public static class GroupJoin
         ArgumentNullException.ThrowIfNull(group);
         ArgumentNullException.ThrowIfNull(command);
         ArgumentNullException.ThrowIfNull(signals);
+        SupportedSystem.Require();
         long began = Stopwatch.GetTimestamp();
         while (IsBeingBuilt(group) && Stopwatch.GetElapsedTime(began) < BuildTimeout)
         {

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Runtime.InteropServices;
 
 namespace Ccr.Artemis;
 
@@ -22,9 +21,9 @@ public static class JacketFiles
     /// <summary>Returns why no program can be checkpointed on this machine, or null.</summary>
     public static string? Complaint()
     {
-        if (!OperatingSystem.IsLinux() || RuntimeInformation.ProcessArchitecture != Architecture.X64)
+        if (SupportedSystem.Problem is { } problem)
         {
-            return "The jacket requires Linux on x86-64. Run the program on such a machine.";
+            return problem;
         }
 
         return File.Exists(Launcher) && File.Exists(Library)
@@ -38,6 +37,7 @@ public static class JacketFiles
     {
         ArgumentNullException.ThrowIfNull(group);
         ArgumentNullException.ThrowIfNull(command);
+        SupportedSystem.Require();
         return Start([.. RunArguments(group), "--", .. command]);
     }
 
@@ -48,6 +48,7 @@ public static class JacketFiles
     {
         ArgumentNullException.ThrowIfNull(group);
         ArgumentNullException.ThrowIfNull(launch);
+        SupportedSystem.Require();
         return Start(RestartArguments(group, launch));
     }
 

@@ -35,6 +35,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
     internal static async Task<TrialReport> RunAsync(
         GroupFolder folder, TimeProvider time, CancellationToken cancellation)
     {
+        SupportedSystem.Require();
         if (OperatingSystem.IsLinux() && FileStat.Behind(folder.Root)?.Owner is { } owner && owner != Libc.geteuid())
         {
             return new TrialRestore(folder, time).Report(

@@ -115,6 +115,7 @@ public sealed class BackupServer : IAsyncDisposable
     public static BackupServer Start(CheckpointServerOptions options, string listen, string? host = null)
     {
         ArgumentNullException.ThrowIfNull(options);
+        SupportedSystem.Require();
         FrameListenerOptions listening = new()
         {
             Credentials = NodeCredentials.OfNode(new NodeLayout(options.Settings.Node!).Tls),
