@@ -82,6 +82,25 @@ public sealed class LibraryTests : IDisposable
             """);
     }
 
+    [Fact]
+    public async Task The_tools_commit_where_only_the_next_runtime_is_installed()
+    {
+        await InstallToolsAsync();
+        string root = Path.GetDirectoryName((await NextRuntime.CommandAsync())[^1])!;
+        string printed = await _user.In().RunAsync($$"""
+            unset ${!DOTNET_ROLL_FORWARD*} ${!DOTNET_ROOT*}
+            export DOTNET_ROOT='{{root}}'
+            tools/ccr-node --node tokyo --data tokyo >node.log &
+            soon grep 'ccrctl --data .* status' node.log
+            grep libcoreclr /proc/$!/maps
+            tools/ccrctl --data tokyo run 'tokyo.files:alice write 100'
+            tools/ccrctl --data tokyo run 'tokyo.files:alice add 1'
+            """);
+
+        Assert.Contains($"/{NextRuntime.Version}/libcoreclr.so", printed, StringComparison.Ordinal);
+        Assert.Equal("101\n", await File.ReadAllTextAsync(Path.Combine(_user.Home, "tokyo", "files", "alice")));
+    }
+
     private async Task InstallToolsAsync() => await _user.In().RunAsync($"""
         dotnet nuget add source '{await Checkout.PackAsync("nuget")}'
         {Manual.Commands(Manual.Start, "dotnet tool install")}

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Text.Json.Nodes;
-using Ccr.Databases.Testing;
+using Ccr.Platforms.Support;
 using Ccr.Windows.Support;
 
 namespace Ccr.Windows;
@@ -11,33 +10,11 @@ namespace Ccr.Windows;
 [Trait("Category", "Long")]
 public sealed class NodeTests(Wine wine)
 {
-    private static readonly string[] Transfer = ["run", "tokyo.files:alice add -30 min 0", "osaka.files:bob add 30"];
-
     [Fact]
     public async Task Two_nodes_commit_are_killed_recover_and_stop_in_order()
     {
         using WineNode osaka = new(wine, "osaka"), tokyo = new(wine, "tokyo", osaka.AsPeer);
-        await osaka.StartAsync();
-        await tokyo.StartAsync("after-force:log-commit@2");
-        await tokyo.CtlAsync("run", "tokyo.files:alice write 100", "osaka.files:bob write 50");
-        using (wine.Start(["ccrctl", "--data", tokyo.Data, .. Transfer]))
-        {
-            await tokyo.Process.EndsAsync(Wine.Killed); // it has decided, and told nobody
-        }
-
-        await osaka.StartAsync();
-        Assert.Contains("tokyo:1.", await osaka.CtlAsync("list"));
-        Assert.Equal(("100", "50"), (tokyo.Read("alice"), osaka.Read("bob")));
-        await tokyo.StartAsync();
-        await Until.TrueAsync(() => (tokyo.Read("alice"), osaka.Read("bob")) == ("70", "80"), "done", Running.LimitMs);
-
-        Assert.Contains("80 -> 110", await osaka.CtlAsync(Transfer));
-        foreach (WineNode node in (WineNode[])[tokyo, osaka])
-        {
-            Assert.Contains("has stopped.", await node.Process.CtrlCAsync());
-            JsonNode log = JsonNode.Parse(await node.CtlAsync("log", "verify", "--json"))!;
-            Assert.Equal((2, 0), ((int)log["epoch"]!, log["notices"]!.AsArray().Count));
-        }
+        await TwoNodes.KillAndRecoverAsync(tokyo, osaka);
     }
 
     [Fact]

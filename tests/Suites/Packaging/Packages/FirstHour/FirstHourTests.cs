@@ -9,7 +9,6 @@ namespace Ccr.Packages.FirstHour;
 [Trait("Category", "Long")]
 public sealed class FirstHourTests(ReadmeShop shop) : IClassFixture<ReadmeShop>
 {
-    private const string State = "SELECT count(*) || ' sold, ' || (SELECT count(*) FROM pg_prepared_xacts) FROM sales";
     private const string Sales = "SELECT string_agg(id::text, ' ' ORDER BY id) FROM sales";
 
     [Fact]
@@ -21,30 +20,17 @@ public sealed class FirstHourTests(ReadmeShop shop) : IClassFixture<ReadmeShop>
     public async Task Killed_at_a_commit_and_started_again_it_has_both_rows_or_none(int commits)
     {
         long began = Stopwatch.GetTimestamp();
-        await using PostgreSqlCluster orders = await PostgreSqlCluster.StartNewAsync();
-        await using PostgreSqlCluster stock = await PostgreSqlCluster.StartNewAsync();
-        async Task<string[]> AskBothAsync(string sql) =>
-            [.. (await Task.WhenAll(orders.ScalarAsync(sql), stock.ScalarAsync(sql))).Order(StringComparer.Ordinal)];
-        await AskBothAsync("CREATE ROLE shop LOGIN SUPERUSER; CREATE TABLE sales (id uuid)");
-        using CommitTrap trap = new(commits);
-        trap.Relay(shop.OrdersPort, orders.Port);
-        trap.Relay(shop.StockPort, stock.Port);
-        Shell terminal = shop.User.In("shop");
+        await using ShopRun run = await ShopRun.StartAsync(shop, commits);
 
-        await trap.KillAsync(terminal, $"{shop.Exports}\nexec out/shop");
-        string[] halfDone = [.. new[] { $"{commits} sold, 0", "0 sold, 1" }.Order(StringComparer.Ordinal)];
-        await Until.TrueAsync(async () => (await AskBothAsync(State)).SequenceEqual(halfDone), "a branch is in doubt");
-
-        trap.Open();
-        await terminal.RunAsync($"{shop.Exports}\nout/shop 0");
-        Assert.Equal([$"{commits} sold, 0", $"{commits} sold, 0"], await AskBothAsync(State));
+        await run.KillAndRecoverAsync("out/shop");
         Assert.False(Directory.Exists(Path.Combine(shop.User.Home, ".local", "share", "ccr")));
         Assert.InRange(shop.Took + Stopwatch.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromMinutes(3));
 
         // And the README's own kill, wherever it hits.
-        await terminal.RunAsync(shop.Runs);
-        Assert.NotEmpty(Assert.Single((await AskBothAsync(Sales)).Distinct()));
-        Assert.All(await AskBothAsync(State), state => Assert.EndsWith(", 0", state, StringComparison.Ordinal));
+        await shop.User.In("shop").RunAsync(shop.Runs);
+        Assert.NotEmpty(Assert.Single((await run.AskBothAsync(Sales)).Distinct()));
+        Assert.All(
+            await run.AskBothAsync(ShopRun.State), state => Assert.EndsWith(", 0", state, StringComparison.Ordinal));
     }
 
     [Fact]

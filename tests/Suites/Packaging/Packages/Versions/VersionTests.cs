@@ -68,6 +68,18 @@ public sealed class VersionTests : IDisposable
     }
 
     [Fact]
+    public async Task PublishAot_gets_a_warning_and_the_program_keeps_its_own_runtime_version()
+    {
+        Shell terminal = await ProjectAsync(Reference("Ccr"), "return 0;");
+        Assert.Matches(
+            "warning CCR003: .* native AOT.* PublishTrimmed",
+            await terminal.RunAsync("dotnet build -v q -o out -p:PublishAot=true && out/app"));
+        Assert.DoesNotContain("rollForward", await terminal.RunAsync("cat out/app.runtimeconfig.json"));
+        Assert.DoesNotContain("CCR003", await terminal.RunAsync(
+            "dotnet build -v q --no-restore -p:PublishAot=true -p:CcrCheckNativeAot=false"));
+    }
+
+    [Fact]
     public async Task A_trimmed_program_with_only_PostgreSQL_commits()
     {
         await using PostgreSqlCluster server = await ShopAsync();
