@@ -98,7 +98,6 @@ public sealed class CheckpointServer : IAsyncDisposable
     public static CheckpointServer Start(CheckpointServerOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        SupportedSystem.Require();
         return Start(options, OpenedGroup.Open(options.Folder, options.Settings));
     }
 

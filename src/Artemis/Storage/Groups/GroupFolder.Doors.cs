@@ -34,7 +34,7 @@ public sealed partial class GroupFolder
     /// <exception cref="IOException">The group is being served.</exception>
     public void ForgetPairing()
     {
-        using (Claim())
+        using (TakeLock())
         {
             DurableFile.Delete(PairingFile);
         }

@@ -135,7 +135,7 @@ public sealed partial class GroupFolder
     /// <exception cref="IOException">The group is being served, or a checkpoint is in doubt.</exception>
     public void ForgetCheckpoints()
     {
-        using (Claim())
+        using (TakeLock())
         {
             using GroupStore store = GroupStore.Open(
                 new DiskDirectory(Root), new DiskDirectory(Segments), new GroupSettings());
@@ -196,8 +196,14 @@ public sealed partial class GroupFolder
     }
 
     /// <summary>Claims the group for this process until the result is disposed of.</summary>
-    /// <exception cref="IOException">Another process serves it.</exception>
+    /// <exception cref="IOException">Another process serves it, or this system cannot.</exception>
     internal IDisposable Claim()
+    {
+        SupportedSystem.Require();
+        return TakeLock();
+    }
+
+    private IDisposable TakeLock()
     {
         DurableFile.CreateDirectory(Root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         FileStream claim;
