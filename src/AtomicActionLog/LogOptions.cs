@@ -51,12 +51,6 @@ public sealed class LogOptions
     /// <summary>Refuses what no log can be opened with.</summary>
     internal void Check()
     {
-        if (!OperatingSystem.IsLinux() && !OperatingSystem.IsWindows())
-        {
-            throw new LogFailedException(
-                "The transaction log is supported only on Linux and Windows.");
-        }
-
         if (Node.IsNone)
         {
             throw new LogFailedException("The log needs the name of its node: set the node's name.");

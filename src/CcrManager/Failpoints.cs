@@ -43,7 +43,7 @@ internal sealed class Failpoints
     /// <summary>Reads the environment.</summary>
     public static Failpoints FromEnvironment() => Parse(
         Environment.GetEnvironmentVariable(Variable),
-        OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable(Variable + "_STOPS") == "1"
+        Platform.IsLinux && Environment.GetEnvironmentVariable(Variable + "_STOPS") == "1"
             ? Stop
             : static () => Process.GetCurrentProcess().Kill());
 

@@ -188,6 +188,13 @@ internal static partial class ManagerLog
         + "instead.", EventName = "LogNotPersistent")]
     public static partial void LogVanishes(ILogger logger, string root, string where);
 
+    /// <summary>On macOS, every local user can connect to the manager's ports.</summary>
+    [LoggerMessage(
+        47, LogLevel.Information,
+        "Every user of this machine can connect to the loopback ports of {Self}, because Ccr identifies users only on "
+        + "Linux and Windows. If the machine has other users, call UseCertificate.", EventName = "PortsOpenToUsers")]
+    public static partial void PortsOpen(ILogger logger, string self);
+
     /// <summary>A peer cannot be reached.</summary>
     /// <remarks>Run <c>ccrctl check</c> on that node. Do not retire a node that will come back.</remarks>
     [LoggerMessage(34, LogLevel.Warning, "{Line}")]

@@ -5,6 +5,7 @@ using System.CommandLine.Parsing;
 using Ccr.Ccrctl.Commands;
 using Ccr.Ccrctl.FileSteps;
 using Ccr.Ccrctl.Store;
+using Ccr.Os;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 
@@ -23,7 +24,7 @@ public static class CommandLine
         ParseResult parse = root.Parse(args);
         string[] words = PathOf(parse.CommandResult.Command).Split(' ');
         terminal.KeepLineBreaks(parse.Errors.Count == 0 && words is ["service", ..] or ["databases", "scan", ..]);
-        if (!OperatingSystem.IsLinux() && words is ["artemis", ..])
+        if (!Platform.IsLinux && words is ["artemis", ..])
         {
             terminal.Error.WriteLine(
                 "ccrctl: ARTEMIS checkpoints Linux processes, and runs only on Linux.");

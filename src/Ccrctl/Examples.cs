@@ -1,3 +1,5 @@
+using Ccr.Os;
+
 namespace Ccr.Ccrctl;
 
 /// <summary>
@@ -30,7 +32,7 @@ public static class Examples
             "resolve" => ["resolve tokyo:3.42 --rollback"],
             _ => [],
         };
-        char quote = OperatingSystem.IsWindows() ? '"' : '\''; // cmd knows no other
+        char quote = Platform.IsWindows ? '"' : '\''; // cmd knows no other
         string[] all = [.. lines.Select(l => $"  {invokedAs} --data {Data} {l.Replace('\'', quote)}\n")];
         return all.Length == 0 ? "" : $"Examples:\n{string.Concat(all)}\n";
     }

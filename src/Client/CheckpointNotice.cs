@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Ccr.Os;
 
 namespace Ccr.Client;
 
@@ -13,7 +14,7 @@ internal static class CheckpointNotice
     /// <summary>True if the process runs under ARTEMIS.</summary>
     internal static bool IsCheckpointed => Function != 0;
 
-    private static nint Function => OperatingSystem.IsLinux()
+    private static nint Function => !Platform.IsWindows
         && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "jacket_note_ccr", out nint function)
             ? function
             : 0;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Os;
 
 namespace Ccr.Node;
 
@@ -60,12 +61,12 @@ internal static class ListenAddress
     /// </summary>
     private static bool TryClaim(IPEndPoint address)
     {
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             return TryClaimOnWindows(address);
         }
 
-        if (!OperatingSystem.IsLinux())
+        if (!Platform.IsLinux)
         {
             return IsFree(address);
         }

@@ -25,6 +25,7 @@ internal static class NodeRun
 
     public static async Task RunAsync(NodeOptions options)
     {
+        ServiceProgram.RequireSystem();
         _ = NodeName.Parse(options.Node); // before anything is made under a name that is none
         NodeLayout layout = new(TypedPath.Expand(options.Data, "--data", Warn));
         options = options with { Host = options.Host is { } typed ? TypedAddress.Host(typed, "--host", Warn) : null };

@@ -11,7 +11,7 @@ internal static class ConsoleText
     /// </summary>
     internal static void UseUnicode()
     {
-        if (!OperatingSystem.IsWindows())
+        if (!Platform.IsWindows)
         {
             return;
         }

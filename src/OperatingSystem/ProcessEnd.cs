@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace Ccr.Os;
 
 /// <summary>The end of this process.</summary>
@@ -9,13 +11,17 @@ internal static class ProcessEnd
     /// </summary>
     internal static void Now(int exitCode)
     {
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             _ = Win32.TerminateProcess(Win32.GetCurrentProcess(), exitCode);
         }
-        else
+        else if (Platform.IsLinux)
         {
             Libc.ExitNow(exitCode);
+        }
+        else
+        {
+            Process.GetCurrentProcess().Kill(); // Environment.Exit would keep the code, but lets other threads go on
         }
     }
 }

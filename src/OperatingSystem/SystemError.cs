@@ -47,17 +47,17 @@ internal readonly record struct SystemError(int Number)
 
     /// <summary>Another process holds the lock: that may pass.</summary>
     internal static SystemError Held =>
-        new(OperatingSystem.IsWindows() ? Win32.HeldByAnother : Libc.HeldByAnother);
+        new(Platform.IsWindows ? Win32.HeldByAnother : Libc.HeldByAnother);
 
     /// <summary>What that means to a caller.</summary>
-    internal Problem Problem => OperatingSystem.IsWindows() ? Win32.ProblemOf(Number) : Libc.ProblemOf(Number);
+    internal Problem Problem => Platform.IsWindows ? Win32.ProblemOf(Number) : Libc.ProblemOf(Number);
 
     /// <summary>For people, in the system's words.</summary>
     internal string Text => Marshal.GetPInvokeErrorMessage(Number).TrimEnd().TrimEnd('.');
 
     /// <summary>The error that an exception was made of.</summary>
     internal static SystemError Of(IOException failure) =>
-        new(OperatingSystem.IsWindows() ? failure.HResult & 0xFFFF : failure.HResult); // above them: "of Windows"
+        new(Platform.IsWindows ? failure.HResult & 0xFFFF : failure.HResult); // above them: "of Windows"
 
     /// <summary>"WHAT: no space left on device (error 28)."</summary>
     internal IOException As(string what) =>

@@ -16,15 +16,14 @@ public static class FolderOwner
         FileOwner.TakeFromFolder(path);
     }
 
-    /// <summary>True if it belongs to this user. Other systems than Linux are not asked.</summary>
+    /// <summary>True if it belongs to this user. Windows is not asked.</summary>
     /// <exception cref="IOException">It does not exist.</exception>
-    public static bool IsThisUser(string path) =>
-        !OperatingSystem.IsLinux() || FileOwner.Of(path).User == SocketPeer.OwnUserId;
+    public static bool IsThisUser(string path) => Platform.IsWindows || FileOwner.IsThisUser(path);
 
     /// <summary>Why this user may not write a file, and what to do; without its full stop.</summary>
     internal static string Denial(string path)
     {
-        if (!OperatingSystem.IsLinux())
+        if (!Platform.IsLinux)
         {
             return $"this user may not write '{path}': run it as the node's user, or as an administrator";
         }

@@ -118,9 +118,9 @@ public sealed record FrameAddress
         }
 
         // Windows has no limit of its own, but the address has to fit into a message.
-        int most = OperatingSystem.IsWindows()
-            ? Limits.AddressOctetsMax - "unix:".Length
-            : TransportLimits.UnixPathOctetsMax;
+        int most = Platform.IsWindows ? Limits.AddressOctetsMax - "unix:".Length
+            : Platform.IsLinux ? TransportLimits.UnixPathOctetsMax
+            : TransportLimits.PortablePathOctetsMax;
         if (octets > most)
         {
             throw new FormatException(

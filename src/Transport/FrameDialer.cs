@@ -55,7 +55,7 @@ public static class FrameDialer
     /// <returns>For <see cref="FramedConnection.Start(Carrier, IFrameSink, FramedConnectionOptions)"/>.</returns>
     /// <inheritdoc cref="ConnectAsync"/>
     public static async Task<Carrier> ConnectToServiceAsync(string path, CancellationToken cancellation) =>
-        OperatingSystem.IsWindows()
+        Platform.IsWindows
             ? await PipeDialer.ConnectAsync(path, cancellation).ConfigureAwait(false)
             : new SocketCarrier(await ConnectAsync("unix:" + path, cancellation).ConfigureAwait(false));
 

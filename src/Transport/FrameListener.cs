@@ -40,7 +40,7 @@ public sealed class FrameListener : IAsyncDisposable
             _loopback = _tls is null ? LoopbackAccess.Of(socket, options) : null;
         }
 
-        _pipes = OperatingSystem.IsWindows() && address.IsUnix && !options.OwnProcessOnly
+        _pipes = Platform.IsWindows && address.IsUnix && !options.OwnProcessOnly
             ? new PipeAcceptor(address.Path, options.GroupId, _words, Admit)
             : null;
         _accepting = socket is null ? Task.CompletedTask : Task.Run(() => AcceptAsync(socket));
@@ -63,7 +63,7 @@ public sealed class FrameListener : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(sink);
         FrameAddress place = FrameAddress.Parse(address);
         Socket? socket = !place.IsUnix ? ListenOnTcp(place, options)
-            : OperatingSystem.IsWindows() || options is { OwnProcessOnly: true } ? null
+            : Platform.IsWindows || options is { OwnProcessOnly: true } ? null
             : UnixSocketFile.Listen(place.Path, options?.GroupId);
         FrameListener listener = new(socket, place, sink, options ?? new FrameListenerOptions());
         if ((listener._options.TakesOwnProcess || listener._options.OwnProcessOnly) && place.IsUnix)
@@ -108,7 +108,7 @@ public sealed class FrameListener : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         _socket?.Dispose(); // removes a Unix socket's file as well
         await _accepting.ConfigureAwait(false);
-        if (OperatingSystem.IsWindows() && _pipes is not null)
+        if (Platform.IsWindows && _pipes is not null)
         {
             await _pipes.DisposeAsync().ConfigureAwait(false);
         }
@@ -272,7 +272,7 @@ public sealed class FrameListener : IAsyncDisposable
             return Full;
         }
 
-        if (socket.AddressFamily != AddressFamily.Unix || !OperatingSystem.IsLinux())
+        if (socket.AddressFamily != AddressFamily.Unix || !Platform.IsLinux)
         {
             return null;
         }

@@ -18,7 +18,7 @@ public static partial class NodeFiles
     public static string WholePath(string typed)
     {
         ArgumentNullException.ThrowIfNull(typed);
-        string path = !OperatingSystem.IsWindows() ? Expanded(typed) : Environment.ExpandEnvironmentVariables(
+        string path = !Platform.IsWindows ? Expanded(typed) : Environment.ExpandEnvironmentVariables(
             typed is "~" or ['~', '\\' or '/', ..] ? "%USERPROFILE%" + typed[1..] : typed).Trim('"');
         return Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
     }
@@ -31,7 +31,7 @@ public static partial class NodeFiles
             Folder.MakePrivate(path);
             FileOwner.TakeFromFolder(path);
         }
-        else if (OperatingSystem.IsWindows())
+        else if (Platform.IsWindows)
         {
             AccessLists.CloseUnused(path);
         }
@@ -40,7 +40,7 @@ public static partial class NodeFiles
     /// <summary>Puts a file in the place of another one, which somebody may be reading.</summary>
     public static void Replace(string fresh, string path)
     {
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             Disk.Rename(fresh, path);
         }

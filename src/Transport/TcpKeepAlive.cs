@@ -20,13 +20,13 @@ internal static class TcpKeepAlive
         Set(socket, SocketOptionName.TcpKeepAliveTime, TransportLimits.KeepAliveAfterSeconds);
         Set(socket, SocketOptionName.TcpKeepAliveInterval, TransportLimits.KeepAliveEverySeconds);
         Set(socket, SocketOptionName.TcpKeepAliveRetryCount, TransportLimits.KeepAliveQuestions);
-        if (OperatingSystem.IsLinux())
+        if (Platform.IsLinux)
         {
             Span<byte> limitMs = stackalloc byte[sizeof(int)];
             BinaryPrimitives.WriteInt32LittleEndian(limitMs, TransportLimits.UnacknowledgedMsMax);
             socket.SetRawSocketOption(LevelTcp, UserTimeout, limitMs);
         }
-        else if (OperatingSystem.IsWindows())
+        else if (Platform.IsWindows)
         {
             Set(socket, RetransmitSeconds, TransportLimits.UnacknowledgedMsMax / 1_000);
         }
@@ -38,7 +38,7 @@ internal static class TcpKeepAlive
         {
             socket.SetSocketOption(SocketOptionLevel.Tcp, option, value);
         }
-        catch (SocketException unknown) when (OperatingSystem.IsWindows()
+        catch (SocketException unknown) when (Platform.IsWindows
             && unknown.SocketErrorCode is SocketError.ProtocolOption or SocketError.InvalidArgument)
         {
             // An older Windows keeps to its own number.

@@ -24,6 +24,9 @@ public static class TransportLimits
     /// <summary>Octets of a Unix socket's path (sun_path less its terminator).</summary>
     public const int UnixPathOctetsMax = 107;
 
+    /// <summary>The same on macOS and BSD.</summary>
+    internal const int PortablePathOctetsMax = 103;
+
     /// <summary>Connections of one listener at a time.</summary>
     public const int ConnectionsMax = 10_000;
 

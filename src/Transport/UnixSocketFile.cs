@@ -15,7 +15,7 @@ internal static class UnixSocketFile
         try
         {
             socket.Bind(new UnixDomainSocketEndPoint(path));
-            if (!OperatingSystem.IsWindows())
+            if (!Platform.IsWindows)
             {
                 File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
                 if (group is { } members)
@@ -48,7 +48,9 @@ internal static class UnixSocketFile
             return;
         }
 
-        if (OperatingSystem.IsLinux() && FileStat.Under(path) is not { IsSocket: true })
+        // The portable code knows only that a socket has no content.
+        if (Platform.IsLinux ? FileStat.Under(path) is not { IsSocket: true }
+            : Platform.IsPortable && new FileInfo(path).Length > 0)
         {
             throw new IOException(
                 $"Cannot listen on unix:{path}: the file exists and is not a socket. Move it away.");

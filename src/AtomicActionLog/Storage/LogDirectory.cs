@@ -11,6 +11,8 @@ internal static class LogDirectory
     /// <summary>Makes the directory if need be, and refuses one where nothing would be durable.</summary>
     internal static void Prepare(LogFiles files, LogOptions options)
     {
+        Platform.RequireLinuxOrWindows(
+            "A transaction log in a directory", "keep the log in a PostgreSQL, MySQL or MariaDB database");
         try
         {
             if (!Directory.Exists(files.Root))
@@ -31,7 +33,7 @@ internal static class LogDirectory
         {
             throw new LogFailedException(
                 $"The log directory '{files.Root}' {why}, so commits would not be durable. Name a directory on a "
-                + (OperatingSystem.IsWindows() ? "local disk with NTFS or ReFS." : "disk."));
+                + (Platform.IsWindows ? "local disk with NTFS or ReFS." : "disk."));
         }
     }
 

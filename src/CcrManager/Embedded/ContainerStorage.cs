@@ -17,14 +17,14 @@ internal static class ContainerStorage
             name => Environment.GetEnvironmentVariable(name)?.ToUpperInvariant() is not (null or "" or "0" or "FALSE"));
         try
         {
-            if (!isContainer)
+            if (!isContainer || Platform.IsPortable)
             {
                 return null;
             }
 
             // In a Windows container a volume is a link, or another drive.
             string real = WithoutLinks(folder, LinksMax);
-            return !OperatingSystem.IsWindows() ? WhereVanishing(real, File.ReadLines("/proc/self/mountinfo"))
+            return Platform.IsLinux ? WhereVanishing(real, File.ReadLines("/proc/self/mountinfo"))
                 : real.StartsWith(Path.GetPathRoot(Environment.SystemDirectory)!, StringComparison.OrdinalIgnoreCase)
                     && real == Path.TrimEndingDirectorySeparator(folder) ? OwnLayer
                 : null;

@@ -113,6 +113,11 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
         _peerListener =
             isAlone || listen.Tcp is null ? null : FrameListener.Start("tcp:" + listen.Tcp, _linkReceiver, peers);
         Links.Address = _peerListener?.Address["tcp:".Length..] ?? Links.Osi.Address ?? "";
+        if (Platform.IsPortable && _credentials is null && Links.Address.Length > 0)
+        {
+            ManagerLog.PortsOpen(_logger, Self.ToString());
+        }
+
         if (_options is { Network: { } network, IsAdopted: false })
         {
             network.Own = _replicas.Own;

@@ -1,5 +1,6 @@
 using System.Text;
 using Ccr.AtomicActionLog.Storage;
+using Ccr.Os;
 
 namespace Ccr.Ccrctl.Backups;
 
@@ -18,7 +19,7 @@ internal sealed class BackupFolder : IDisposable
     public BackupFolder(string path)
     {
         _path = Path.GetFullPath(path);
-        _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(_path) : Directory.CreateDirectory(
+        _ = Platform.IsWindows ? Directory.CreateDirectory(_path) : Directory.CreateDirectory(
             _path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         if (Directory.EnumerateFileSystemEntries(_path).Any(entry => Path.GetFileName(entry) != "lost+found"))
         {
@@ -33,7 +34,7 @@ internal sealed class BackupFolder : IDisposable
     public string Create(string name)
     {
         FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
+        if (!Platform.IsWindows)
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Ccrctl.SystemServices;
 using Ccr.Client;
+using Ccr.Os;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -125,14 +126,14 @@ internal sealed class ServiceCommands(CommandContext context)
     private INodeServices ServicesOf(ParseResult parse, bool changes)
     {
         string? root = PathOf(parse, _root);
-        INodeServices services = OperatingSystem.IsLinux() ? new SystemdServices(root ?? "/", new SystemTool())
+        INodeServices services = Platform.IsLinux ? new SystemdServices(root ?? "/", new SystemTool())
             : root is not null ? throw Wrong("--root is supported only on Linux: remove it.")
-            : OperatingSystem.IsWindows() ? new WindowsServices(new SystemTool())
+            : Platform.IsWindows ? new WindowsServices(new SystemTool())
             : throw Wrong("Services are supported only on Linux and Windows.");
         return !changes || root is not null || Environment.IsPrivilegedProcess
             ? services
             : throw new CommandFailedException(ExitCodes.Refused, "This user may not change services: run it "
-                + (OperatingSystem.IsWindows() ? "in a console opened with 'Run as administrator'." : "with sudo."));
+                + (Platform.IsWindows ? "in a console opened with 'Run as administrator'." : "with sudo."));
     }
 
     /// <summary>The file that is named, else the installed one, else a new one.</summary>

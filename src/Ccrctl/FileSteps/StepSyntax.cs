@@ -1,4 +1,5 @@
 using System.Text;
+using Ccr.Os;
 
 namespace Ccr.Ccrctl.FileSteps;
 
@@ -59,7 +60,7 @@ internal sealed record StepSyntax(string Name, string Verb, string? Rest)
             }
             else
             {
-                bool mayEscape = !OperatingSystem.IsWindows()
+                bool mayEscape = !Platform.IsWindows
                     && (open == '\0' ? next != '\0' : open == '"' && next is '"' or '\\');
                 i += text[i] == '\\' && mayEscape ? 1 : 0;
                 name.Append(text[i]);

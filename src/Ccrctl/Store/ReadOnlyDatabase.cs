@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Runtime.InteropServices;
 using Ccr.Client.Settings;
+using Ccr.Os;
 using Ccr.Protocol;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -158,7 +159,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
         builder.ConnectionStringBuilder.ApplicationName = "ccrctl";
         builder.ConnectionStringBuilder.Enlist = false;
         builder.ConnectionStringBuilder.Pooling = false;
-        if (builder.ConnectionStringBuilder.GssEncryptionMode == GssEncryptionMode.Prefer && OperatingSystem.IsLinux()
+        if (builder.ConnectionStringBuilder.GssEncryptionMode == GssEncryptionMode.Prefer && Platform.IsLinux
             && !NativeLibrary.TryLoad("libgssapi_krb5.so.2", out _))
         {
             // The attempt would only print an error. The container images of .NET lack this library.

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Ccr.Client;
+using Ccr.Os;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
 using Microsoft.Extensions.Configuration;
@@ -52,8 +53,8 @@ internal sealed record NodeSettings(string Node, string Data, IReadOnlyList<stri
     /// <exception cref="CommandFailedException">This user may not read them.</exception>
     public static string? InstalledData()
     {
-        string? file = OperatingSystem.IsLinux() ? new SystemdServices("/", new SystemTool()).SettingsFile
-            : OperatingSystem.IsWindows() ? new WindowsServices(new SystemTool()).SettingsFile
+        string? file = Platform.IsLinux ? new SystemdServices("/", new SystemTool()).SettingsFile
+            : Platform.IsWindows ? new WindowsServices(new SystemTool()).SettingsFile
             : null;
         try
         {

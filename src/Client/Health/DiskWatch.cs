@@ -1,3 +1,4 @@
+using Ccr.Os;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Microsoft.Extensions.Logging;
@@ -50,7 +51,7 @@ internal sealed partial class DiskWatch : IDisposable
             findings.Add(new HealthProblem(
                 isFull ? ProblemKinds.DiskFull : ProblemKinds.DiskSpace, last.Level, last.Subject,
                 $"The disk of {last.Subject} is {(isFull ? "full" : "nearly full")}: {last.Space} are free.",
-                $"{(OperatingSystem.IsWindows() ? "dir" : "df -h")} {ShellWord.Quoted(last.Subject)}"));
+                $"{(Platform.IsWindows ? "dir" : "df -h")} {ShellWord.Quoted(last.Subject)}"));
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Ccr.Os;
 using Ccr.Transport;
 using Grpc.Net.Client;
 
@@ -54,7 +55,7 @@ internal static class EtcdChannel
                 X509Certificate2 own = X509Certificate2.CreateFromPem(pem, NodeFiles.ReadText(options.KeyFile ?? file));
 
                 // The TLS of Windows cannot use a key that is only in memory.
-                own = OperatingSystem.IsWindows()
+                own = Platform.IsWindows
                     ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null)
                     : own;
                 tls.ClientCertificateContext = SslStreamCertificateContext.Create(own, chain, offline: true);

@@ -18,7 +18,7 @@ internal static partial class Disk
     /// </summary>
     internal static SafeFileHandle Open(string path)
     {
-        SafeFileHandle? file = OperatingSystem.IsWindows()
+        SafeFileHandle? file = Platform.IsWindows
             ? OnWindows.Open(path, out SystemError error)
             : OnLinux.Open(path, out error);
         return file ?? throw error.As($"'{path}' cannot be opened");
@@ -79,7 +79,7 @@ internal static partial class Disk
     /// <summary>Content and length are durable when it returns.</summary>
     /// <exception cref="ForceFailedException">Whether they are is unknown.</exception>
     internal static void Force(SafeFileHandle file, string name) =>
-        Check(OperatingSystem.IsWindows() ? OnWindows.Force(file) : OnLinux.Force(file), $"'{name}'");
+        Check(Platform.IsWindows ? OnWindows.Force(file) : OnLinux.Force(file), $"'{name}'");
 
     /// <summary>
     /// Sets space aside without changing the file's length, so that a later write cannot find the disk full. Where
@@ -93,7 +93,7 @@ internal static partial class Disk
             return;
         }
 
-        SystemError error = OperatingSystem.IsWindows()
+        SystemError error = Platform.IsWindows
             ? OnWindows.Reserve(file, octets)
             : OnLinux.Reserve(file, octets);
         if (error.Problem is not (Problem.None or Problem.Unknown))
@@ -108,7 +108,7 @@ internal static partial class Disk
     /// </summary>
     internal static void Rename(string from, string to)
     {
-        SystemError error = OperatingSystem.IsWindows() ? OnWindows.Rename(from, to) : OnLinux.Rename(from, to);
+        SystemError error = Platform.IsWindows ? OnWindows.Rename(from, to) : OnLinux.Rename(from, to);
         if (error.Problem != Problem.None)
         {
             throw error.As($"'{from}' cannot be renamed to '{to}'");
@@ -133,7 +133,7 @@ internal static partial class Disk
     /// with the folder; null: it would.
     /// </summary>
     internal static string? WhyVolatile(string path) =>
-        OperatingSystem.IsWindows() ? OnWindows.WhyVolatile(path) : OnLinux.WhyVolatile(path);
+        Platform.IsWindows ? OnWindows.WhyVolatile(path) : OnLinux.WhyVolatile(path);
 
     /// <summary>Decides by what a force returned.</summary>
     internal static void Check(SystemError forced, string what)

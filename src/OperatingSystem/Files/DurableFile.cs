@@ -61,7 +61,7 @@ internal static class DurableFile
         }
 
         CreateDirectory(parent);
-        _ = OperatingSystem.IsWindows() || mode is null
+        _ = Platform.IsWindows || mode is null
             ? Directory.CreateDirectory(path)
             : Directory.CreateDirectory(path, mode.Value);
         Folder.Force(parent);
@@ -76,7 +76,7 @@ internal static class DurableFile
             Share = FileShare.None,
             BufferSize = 0,
         };
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             return mode is null ? new FileStream(path, options) : AccessLists.MakeFile(path);
         }

@@ -10,10 +10,10 @@ internal static class FileName
 
     /// <summary>Names that differ only in capitals are one file on Windows, and two on Linux.</summary>
     internal static StringComparer Comparer { get; } =
-        OperatingSystem.IsWindows() ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+        Platform.IsWindows ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
 
     /// <summary>Why the system would not make a file of that name, or make another one; null: it would.</summary>
-    internal static string? Objection(string name) => OperatingSystem.IsWindows() ? ObjectionOnWindows(name) : null;
+    internal static string? Objection(string name) => Platform.IsWindows ? ObjectionOnWindows(name) : null;
 
     /// <summary>The rules of Windows, which the calls that Ccr makes do not apply by themselves.</summary>
     internal static string? ObjectionOnWindows(string name)

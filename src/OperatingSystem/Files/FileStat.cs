@@ -59,7 +59,7 @@ internal readonly partial record struct FileStat(
     /// <summary>Of an open file.</summary>
     internal static FileStat Of(SafeFileHandle file)
     {
-        FileStat? found = OperatingSystem.IsWindows()
+        FileStat? found = Platform.IsWindows
             ? OnWindows.Of(file, out SystemError error)
             : OnLinux.Of(file, out error);
         return found ?? throw error.As("An open file could not be examined");
@@ -68,7 +68,7 @@ internal readonly partial record struct FileStat(
     /// <summary>Of a name in a folder, a symbolic link taken for itself; null when there is none.</summary>
     internal static FileStat? Of(SafeFileHandle folder, string name)
     {
-        FileStat? found = OperatingSystem.IsWindows()
+        FileStat? found = Platform.IsWindows
             ? OnWindows.Of(folder, name, out SystemError error)
             : OnLinux.Of(folder, name, out error);
         return error.Problem is Problem.None or Problem.Missing
@@ -78,9 +78,9 @@ internal readonly partial record struct FileStat(
 
     /// <summary>Of what stands under a path, a symbolic link taken for itself; null: it cannot be looked at.</summary>
     internal static FileStat? Under(string path) =>
-        OperatingSystem.IsWindows() ? OnWindows.At(path, followsLink: false) : OnLinux.At(path, followsLink: false);
+        Platform.IsWindows ? OnWindows.At(path, followsLink: false) : OnLinux.At(path, followsLink: false);
 
     /// <summary>The same, but of what a symbolic link leads to.</summary>
     internal static FileStat? Behind(string path) =>
-        OperatingSystem.IsWindows() ? OnWindows.At(path, followsLink: true) : OnLinux.At(path, followsLink: true);
+        Platform.IsWindows ? OnWindows.At(path, followsLink: true) : OnLinux.At(path, followsLink: true);
 }

@@ -14,7 +14,7 @@ internal static partial class Folder
     /// <summary>Opens a folder by its path, which is the operator's own and may lead through symbolic links.</summary>
     internal static SafeFileHandle Open(string path)
     {
-        SafeFileHandle? folder = OperatingSystem.IsWindows()
+        SafeFileHandle? folder = Platform.IsWindows
             ? OnWindows.Open(path, out SystemError error)
             : OnLinux.Open(path, out error);
         return folder ?? throw error.As($"The directory '{path}' cannot be opened");
@@ -26,7 +26,7 @@ internal static partial class Folder
     /// </summary>
     internal static void MakePrivate(string path)
     {
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             AccessLists.MakeFolder(path);
         }
@@ -38,7 +38,7 @@ internal static partial class Folder
 
     /// <summary>Opens a folder in a folder; null: the error says why not.</summary>
     internal static SafeFileHandle? Enter(SafeFileHandle folder, string name, out SystemError error) =>
-        OperatingSystem.IsWindows()
+        Platform.IsWindows
             ? OnWindows.Enter(folder, name, out error)
             : OnLinux.Enter(folder, name, out error);
 
@@ -48,7 +48,7 @@ internal static partial class Folder
     /// </summary>
     internal static SafeFileHandle? OpenFile(
         SafeFileHandle folder, string name, FileAccess access, out SystemError error) =>
-        OperatingSystem.IsWindows()
+        Platform.IsWindows
             ? OnWindows.OpenFile(folder, name, access, out error)
             : OnLinux.OpenFile(folder, name, access, out error);
 
@@ -73,12 +73,12 @@ internal static partial class Folder
 
     /// <summary>Makes a folder in a folder.</summary>
     internal static SystemError MakeFolder(SafeFileHandle folder, string name, UnixFileMode mode) =>
-        OperatingSystem.IsWindows() ? OnWindows.MakeFolder(folder, name, mode) : OnLinux.MakeFolder(folder, name, mode);
+        Platform.IsWindows ? OnWindows.MakeFolder(folder, name, mode) : OnLinux.MakeFolder(folder, name, mode);
 
     /// <summary>Removes the name of a file; false when there was none.</summary>
     internal static bool Remove(SafeFileHandle folder, string name)
     {
-        SystemError error = OperatingSystem.IsWindows()
+        SystemError error = Platform.IsWindows
             ? OnWindows.Remove(folder, name)
             : OnLinux.Remove(folder, name);
         return error.Problem switch
@@ -91,7 +91,7 @@ internal static partial class Folder
 
     /// <summary>Removes a folder in a folder when it is empty; false: it stays.</summary>
     internal static bool RemoveEmpty(SafeFileHandle folder, string name) =>
-        OperatingSystem.IsWindows() ? OnWindows.RemoveEmpty(folder, name) : OnLinux.RemoveEmpty(folder, name);
+        Platform.IsWindows ? OnWindows.RemoveEmpty(folder, name) : OnLinux.RemoveEmpty(folder, name);
 
     /// <summary>Gives a file another name, and takes that from whatever had it, in one step.</summary>
     internal static SystemError Replace(SafeFileHandle folder, string from, string to) =>
@@ -103,11 +103,11 @@ internal static partial class Folder
 
     /// <summary>Gives a file a second name, which must be free.</summary>
     internal static SystemError Link(SafeFileHandle folder, string from, string to) =>
-        OperatingSystem.IsWindows() ? OnWindows.Link(folder, from, to) : OnLinux.Link(folder, from, to);
+        Platform.IsWindows ? OnWindows.Link(folder, from, to) : OnLinux.Link(folder, from, to);
 
     /// <summary>What would keep this user from removing a file's name now; None where nothing is seen.</summary>
     internal static Problem WhyNotRemovable(SafeFileHandle folder, string name) =>
-        OperatingSystem.IsWindows() ? OnWindows.WhyNotRemovable(folder, name)
+        Platform.IsWindows ? OnWindows.WhyNotRemovable(folder, name)
         : OnLinux.MayChange(folder) ? Problem.None
         : Problem.Denied;
 
@@ -135,15 +135,15 @@ internal static partial class Folder
 
     private static SafeFileHandle? MakeFile(
         SafeFileHandle folder, string name, UnixFileMode mode, bool mustBeNew, out SystemError error) =>
-        OperatingSystem.IsWindows()
+        Platform.IsWindows
             ? OnWindows.MakeFile(folder, name, mode, mustBeNew, out error)
             : OnLinux.MakeFile(folder, name, mode, mustBeNew, out error);
 
     private static SystemError Rename(SafeFileHandle folder, string from, string to, bool mayReplace) =>
-        OperatingSystem.IsWindows()
+        Platform.IsWindows
             ? OnWindows.Rename(folder, from, to, mayReplace)
             : OnLinux.Rename(folder, from, to, mayReplace);
 
     private static SystemError TryForce(SafeFileHandle folder) =>
-        OperatingSystem.IsWindows() ? OnWindows.Force(folder) : OnLinux.Force(folder);
+        Platform.IsWindows ? OnWindows.Force(folder) : OnLinux.Force(folder);
 }

@@ -7,7 +7,7 @@ internal static class FreeSpace
     /// <exception cref="IOException">They cannot be read.</exception>
     internal static (long Free, long Total) Of(string directory)
     {
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             // DriveInfo knows neither network shares nor volumes that are mounted in a directory.
             return Win32.GetDiskFreeSpace(directory.TrimEnd('\\') + '\\', out long free, out long total, out _)
@@ -21,7 +21,8 @@ internal static class FreeSpace
 
     /// <summary>True if a write failed because the disk or the user's quota is full.</summary>
     internal static bool IsExhausted(Exception? failure) => failure is IOException error
-        && (IsExhausted(error.InnerException) || (OperatingSystem.IsWindows()
+        && (IsExhausted(error.InnerException) || (Platform.IsWindows
             ? SystemError.Of(error).Number is 39 or 112 // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL
-            : SystemError.Of(error).Number is 28 or 122)); // ENOSPC, EDQUOT
+            : SystemError.Of(error).Number is 28 // ENOSPC
+                || SystemError.Of(error).Number == (Platform.IsLinux ? 122 : 69))); // EDQUOT of Linux, and of BSD
 }

@@ -24,20 +24,20 @@ internal static partial class OsLock
     /// <summary>Locks a file on which this open file holds no lock: taken, or busy.</summary>
     /// <exception cref="IOException">The file system knows no locks, or the like.</exception>
     internal static OsLockResult TryTake(SafeFileHandle file, bool isShared = false) =>
-        OperatingSystem.IsWindows() ? OnWindows.TryTake(file, isShared) : OnLinux.TryTake(file, isShared);
+        Platform.IsWindows ? OnWindows.TryTake(file, isShared) : OnLinux.TryTake(file, isShared);
 
     /// <summary>Makes a shared lock exclusive.</summary>
     /// <param name="file">The open file that holds it.</param>
     /// <param name="watch">Looks at the file; what it returns says later whether the content is still the same.</param>
     internal static OsLockResult TryUpgrade(SafeFileHandle file, Func<SafeFileHandle, Func<bool>> watch) =>
-        OperatingSystem.IsWindows() ? OnWindows.TryUpgrade(file, watch) : OnLinux.TryUpgrade(file, watch);
+        Platform.IsWindows ? OnWindows.TryUpgrade(file, watch) : OnLinux.TryUpgrade(file, watch);
 
     /// <summary>
     /// Lets go, in words and not only by closing: a process that this one is just starting holds the open file, too.
     /// </summary>
     internal static void Release(SafeFileHandle file)
     {
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             OnWindows.Release(file);
         }

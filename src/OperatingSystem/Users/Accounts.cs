@@ -16,19 +16,21 @@ internal static class Accounts
 
     /// <summary>The number of a user, who is named or already a number; null: there is no such user.</summary>
     public static int? UserId(string name) =>
-        OperatingSystem.IsWindows() ? Sids.NumberOf(name) : Number(name) ?? IdIn(Find(Libc.getpwnam_r, name));
+        Platform.IsWindows ? Sids.NumberOf(name) : Number(name) ?? IdIn(Find(Libc.getpwnam_r, name));
 
     /// <summary>The number of a group, which is named or already a number; null: there is no such group.</summary>
     public static int? GroupId(string name) =>
-        OperatingSystem.IsWindows() ? Sids.NumberOf(name) : Number(name) ?? IdIn(Find(Libc.getgrnam_r, name));
+        Platform.IsWindows ? Sids.NumberOf(name) : Number(name) ?? IdIn(Find(Libc.getgrnam_r, name));
 
     /// <summary>The name of a user, or the number where it has none.</summary>
     public static string NameOfUser(int id) =>
-        OperatingSystem.IsWindows() ? Sids.NameOf(Sids.Of(id)) : NameIn(Find(Libc.getpwuid_r, (uint)id), id);
+        Platform.IsWindows ? Sids.NameOf(Sids.Of(id))
+        : Platform.IsPortable && id == SocketPeer.OwnUserId ? Environment.UserName
+        : NameIn(Find(Libc.getpwuid_r, (uint)id), id);
 
     /// <summary>The name of a group, or the number where it has none.</summary>
     public static string NameOfGroup(int id) =>
-        OperatingSystem.IsWindows() ? Sids.NameOf(Sids.Of(id)) : NameIn(Find(Libc.getgrgid_r, (uint)id), id);
+        Platform.IsWindows ? Sids.NameOf(Sids.Of(id)) : NameIn(Find(Libc.getgrgid_r, (uint)id), id);
 
     /// <summary>The groups that a user is in, as the system's accounts have it; none for an unknown one.</summary>
     public static IReadOnlyList<int> GroupIdsOf(int user)
@@ -53,9 +55,14 @@ internal static class Accounts
     private static int? Number(string name) =>
         uint.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) ? (int)id : null;
 
-    /// <summary>The entry and the texts that it points to; null: there is none.</summary>
+    /// <summary>The entry and the texts that it points to; null: there is none, or no way to ask.</summary>
     private static (byte[] Entry, byte[] Room)? Find<TKey>(Ask<TKey> ask, TKey key)
     {
+        if (Platform.IsPortable)
+        {
+            return null;
+        }
+
         byte[] entry = new byte[EntryOctets];
         for (int size = RoomMin; size <= RoomMax; size *= 4)
         {

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace Ccr.Os;
 
 /// <summary>Whose a file or a folder is.</summary>
@@ -10,6 +12,19 @@ internal static class FileOwner
         ? ((int)there.Owner, (int)there.Group)
         : throw new IOException($"The owner of '{path}' cannot be read.");
 
+    /// <summary>True if it belongs to this user. .NET reports no owner, so the portable code asks the shell.</summary>
+    internal static bool IsThisUser(string path)
+    {
+        if (!Platform.IsPortable)
+        {
+            return Of(path).User == SocketPeer.OwnUserId;
+        }
+
+        using Process test = Process.Start("/bin/sh", ["-c", "[ -O \"$1\" ]", "sh", path]);
+        test.WaitForExit();
+        return test.ExitCode == 0;
+    }
+
     /// <summary>Gives it to another group; of a symbolic link, that to which it leads.</summary>
     internal static SystemError GiveToGroup(string path, int group) =>
         Libc.chown(path, uint.MaxValue, (uint)group) == 0 ? default : SystemError.Last;
@@ -21,7 +36,7 @@ internal static class FileOwner
     /// <exception cref="IOException">It cannot be given; the message says what to do.</exception>
     internal static void TakeFromFolder(string path)
     {
-        if (!OperatingSystem.IsLinux() || SocketPeer.OwnUserId != Root)
+        if (!Platform.IsLinux || SocketPeer.OwnUserId != Root)
         {
             return;
         }

@@ -33,9 +33,9 @@ internal readonly record struct SocketOwner(int UserId, int State, bool IsHeld, 
     /// </summary>
     internal static Ask? WayFor(Socket listening)
     {
-        if (!OperatingSystem.IsLinux())
+        if (!Platform.IsLinux)
         {
-            return OperatingSystem.IsWindows() ? TcpTable.Find : null;
+            return Platform.IsWindows ? TcpTable.Find : null;
         }
 
         IPEndPoint here = (IPEndPoint)listening.LocalEndPoint!;

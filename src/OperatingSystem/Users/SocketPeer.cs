@@ -12,9 +12,9 @@ internal static class SocketPeer
     private const int GroupsUsual = 64;
     private const int GroupsMax = 65_536; // NGROUPS_MAX
 
-    /// <summary>The effective user id of this process; 0 for root, and for an administrator.</summary>
+    /// <summary>The effective user id of this process; 0 for root, an administrator, and the portable code.</summary>
     public static int OwnUserId =>
-        OperatingSystem.IsWindows() ? WindowsUser.Own.Id : OperatingSystem.IsLinux() ? (int)Libc.geteuid() : 0;
+        Platform.IsWindows ? WindowsUser.Own.Id : Platform.IsLinux ? (int)Libc.geteuid() : 0;
 
     /// <summary>The user id of the peer of a Unix socket, as the kernel tells it; null for anything else.</summary>
     public static int? UserIdOf(Socket socket) => Credentials(socket) is { } peer ? peer.UserId : null;
@@ -75,7 +75,7 @@ internal static class SocketPeer
 
     private static (int ProcessId, int UserId, int GroupId)? Credentials(Socket socket)
     {
-        if (socket.AddressFamily != AddressFamily.Unix || !OperatingSystem.IsLinux())
+        if (socket.AddressFamily != AddressFamily.Unix || !Platform.IsLinux)
         {
             return null;
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ccr.Os;
 using Ccr.Protocol;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -19,7 +20,7 @@ internal sealed class LineFormatter(TimeProvider time, bool forJournal) : Consol
     public static bool IsForJournal()
     {
         string? stream = Environment.GetEnvironmentVariable("JOURNAL_STREAM");
-        if (string.IsNullOrEmpty(stream) || !OperatingSystem.IsLinux())
+        if (string.IsNullOrEmpty(stream) || !Platform.IsLinux)
         {
             return false;
         }

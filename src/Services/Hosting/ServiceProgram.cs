@@ -36,7 +36,7 @@ public static class ServiceProgram
     /// <returns>The exit code.</returns>
     public static Task<int> RunAsync(string program, string[] args, params ServicePart[] parts)
     {
-        return OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService()
+        return Platform.IsWindows && WindowsServiceHelpers.IsWindowsService()
             ? Task.FromResult(WindowsService.Run(program, ServeAndReportAsync))
             : ReportAsync(program, () => ServeAsync(program, args, parts, null, CancellationToken.None));
 
@@ -90,6 +90,10 @@ public static class ServiceProgram
         return await ExitCodeAsync(program, run).ConfigureAwait(false);
     }
 
+    /// <exception cref="PlatformNotSupportedException">No node can run on this system.</exception>
+    internal static void RequireSystem() =>
+        Platform.RequireLinuxOrWindows("A node", "run it in a Linux container, or embed Ccr in the application");
+
     private static async Task ServeAsync(
         string program, string[] args, ServicePart[] parts, ILoggerProvider? events, CancellationToken stop)
     {
@@ -102,6 +106,7 @@ public static class ServiceProgram
             return;
         }
 
+        RequireSystem();
         HostApplicationBuilder builder = NewBuilder(LogLevel.Information);
         if (events is not null)
         {

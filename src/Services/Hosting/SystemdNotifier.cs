@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Ccr.Os;
 using Microsoft.Extensions.Hosting;
 
 namespace Ccr.Services.Hosting;
@@ -11,7 +12,7 @@ namespace Ccr.Services.Hosting;
 public sealed class SystemdNotifier(IHostApplicationLifetime lifetime) : IHostedService
 {
     internal static string? SocketPath =>
-        Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 1 } path && !OperatingSystem.IsWindows()
+        Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 1 } path && Platform.IsLinux
             ? path
             : null;
 

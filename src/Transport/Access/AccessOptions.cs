@@ -63,10 +63,10 @@ public sealed class AccessOptions
     /// <summary>What is wrong with these options, in a sentence that says what to do; null when nothing is.</summary>
     public string? Complaint()
     {
-        if (Group.Length > 0 && !OperatingSystem.IsLinux() && !OperatingSystem.IsWindows())
+        if (Platform.IsPortable && $"{Group}{Look}{Begin}{Serve}{Resolve}".Length > 0)
         {
-            return "Access:Group is supported only on Linux and Windows: remove it, and run everything that uses this "
-                + "node as one user.";
+            return "The section Access needs Linux or Windows: on this system, remove it, and run everything as one "
+                + "user.";
         }
 
         try

@@ -46,7 +46,7 @@ internal sealed class AccessRules
                 + "Access:Group to a group that they are members of.");
         }
 
-        string make = OperatingSystem.IsWindows() ? $"net localgroup \"{groupName}\" /add" : $"groupadd {groupName}";
+        string make = Platform.IsWindows ? $"net localgroup \"{groupName}\" /add" : $"groupadd {groupName}";
         int group = groupId(groupName) ?? throw new FormatException(
             $"Access:Group is '{groupName}', and there is no such group: create it ({make}), or name another.");
         AccessRules rules = new(options.Owner, group);

@@ -30,13 +30,14 @@ internal sealed class LoopbackAccess
             return new LoopbackAccess(ask, options, needed);
         }
 
-        string why = OperatingSystem.IsLinux()
-            ? "neither sock_diag nor /proc/net/tcp can be read"
-            : "that is supported only on Linux and Windows";
-        options.Log?.Invoke(
-            $"tcp:{listening.LocalEndPoint} cannot identify the users that connect ({why}): any user of this machine "
-            + "can connect as another node. If the machine has other users, create certificates with 'ccrctl node "
-            + "init'.");
+        if (!Platform.IsPortable) // there it is no fault, and the manager logs it once for all its ports
+        {
+            options.Log?.Invoke(
+                $"tcp:{listening.LocalEndPoint} cannot identify the users that connect (neither sock_diag nor "
+                + "/proc/net/tcp can be read): any user of this machine can connect as another node. If the machine "
+                + "has other users, create certificates with 'ccrctl node init'.");
+        }
+
         return null;
     }
 
@@ -49,7 +50,7 @@ internal sealed class LoopbackAccess
         if (found is not { } owner)
         {
             return "The system cannot identify its user: the connection closed immediately, "
-                + "or " + (OperatingSystem.IsWindows()
+                + "or " + (Platform.IsWindows
                 ? "belongs to another user. Nodes of different users need certificates ('ccrctl node init')."
                 : "comes from another container.");
         }
@@ -77,7 +78,7 @@ internal sealed class LoopbackAccess
 
     private static bool IsConnected(Socket socket)
     {
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             return !socket.Poll(0, SelectMode.SelectError); // a reset; that also drops what was not read
         }

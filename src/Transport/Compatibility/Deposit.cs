@@ -37,7 +37,7 @@ public sealed class Deposit : IDisposable
     /// <summary>The sender's end; null where nobody listens there now.</summary>
     public static Deposit? TryConnect(string path)
     {
-        if (!OperatingSystem.IsLinux() || !File.Exists(path))
+        if (!Platform.IsLinux || !File.Exists(path))
         {
             return null;
         }

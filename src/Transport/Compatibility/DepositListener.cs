@@ -23,7 +23,7 @@ public sealed class DepositListener : IDisposable
     /// <exception cref="IOException">It cannot listen there; the message says what to do.</exception>
     public static DepositListener? Start(string path, int? groupId)
     {
-        if (!OperatingSystem.IsLinux())
+        if (!Platform.IsLinux)
         {
             return null;
         }

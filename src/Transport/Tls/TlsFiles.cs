@@ -22,7 +22,7 @@ internal static class TlsFiles
     /// <summary>The keys alone are secret: applications of other users read the rest.</summary>
     internal static void CreateFolder(string path) => Do(path, () =>
     {
-        if (OperatingSystem.IsWindows())
+        if (Platform.IsWindows)
         {
             AccessLists.MakeFolder(path, Sids.Everybody);
             return;
@@ -48,7 +48,7 @@ internal static class TlsFiles
     internal static void WriteKey(string path, string pem, int? group)
     {
         Replace(path, pem, OwnerAlone, group);
-        if (group is { } members && !OperatingSystem.IsWindows())
+        if (group is { } members && !Platform.IsWindows)
         {
             SocketGroup.LetRead(path, members);
         }
@@ -56,8 +56,8 @@ internal static class TlsFiles
 
     /// <summary>The group that may read a key; null: none.</summary>
     internal static int? GroupOfKey(string path) =>
-        OperatingSystem.IsWindows() ? (AccessLists.ReadersOf(path) is { } readers ? Sids.NumberOf(readers) : null)
-        : File.GetUnixFileMode(path).HasFlag(UnixFileMode.GroupRead) ? FileOwner.Of(path).Group
+        Platform.IsWindows ? (AccessLists.ReadersOf(path) is { } readers ? Sids.NumberOf(readers) : null)
+        : Platform.IsLinux && File.GetUnixFileMode(path).HasFlag(UnixFileMode.GroupRead) ? FileOwner.Of(path).Group
         : null;
 
     /// <exception cref="IOException">It cannot be done; the message is a sentence.</exception>
@@ -113,7 +113,7 @@ internal static class TlsFiles
 
     /// <summary>The same certificate, with its key where the system's TLS can use it.</summary>
     internal static X509Certificate2 Usable(X509Certificate2 withKey) =>
-        OperatingSystem.IsWindows() ? StoredKeys.OfProcess.Add(InKeyStore(withKey)) : withKey;
+        Platform.IsWindows ? StoredKeys.OfProcess.Add(InKeyStore(withKey)) : withKey;
 
     private static X509Certificate2? Fitting(string certificate, string key)
     {
@@ -169,7 +169,7 @@ internal static class TlsFiles
     private static void Replace(string path, string text, UnixFileMode mode, int? group) => Do(path, () =>
     {
         string fresh = $"{path}.{Environment.ProcessId}.new";
-        FileStream file = OperatingSystem.IsWindows()
+        FileStream file = Platform.IsWindows
             ? AccessLists.MakeFile(fresh, mode == All ? Sids.Everybody : group is { } members ? Sids.Of(members) : null)
             : new FileStream(fresh, new FileStreamOptions
             {
@@ -182,7 +182,7 @@ internal static class TlsFiles
             writer.Write(text);
         }
 
-        if (!OperatingSystem.IsWindows())
+        if (!Platform.IsWindows)
         {
             File.SetUnixFileMode(fresh, mode);
         }

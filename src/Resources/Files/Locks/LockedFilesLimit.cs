@@ -12,7 +12,7 @@ internal sealed record LockedFilesLimit(int Files, string Reason = "")
     internal static LockedFilesLimit OfThisProcess()
     {
         Libc.ResourceLimit open = default;
-        if (!OperatingSystem.IsLinux() || Libc.getrlimit(Libc.OpenFilesLimit, ref open) != 0)
+        if (!Platform.IsLinux || Libc.getrlimit(Libc.OpenFilesLimit, ref open) != 0)
         {
             return new LockedFilesLimit(FileLimits.LockedFilesMax);
         }

@@ -21,14 +21,10 @@ internal sealed partial class FileStore
     /// <exception cref="IOException">It cannot be opened; the message is a sentence.</exception>
     internal static async Task<FileStore> OpenAsync(FileStoreOptions options, CancellationToken stop = default)
     {
-        if (OperatingSystem.IsLinux())
+        Platform.RequireLinuxOrWindows("The file Server", "run it in a Linux container");
+        if (Platform.IsLinux)
         {
             Libc.Bind();
-        }
-        else if (!OperatingSystem.IsWindows())
-        {
-            throw new PlatformNotSupportedException(
-                "The file Server is supported only on Linux and Windows.");
         }
 
         RefuseOverlap(options);
@@ -93,7 +89,7 @@ internal sealed partial class FileStore
     /// <summary>Other file systems of Windows say that they have forced a folder, and have not.</summary>
     private static void RefuseVolatile(string folder)
     {
-        if (OperatingSystem.IsWindows() && Disk.WhyVolatile(folder) is { } why)
+        if (Platform.IsWindows && Disk.WhyVolatile(folder) is { } why)
         {
             throw new IOException($"The directory '{folder}' {why}. Name one on a local disk with NTFS or ReFS.");
         }

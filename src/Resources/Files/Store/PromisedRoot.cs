@@ -23,7 +23,7 @@ internal sealed class PromisedRoot(RootFolder root, StateFolder state, string ro
             return null;
         }
 
-        string command = OperatingSystem.IsWindows()
+        string command = Platform.IsWindows
             ? $"cmd /c mklink /J \"{wasRoot}\" \"{rootPath}\""
             : $"ln -s {Quoted(rootPath)} {Quoted(wasRoot)}";
         string link = Directory.Exists(wasRoot) ? "" : $" If the root was moved, link to it: {command}";

@@ -28,10 +28,9 @@ internal sealed class SqliteDialect : DecisionDialect, ISessionDialect
             : null;
 
     /// <summary>Not the host's name or the device: both change when a volume moves to another container.</summary>
-    public override Task<string> IdentifyAsync(DbConnection connection, CancellationToken cancellation) =>
-        FileStat.Behind(connection.DataSource) is { } file
-            ? Task.FromResult(FormattableString.Invariant($"{file.Inode}/{file.BornNs}"))
-            : throw new IOException($"The SQLite file {connection.DataSource} was deleted, or cannot be examined.");
+    public override async Task<string> IdentifyAsync(DbConnection connection, CancellationToken cancellation) =>
+        await FileIdentity.OfAsync(connection.DataSource, cancellation).ConfigureAwait(false)
+        ?? throw new IOException($"The SQLite file {connection.DataSource} was deleted, or cannot be examined.");
 
     /// <summary>A writer takes the lock at once. Upgrading a read lock later can fail without waiting.</summary>
     public override async ValueTask<DbTransaction> BeginAsync(

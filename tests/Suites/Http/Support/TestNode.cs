@@ -35,6 +35,7 @@ internal sealed class TestNode : IAsyncDisposable
         {
             options.Node = name;
             options.Data = _folder;
+            options.Runner = Prerequisites.IsLinux ? null : () => new MemoryLogManager();
             options.Lanes = 2;
             options.StopTimeoutMs = 0;
             options.AllowVolatileDirectory = true;

@@ -24,6 +24,9 @@ public abstract class HostingTest(Servers servers, ITestOutputHelper output) : I
 
     protected string NodeFolder => Path.Combine(Folder, "tokyo");
 
+    /// <summary>For a test that needs any log. The portable code keeps it in a database.</summary>
+    protected string[] LogSetting => Prerequisites.IsLinux ? [$"Ccr:LogFolder={Folder}"] : [];
+
     protected PostgreSqlCluster PostgreSql => servers.PostgreSql;
 
     protected MariaDbInstance MariaDb => servers.MariaDb;
@@ -75,10 +78,11 @@ public abstract class HostingTest(Servers servers, ITestOutputHelper output) : I
         return made;
     }
 
+    /// <summary>The portable code has no directory log, so there the log is in the first database.</summary>
     protected Task<CcrRuntime> StartAsync(Db[] databases, Action<CcrBuilder>? more = null) =>
         CcrRuntime.StartAsync(ccr =>
         {
-            ccr.UseLog(Folder).UseLoggerFactory(Seen);
+            (Prerequisites.IsLinux ? ccr.UseLog(Folder) : ccr).UseLoggerFactory(Seen);
             foreach (Db one in databases)
             {
                 _ = one.IsMariaDb ? ccr.AddMariaDb(one.Name, one.Text) : ccr.AddPostgreSql(one.Name, one.Text);
@@ -88,7 +92,7 @@ public abstract class HostingTest(Servers servers, ITestOutputHelper output) : I
         });
 
     protected Task<Worker> StartWorkerAsync(params Db[] databases) =>
-        Worker.StartAsync([$"Ccr:LogFolder={Folder}", .. databases.SelectMany(one => one.Settings)]);
+        Worker.StartAsync([.. LogSetting, .. databases.SelectMany(one => one.Settings)]);
 
     protected IHost HostOf(Action<IServiceCollection> add, params string[] settings)
     {

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Ccr.Os;
 using Ccr.Protocol;
 using Ccr.Transport;
 
@@ -155,13 +156,31 @@ internal sealed partial class DatabaseRegistry
         _content = content;
     }
 
-    private void Replace(byte[] text) => Os.DurableFile.Replace(_path, text, Private);
+    private void Replace(byte[] text)
+    {
+        if (!Platform.IsPortable)
+        {
+            DurableFile.Replace(_path, text, Private);
+            return;
+        }
+
+        // No node runs here, and AddedDatabases can do without its file. So a power failure may lose this change.
+        FileStreamOptions options = new() { Mode = FileMode.Create, Access = FileAccess.Write };
+        options.UnixCreateMode = Private;
+        using (FileStream file = new(_path + ".new", options))
+        {
+            file.Write(text);
+            file.Flush(flushToDisk: true);
+        }
+
+        File.Move(_path + ".new", _path, overwrite: true);
+    }
 
     private static string FolderOf(string path) => Path.GetDirectoryName(Path.GetFullPath(path))!;
 
     private static string NotOurs(string path)
     {
-        string how = OperatingSystem.IsWindows()
+        string how = Platform.IsWindows
             ? "in its Properties, under Security"
             : $"sudo chown --reference={ShellWord.Quoted(FolderOf(path))} {ShellWord.Quoted(path)}";
         return $"The list of this node's databases, {path}, is not readable and writable by the user "
