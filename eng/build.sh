@@ -4,7 +4,9 @@
 # another build's is neither used nor ended, and ends with the build.
 set -u
 . "$(dirname "${BASH_SOURCE[0]}")/compiler-settings.sh"
-scratch=$(mktemp -d "${TMPDIR:-/tmp}/ccr-build.XXXXXX") || exit 2
+parent=${TMPDIR:-/tmp}
+[ ${#parent} -le 40 ] || parent=/tmp # the path of its socket may have 103 bytes, and macOS has a long TMPDIR
+scratch=$(mktemp -d "$parent/ccr-build.XXXXXX") || exit 2
 own=(env "TMPDIR=$scratch" UseSharedCompilation=true MSBUILDDISABLENODEREUSE=1)
 trap '"${own[@]}" dotnet build-server shutdown --vbcscompiler >/dev/null 2>&1; rm -rf "$scratch"' EXIT
 "${own[@]}" dotnet build "$@"

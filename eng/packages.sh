@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# packages.sh USER...: installs what these users of eng/test-packages.txt lack, as root or through sudo.
+# packages.sh USER...: installs what these users of eng/test-packages.txt lack, by apt-get. An ordinary user is asked
+# first. On macOS and Fedora it only prints the command. It must run with Bash 3.2, which macOS has.
 # Prints what is still missing, a line each: "program package".
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
@@ -7,7 +8,8 @@ artifacts=${CCR_ARTIFACTS:-$PWD/artifacts}
 log=$artifacts/install.log
 
 # Distributions keep servers outside a user's PATH. Prerequisites.cs searches the same directories.
-for directory in /usr/sbin /sbin /usr/lib/postgresql/*/bin /usr/pgsql-*/bin; do
+for directory in /usr/sbin /sbin /usr/libexec /usr/lib/postgresql/*/bin /usr/pgsql-*/bin \
+  {/opt/homebrew,/usr/local}/{bin,opt/postgresql@*/bin}; do
   PATH+=:$directory
 done
 
@@ -34,7 +36,7 @@ missing() {
 get() {
   local last=$((SECONDS + ${CCR_APT_WAIT_S:-900})) said='' code
   while :; do
-    "${as_root[@]}" env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=5 "$@" >"$log" 2>&1 &&
+    $as_root env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=5 "$@" >"$log" 2>&1 &&
       return
     code=$?
     grep -qiE 'could not get lock|unable to (lock|acquire)' "$log" && [ $SECONDS -lt $last ] || return $code
@@ -44,13 +46,25 @@ get() {
   done
 }
 
-# may_install: sets as_root. sudo may ask for a password only where somebody can type it.
+# may_install COMMAND: sets as_root. Without a terminal nobody can agree, so sudo is not used.
 may_install() {
-  as_root=()
-  command -v apt-get >/dev/null 2>&1 || return 1
+  local answer
+  as_root=''
   [ "$(id -u)" != 0 ] || return 0
-  as_root=(sudo)
-  command -v sudo >/dev/null 2>&1 && { sudo -n true 2>/dev/null || { [ -t 0 ] && sudo true; }; }
+  as_root=sudo
+  [ -t 0 ] && command -v sudo >/dev/null 2>&1 || return 1
+  printf 'Run "%s"? [y/N] ' "$1" >&2
+  read -r answer
+  case $answer in [yY] | [yY][eE][sS]) sudo true ;; *) return 1 ;; esac
+}
+
+# advise COMMAND COLUMN PACKAGE...: one command for these Debian packages, by a column of eng/package-names.txt.
+advise() {
+  local names
+  names=$(awk -v column="$2" -v wanted=" ${*:3} " \
+    '!/^#/ && index(wanted, " " $1 " ") && $column != "-" && !seen[$column]++ { printf " %s", $column }' \
+    eng/package-names.txt)
+  [ -z "$names" ] || echo "Some programs are missing. To install them, run: $1$names" >&2
 }
 
 # install_debian PACKAGE...: one package that this distribution lacks does not keep the others out.
@@ -78,14 +92,27 @@ install_conda() {
 }
 
 mkdir -p "$artifacts"
-mapfile -t debian < <(missing "$@" | awk '$2 !~ /^conda:/ { print $2 }' | sort -u)
-if [ ${#debian[@]} != 0 ]; then
-  echo "installing: ${debian[*]}" >&2
-  if may_install; then
+[ $# != 0 ] || exit 0
+debian=()
+for package in $(missing "$@" | awk '$2 !~ /^conda:/ { print $2 }' | sort -u); do debian+=("$package"); done
+if [ ${#debian[@]} = 0 ]; then
+  :
+elif [ "$(uname -s)" = Darwin ]; then
+  advise 'brew install' 3 "${debian[@]}"
+elif command -v apt-get >/dev/null 2>&1; then
+  command="sudo apt-get install --no-install-recommends ${debian[*]}"
+  if may_install "$command"; then
+    echo "installing: ${debian[*]}" >&2
     install_debian "${debian[@]}"
   else
-    echo "That needs apt-get, and root or sudo. Nothing was installed." >&2
+    echo "Some programs are missing. To install them, run: $command" >&2
   fi
+elif [ "$*" = build ]; then
+  : # the jacket is optional, and the command for the tests names its packages
+elif command -v dnf >/dev/null 2>&1; then
+  advise 'sudo dnf install' 2 "${debian[@]}"
+else
+  echo "Some programs are missing. Debian has them in these packages: ${debian[*]}" >&2
 fi
 missing "$@" | grep ' conda:' | while read -r program package; do install_conda "$program" "$package"; done
 missing "$@"

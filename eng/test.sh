@@ -8,9 +8,9 @@ runner=$artifacts/bin/Ccr.TestRunner/release/Ccr.TestRunner.dll stamp=$artifacts
 . eng/changed.sh
 
 # A pipe of the caller would reach the programs under test, and change how ARTEMIS checkpoints them.
-for inherited in "/proc/$$/fd"/*; do
+for inherited in /dev/fd/*; do
   descriptor=${inherited##*/}
-  [ ! -p "$inherited" ] || [ "$descriptor" -le 2 ] || exec {descriptor}>&-
+  [ ! -p "$inherited" ] || [ "$descriptor" -le 2 ] || eval "exec $descriptor>&-"
 done
 
 if [[ ! -f $runner || ! -f $stamp || -n $(find tests/Tools/TestRunner -newer "$stamp") ]]; then
@@ -20,4 +20,4 @@ if [[ ! -f $runner || ! -f $stamp || -n $(find tests/Tools/TestRunner -newer "$s
     eng/build.sh tests/Tools/TestRunner -v q --nologo >"$stamp.log" 2>&1 9>&- && mv "$stamp.new" "$stamp"
   ) || { cat "$stamp.log" && printf 'The build failed.\n0 passed, 1 failed\n' && exit 1; }
 fi
-exec dotnet "$runner" "$@"
+exec dotnet "$runner" ${1+"$@"} # for Bash 3.2, an empty "$@" is unset

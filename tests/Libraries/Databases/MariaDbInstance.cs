@@ -115,10 +115,10 @@ public sealed class MariaDbInstance : IAsyncDisposable
     }
 
     /// <summary>SIGSTOP.</summary>
-    public void Pause() => _process!.SignalAll(19);
+    public void Pause() => _process!.SignalAll(ServerProcess.Stop);
 
     /// <summary>SIGCONT.</summary>
-    public void Continue() => _process!.SignalAll(18);
+    public void Continue() => _process!.SignalAll(ServerProcess.Continue);
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
@@ -154,9 +154,11 @@ public sealed class MariaDbInstance : IAsyncDisposable
 
     private static async Task InstallAsync(string data)
     {
+        const string Installer = "mariadb-install-db";
+        string beside = Path.Combine(Path.GetDirectoryName(ProgramOf(isMySql: false))!, Installer); // Homebrew's
         await ServerProcess.RunAsync(true, "mkdir", data);
         await ServerProcess.RunAsync(
-            true, "mariadb-install-db", "--no-defaults", $"--datadir={data}",
+            true, File.Exists(beside) ? beside : Installer, "--no-defaults", $"--datadir={data}",
             "--auth-root-authentication-method=normal", $"--{OwnTemporaryFiles(Path.GetDirectoryName(data)!)}",
             "--skip-test-db", "--innodb-log-file-size=16M");
     }

@@ -120,7 +120,7 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
 
     /// <summary>Copies the stopped cluster: a standby that hears of nothing which is done from now on.</summary>
     public Task KeepStandbyAsync() =>
-        ServerProcess.RunAsync(false, "cp", "-a", "--reflink=auto", DataFolder, StandbyFolder);
+        ServerProcess.RunAsync(false, "cp", "-a", DataFolder, StandbyFolder);
 
     /// <summary>The primary is lost, and the standby that was kept takes its place, and its address.</summary>
     public async Task FailOverAsync()
@@ -169,7 +169,7 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
         {
             _programs = _programs,
         };
-        await ServerProcess.RunAsync(false, "cp", "-a", "--reflink=auto", DataFolder, copy.DataFolder);
+        await ServerProcess.RunAsync(false, "cp", "-a", DataFolder, copy.DataFolder);
         await ServerProcess.RunAsync(true, "touch", Path.Combine(copy.DataFolder, "recovery.signal"));
         await copy.StartAsync();
         await Until.TrueAsync(async () => await copy.ScalarAsync("SELECT pg_is_in_recovery()") == "False", "promotion");
@@ -194,8 +194,8 @@ public sealed class PostgreSqlCluster : IAsyncDisposable
                 "--locale=C", .. checksums,
             ]);
         await ServerProcess.RunAsync(
-            true, "env", "-C", _folder, Path.Combine(_programs, "pg_upgrade"), "-b", old, "-B", _programs,
-            "-d", DataFolder, "-D", next, "-U", "ccr", "-N", "-o", "--fsync=off");
+            true, "sh", "-c", "cd \"$0\" && exec \"$@\"", _folder, Path.Combine(_programs, "pg_upgrade"), "-b", old,
+            "-B", _programs, "-d", DataFolder, "-D", next, "-U", "ccr", "-N", "-o", "--fsync=off");
         Directory.Delete(DataFolder, recursive: true);
         Directory.Move(next, DataFolder);
         await StartAsync();

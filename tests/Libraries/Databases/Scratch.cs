@@ -6,7 +6,7 @@ internal static class Scratch
     private const UnixFileMode Open = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
         | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
-    /// <summary>A new folder that belongs to the servers' user. Short: a Unix socket's path has 107 octets.</summary>
+    /// <summary>A new folder that belongs to the servers' user. Short: a Unix socket's path has 103 octets.</summary>
     /// <remarks>./ccr test names a directory in memory. Benchmarks and demos keep the disk.</remarks>
     internal static Task<string> MakeAsync(string head) => ShareAsync(
         Environment.GetEnvironmentVariable("CCR_TEST_SERVER_DIRECTORY") is { Length: > 0 } parent
@@ -41,11 +41,11 @@ internal static class Scratch
         return template;
     }
 
-    internal static Task CopyAsync(string template, string into) => ServerProcess.RunAsync(
-        false, "cp", "-a", "--reflink=auto", Path.Combine(template, "data"), into);
+    internal static Task CopyAsync(string template, string into) =>
+        ServerProcess.RunAsync(false, "cp", "-a", Path.Combine(template, "data"), into);
 
     internal static Task OwnAsync(string path) => ServerProcess.IsRoot
-        ? ServerProcess.RunAsync(false, "chown", $"{ServerProcess.User}:nogroup", path)
+        ? ServerProcess.RunAsync(false, "chown", $"{ServerProcess.User}:{ServerProcess.Group}", path)
         : Task.CompletedTask;
 
     private static async Task<string> ShareAsync(DirectoryInfo folder)

@@ -9,12 +9,22 @@ internal sealed partial class ServerProcess : IDisposable
     /// <summary>The user that servers run as when the tests run as root, which PostgreSQL refuses.</summary>
     internal const string User = "nobody";
 
+    /// <summary>Its group, which is "nogroup" on Debian and "nobody" on Fedora.</summary>
+    internal const string Group = "65534";
+
     private const string Segments = "/proc/sysvipc/shm";
-    private const int RemoveSegment = 0, Stop = 19;
+    private const int RemoveSegment = 0;
 
     private readonly TestProcess _process;
+    private readonly string _folder;
 
-    private ServerProcess(TestProcess process) => _process = process;
+    private ServerProcess(TestProcess process, string folder) => (_process, _folder) = (process, folder);
+
+    /// <summary>SIGSTOP.</summary>
+    internal static int Stop => OperatingSystem.IsLinux() ? 19 : 17;
+
+    /// <summary>SIGCONT.</summary>
+    internal static int Continue => OperatingSystem.IsLinux() ? 18 : 19;
 
     internal static bool IsRoot { get; } = geteuid() == 0;
 
@@ -29,7 +39,13 @@ internal sealed partial class ServerProcess : IDisposable
     {
         const string script = "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null";
         string[] words = ["/bin/sh", "-c", script, "sh", log, .. AsUser, .. command];
-        ServerProcess process = new(new TestCommand(words) { Directory = folder, Pipes = Pipes.None }.Start());
+        TestCommand start = new(words) { Directory = folder, Pipes = Pipes.None };
+        if (!Prerequisites.IsLinux)
+        {
+            start.Environment["LC_ALL"] = "C"; // PostgreSQL on macOS does not start without a valid locale
+        }
+
+        ServerProcess process = new(start.Start(), folder);
         AppDomain.CurrentDomain.ProcessExit += process.OnExit;
         return process;
     }
@@ -80,16 +96,29 @@ internal sealed partial class ServerProcess : IDisposable
             _process.WaitForExit();
         }
 
-        RemoveSharedMemory(Pid);
+        RemoveSharedMemory();
         _process.Dispose();
     }
 
-    private static string[] AsUser => IsRoot ? ["setpriv", $"--reuid={User}", "--regid=nogroup", "--clear-groups"] : [];
+    private static string[] AsUser => !IsRoot ? []
+        : OperatingSystem.IsLinux() ? ["setpriv", $"--reuid={User}", $"--regid={Group}", "--clear-groups"]
+        : throw new MissingPrerequisiteException("an ordinary user on this system", "run the command without sudo");
 
     private int[] Children() => ChildrenOf(Pid);
 
     private static int[] ChildrenOf(int pid)
     {
+        if (!Prerequisites.IsLinux)
+        {
+            return
+            [
+                .. from line in new TestCommand("ps", "-A", "-o", "ppid=", "-o", "pid=").Run().Output.Split('\n')
+                   let ids = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                   where ids is [string parent, _] && parent == $"{pid}"
+                   select int.Parse(ids[1], CultureInfo.InvariantCulture),
+            ];
+        }
+
         string list = $"/proc/{pid}/task/{pid}/children";
         try
         {
@@ -109,7 +138,22 @@ internal sealed partial class ServerProcess : IDisposable
             SignalAll(9);
         }
 
-        RemoveSharedMemory(Pid);
+        RemoveSharedMemory();
+    }
+
+    /// <summary>macOS has only 32 segments for all programs. Without /proc, PostgreSQL's own file names it.</summary>
+    private void RemoveSharedMemory()
+    {
+        string file = Path.Combine(_folder, "data", "postmaster.pid");
+        if (Prerequisites.IsLinux)
+        {
+            RemoveSharedMemory(Pid);
+        }
+        else if (File.Exists(file) && File.ReadAllLines(file) is [string owner, _, _, _, _, _, string segment, ..]
+            && owner == $"{Pid}" && segment.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, string id])
+        {
+            _ = shmctl(int.Parse(id, CultureInfo.InvariantCulture), RemoveSegment, 0);
+        }
     }
 
     /// <summary>A killed PostgreSQL leaves its System V segment of 56 bytes.</summary>

@@ -15,7 +15,9 @@ internal static partial class AnotherUser
 {
     private const int Stranger = 654_321;
 
-    private static bool IsRoot => Environment.IsPrivilegedProcess;
+    private static bool IsRoot => Prerequisites.IsLinux
+        ? Environment.IsPrivilegedProcess
+        : throw MissingPrerequisiteException.ForLinux("another user");
 
     /// <summary>As the kernel has it.</summary>
     public static int Id => IsRoot ? Stranger : SocketPeer.OwnUserId;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Ccr.Os;
 
 namespace Ccr.TestSupport;
 
@@ -13,9 +14,20 @@ public static class Prerequisites
     /// <summary>This build can checkpoint programs, and this user may create the namespaces for it.</summary>
     public const string Checkpoints = "checkpoints";
 
-    private static readonly Lazy<Dictionary<string, string>> s_packages = new(ReadPackages);
+    /// <summary>Ccr runs its code for Linux: the system is not macOS, and CCR_TEST_PORTABLE is not set.</summary>
+    public const string Linux = "Linux";
+
+    private const string None = "-";
+
+    private static readonly string[] Homebrew = ["/opt/homebrew", "/usr/local"];
+
+    private static readonly Lazy<Dictionary<string, string[]>> s_packages = new(() => ReadTable("test-packages.txt"));
+    private static readonly Lazy<Dictionary<string, string[]>> s_names = new(() => ReadTable("package-names.txt"));
     private static readonly Lazy<bool> s_hasNamespaces = new(CanCreateNamespaces);
     private static readonly HashSet<string> s_reported = [];
+
+    /// <summary>False on macOS, and under CCR_TEST_PORTABLE.</summary>
+    public static bool IsLinux => Platform.IsLinux;
 
     /// <summary>Skips the running test unless the machine has all of these.</summary>
     /// <exception cref="MissingPrerequisiteException">One is missing.</exception>
@@ -25,9 +37,11 @@ public static class Prerequisites
         {
             switch (name)
             {
+                case Linux or Root or Checkpoints when !IsLinux:
+                    throw MissingPrerequisiteException.ForLinux();
                 case Root when !Environment.IsPrivilegedProcess:
                     throw new MissingPrerequisiteException("root", "sudo ./ccr test");
-                case Root:
+                case Linux or Root:
                     break;
                 case Checkpoints:
                     RequireCheckpoints();
@@ -43,7 +57,7 @@ public static class Prerequisites
     /// <exception cref="MissingPrerequisiteException">It is missing.</exception>
     public static string Find(string name)
     {
-        string package = s_packages.Value.GetValueOrDefault(name)
+        string package = s_packages.Value.GetValueOrDefault(name)?[1]
             ?? throw new ArgumentException($"Add {name} to eng/test-packages.txt.", nameof(name));
         if (Environment.GetEnvironmentVariable("CCR_TEST_NEEDS") is { Length: > 0 } needs)
         {
@@ -58,9 +72,20 @@ public static class Prerequisites
             return FindInConda(name);
         }
 
-        return SearchPath().Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists)
-            ?? throw new MissingPrerequisiteException(name, $"sudo apt-get install {package}");
+        string[] names = s_names.Value.GetValueOrDefault(package) ?? [package, None, None];
+        return !IsLinux && names[2] == None ? throw MissingPrerequisiteException.ForLinux(name)
+            : Search(name) ?? throw new MissingPrerequisiteException(name, InstallCommand(names));
     }
+
+    private static string? Search(string name) =>
+        SearchPath().Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
+
+    /// <param name="names">A row of eng/package-names.txt.</param>
+    private static string InstallCommand(string[] names) =>
+        OperatingSystem.IsMacOS() ? $"brew install {names[2]}"
+        : Search("apt-get") is not null ? $"sudo apt-get install {names[0]}"
+        : Search("dnf") is not null && names[1] != None ? $"sudo dnf install {names[1]}"
+        : $"install it (Debian has it in the package {names[0]})";
 
     /// <summary>The link is resolved, because the servers' user may have no access to the checkout.</summary>
     private static string FindInConda(string name)
@@ -77,8 +102,9 @@ public static class Prerequisites
     private static IEnumerable<string> SearchPath() =>
     [
         .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator),
-        "/usr/sbin", "/sbin",
+        "/usr/sbin", "/sbin", "/usr/libexec",
         .. NewestFirst("/usr/lib/postgresql", "*"), .. NewestFirst("/usr", "pgsql-*"),
+        .. Homebrew.SelectMany(prefix => NewestFirst($"{prefix}/opt", "postgresql@*").Prepend($"{prefix}/bin")),
     ];
 
     private static IEnumerable<string> NewestFirst(string parent, string pattern) => Directory.Exists(parent)
@@ -111,11 +137,12 @@ public static class Prerequisites
         return unshare.ExitCode == 0;
     }
 
-    private static Dictionary<string, string> ReadPackages()
+    /// <summary>The rows by their first word.</summary>
+    private static Dictionary<string, string[]> ReadTable(string name)
     {
-        using StreamReader table = new(typeof(Prerequisites).Assembly.GetManifestResourceStream("test-packages.txt")!);
-        return table.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Where(line => line[0] != '#').Select(line => line.Split(' ')).DistinctBy(row => row[0])
-            .ToDictionary(row => row[0], row => row[1]);
+        using StreamReader table = new(typeof(Prerequisites).Assembly.GetManifestResourceStream(name)!);
+        return table.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line[0] != '#')
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).DistinctBy(row => row[0])
+            .ToDictionary(row => row[0]);
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Text.RegularExpressions;
 using Xunit.Abstractions;
 using Xunit.Sdk;
 
@@ -9,7 +10,7 @@ namespace Ccr.TestSupport;
 /// xunit, with a missing prerequisite reported as a skip. xunit 2 can skip only by a constant in the test's attribute,
 /// and most prerequisites are found missing by a shared fixture. tests/Suites/AssemblyInfo.cs selects this.
 /// </summary>
-public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
+public sealed partial class SkippingFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {
     /// <summary>VSTest and xunit's adapter each block a thread of the pool until the run ends.</summary>
     private const int RunnerThreads = 2;
@@ -27,6 +28,10 @@ public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFrame
     /// <inheritdoc/>
     protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
         new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
+
+    /// <summary>The sentence of Platform.RequireLinuxOrWindows.</summary>
+    [GeneratedRegex("((?:A|The) [A-Za-z ]+) needs Linux or Windows: on this system")]
+    private static partial Regex Refusal();
 
     private sealed class Executor(AssemblyName name, ISourceInformationProvider sources, IMessageSink diagnostics)
         : XunitTestFrameworkExecutor(name, sources, diagnostics)
@@ -89,11 +94,10 @@ public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFrame
                 return goesOn;
             }
 
-            string missing = typeof(MissingPrerequisiteException).FullName!;
-            if (message is ITestFailed failed && Array.IndexOf(failed.ExceptionTypes, missing) is >= 0 and int i)
+            if (message is ITestFailed failed && ReasonToSkip(failed) is { } reason)
             {
                 _collectionsWithSkips[failed.TestCollection.UniqueID] = true;
-                return inner.OnMessage(new TestSkipped(failed.Test, failed.Messages[i]));
+                return inner.OnMessage(new TestSkipped(failed.Test, reason));
             }
 
             // A fixture that could not start has nothing to clean up.
@@ -101,6 +105,17 @@ public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFrame
                     && _collectionsWithSkips.ContainsKey(((ITestCollectionMessage)message).TestCollection.UniqueID))
                 || inner.OnMessage(message);
         }
+
+        /// <summary>
+        /// A part without portable code refuses to start, in this process or in a child. A blocked call of the C
+        /// library is no such refusal: it shows a gap in the portable code, and fails the test.
+        /// </summary>
+        private static string? ReasonToSkip(ITestFailed failed) =>
+            Array.IndexOf(failed.ExceptionTypes, typeof(MissingPrerequisiteException).FullName) is >= 0 and int i
+                ? failed.Messages[i]
+            : !Prerequisites.IsLinux && Refusal().Match(string.Join('\n', failed.Messages)) is { Success: true } part
+                ? MissingPrerequisiteException.ForLinux(part.Groups[1].Value.ToLowerInvariant()).Message
+            : null;
 
         private void ReportSkipped(IXunitTestCase testCase, string reason)
         {

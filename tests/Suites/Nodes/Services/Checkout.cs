@@ -34,6 +34,7 @@ internal sealed class Checkout : IDisposable
     public TestProcess Start(string program, params string[] args) => new TestCommand([PathOf(program), .. args])
     {
         Directory = _root,
+        Pipes = Pipes.All, // never the terminal of the test run
         Environment =
         {
             ["PATH"] = $"{PathOf("stands")}:/usr/sbin:/usr/bin:/sbin:/bin",

@@ -4,6 +4,7 @@ namespace Ccr.Services.Tests;
 public sealed class DoorTests
 {
     [Fact]
+    [Needs("Linux")]
     public async Task Two_terminals_that_build_at_the_same_time_both_come_up()
     {
         using Checkout fresh = new("ccr", "eng/changed.sh", "eng/build.sh", "eng/compiler-settings.sh");
@@ -39,6 +40,7 @@ public sealed class DoorTests
     {
         using Checkout machine = new("eng/packages.sh");
         machine.Write("eng/test-packages.txt", "thing-of-tests thing Some.Tests\n");
+        machine.Stand("uname", "echo Linux");
         machine.Stand("id", "echo 0");
         machine.Stand("sleep", "");
         machine.Stand("apt-get", """
@@ -64,7 +66,7 @@ public sealed class DoorTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task An_ordinary_user_installs_through_sudo_only_what_the_chosen_groups_need(bool maySudo)
+    public async Task Without_a_terminal_only_root_installs_and_only_what_the_chosen_groups_need(bool isRoot)
     {
         using Checkout machine = new("eng/packages.sh");
         machine.Write("eng/test-packages.txt", """
@@ -73,20 +75,22 @@ public sealed class DoorTests
             thing-of-others other-thing Other.Tests
 
             """);
-        machine.Stand("id", "echo 1000");
-        machine.Stand("sudo", maySudo ? """[ "$1" != -n ] || shift; BY=sudo exec "$@" """ : "exit 1");
+        machine.Stand("uname", "echo Linux");
+        machine.Stand("id", isRoot ? "echo 0" : "echo 1000");
+        machine.Stand("sudo", """echo "sudo $*" >>"$ROOT/calls" """);
         machine.Stand("apt-get", """
-            echo "$BY $*" >>"$ROOT/calls"
+            echo "$*" >>"$ROOT/calls"
             cp "$0" "$ROOT/stands/thing-of-tests"
             """);
         machine.Write("calls", "");
 
         using TestProcess packages = machine.Start("eng/packages.sh", "Some.Tests");
-        (int code, string missing, _) = await packages.WaitAsync(Wait.Limit);
+        (int code, string missing, string said) = await packages.WaitAsync(Wait.Limit);
 
-        Assert.Equal((0, maySudo ? "" : "thing-of-tests thing\n"), (code, missing));
+        Assert.Equal((0, isRoot ? "" : "thing-of-tests thing\n"), (code, missing));
+        Assert.EndsWith(isRoot ? "installing: thing\n" : "sudo apt-get install --no-install-recommends thing\n", said);
         Assert.Matches(
-            maySudo ? @"\Asudo .* --no-install-recommends thing\n\z" : @"\A\z",
+            isRoot ? @"\A-o .* --no-install-recommends thing\n\z" : @"\A\z",
             await File.ReadAllTextAsync(machine.PathOf("calls")));
     }
 }
