@@ -16,7 +16,7 @@ internal static partial class ClusterLog
     /// <summary>etcd has lost writes, as after a restore.</summary>
     /// <remarks>Run <c>ccrctl cluster</c>. Do not stop running nodes: they write their logs again.</remarks>
     [LoggerMessage(802, LogLevel.Error, "etcd is an old copy: {Evidence}. Running nodes write their logs again. No "
-        + "other log is used until 'ccrctl cluster accept' says so.")]
+        + "other log is used until 'ccrctl cluster accept NODE' says so.")]
     public static partial void EtcdIsOldCopy(ILogger logger, string evidence);
 
     /// <summary>This node recovers a lost one.</summary>

@@ -269,7 +269,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         {
             tell(
                 "The program has exited by itself, and may exit again if its checkpoint was taken during its shutdown. "
-                + "Use 'artemis stop' to end a program that is to be resumed.");
+                + $"Use 'ccrctl artemis stop {_options.Folder.InShell}' to end a program that is to be resumed.");
         }
 
         if (restart is not null && BackupLag.Loss(_options.Folder, _store) is { } loss)

@@ -61,7 +61,8 @@ internal sealed class GroupLifecycle(
     {
         ProgramExit exit = await EndAsync(ProgramEnd.Exited).ConfigureAwait(false);
         return $"'{Name}' has exited with {_exitCode}." + (PartLimits.IsKilled(exit.Code)
-            ? " That is a crash, so it may not have saved its state. 'artemis restart' resumes its last checkpoint."
+            ? " That is a crash, so it may not have saved its state. "
+                + $"'ccrctl artemis restart {options.Folder.InShell}' resumes its last checkpoint."
             : string.Concat((home?.RemoteNodes() ?? []).Select(node =>
                 $" The part on {node} may still be running, because that node is unreachable or has an earlier "
                 + "release. Send SIGTERM to its ccrctl.")));
@@ -76,7 +77,7 @@ internal sealed class GroupLifecycle(
             ? $"{options.Settings.Backup} has taken '{Name}' over at checkpoint {number}."
             : throw new CheckpointFailedException(
                 $"'{Name}' was stopped at checkpoint {number}, but {options.Settings.Backup} has not confirmed the "
-                + "switchover. Check 'artemis status' on both nodes.");
+                + $"switchover. Check 'ccrctl artemis status {options.Folder.InShell}' on both nodes.");
     });
 
     /// <summary>
@@ -96,7 +97,8 @@ internal sealed class GroupLifecycle(
         return exit.IsTakenOver ? string.Join(' ', [$"{options.Settings.Backup} has taken '{Name}' over.", .. warnings])
             : isSaved ? $"'{Name}' was stopped. {obstacle?.Text}".TrimEnd()
             : $"'{Name}' was terminated, because no final checkpoint was committed. The next 'up' keeps its files, "
-                + "and deletes its checkpoints. To go back to the last one instead, use 'artemis restart'.";
+                + "and deletes its checkpoints. To go back to the last one instead, use "
+                + $"'ccrctl artemis restart {options.Folder.InShell}'.";
     });
 
     private async Task<string> InTurnAsync(Func<Task<string>> request)
@@ -182,5 +184,6 @@ internal sealed class GroupLifecycle(
 
     private CheckpointFailedException NotTaken() => _ended.Task.IsCompleted ? NotRunning() : new(
         $"'{Name}' keeps running here, because no final checkpoint was committed. "
-        + (scheduler.Failure ?? backup?.Obstacles().FirstOrDefault()?.Text ?? "See 'artemis status'."));
+        + (scheduler.Failure ?? backup?.Obstacles().FirstOrDefault()?.Text
+            ?? $"See 'ccrctl artemis status {options.Folder.InShell}'."));
 }

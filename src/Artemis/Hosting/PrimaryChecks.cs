@@ -95,7 +95,8 @@ internal sealed class PrimaryChecks(
         {
             yield return "The program has the jacket of release 0.4.0 or earlier, and a restart keeps that jacket. "
                 + "Changed files are read whole, and some memory attributes and pidfd_spawn are not covered. For a "
-                + "fresh start, end it with 'artemis stop --terminate', and start it from the beginning.";
+                + $"fresh start, end it with 'ccrctl artemis stop {server.Options.Folder.InShell} --terminate', and "
+                + "start it from the beginning.";
         }
     }
 }

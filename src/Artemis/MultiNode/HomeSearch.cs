@@ -42,7 +42,7 @@ public static class HomeSearch
             {
                 throw new IOException(
                     $"The group '{folder.Name}' is not running here, nor with --listen on any trusted node that is "
-                    + $"reachable. Start it with 'artemis run', or specify its node with --at. {unknown}".TrimEnd());
+                    + $"reachable. Start its first part, or specify its node with --at. {unknown}".TrimEnd());
             }
 
             await Task.Delay(PartLimits.ReconnectDelay, time, cancellation).ConfigureAwait(false);

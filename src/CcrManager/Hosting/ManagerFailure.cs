@@ -75,7 +75,7 @@ internal sealed class ManagerFailure(HeldActions held, Action<string, int> end, 
     {
         Lanes!.Silence();
         string sentence = $"The manager stops, and will not start on this log again. {reason} Run the node on its "
-            + "newest log. If that log is lost, run 'ccrctl node new-log' for this directory.";
+            + "newest log. If that log is lost, run 'ccrctl node new-log --data DIR' for this directory.";
         ManagerLog.LogFailed(logger, sentence);
         Fail(sentence, OldLogExitCode);
     }

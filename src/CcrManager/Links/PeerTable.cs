@@ -213,7 +213,7 @@ public sealed class PeerTable
             return Refused(
                 $"Two copies of the log of {seen.Identity.Node} were started as epoch {epoch}, at {known.Address} and "
                 + $"at {seen.Address}: one of them is old. Run only the newest log. If you cannot tell which that is, "
-                + "start a new one with 'ccrctl node new-log'.");
+                + "start a new one with 'ccrctl node new-log --data DIR'.");
         }
 
         if (seen.Address != known.Address)

@@ -41,7 +41,7 @@ internal static class ManagerGauges
     private static void PublishHealth()
     {
         ManagerMeter.Meter.CreateObservableGauge(
-            "ccr.problems", Problems, "{problem}", "Problems that ccrctl check reports.");
+            "ccr.problems", Problems, "{problem}", "Problems that 'ccrctl check' reports.");
         ManagerMeter.Meter.CreateObservableGauge(
             "ccr.build.info",
             () => Reports().Select(

@@ -65,7 +65,7 @@ internal sealed class OperatorHandler(
                 1 => "One branch is retrying recovery now",
                 int several => $"{several} branches are retrying recovery now",
             };
-            session.Send(new Accomplished(recover.Reference, what + "; ccrctl list shows what is open."));
+            session.Send(new Accomplished(recover.Reference, what + "; 'ccrctl list' shows what is open."));
         });
 
     private void Release(Session session, ForgetDamage forget)

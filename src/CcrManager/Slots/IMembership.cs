@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
 
@@ -52,9 +53,8 @@ internal static class ClusterMark
         if (File.Exists(PathOf(layout)))
         {
             throw new IOException(
-                $"The log of the node in {layout.Root} is in a cluster. Start it with --cluster or the "
-                + "section Cluster, "
-                + "or move the log back with 'ccrctl cluster leave'.");
+                $"The log of the node in {layout.Root} is in a cluster. Start it with --cluster or the section "
+                + $"Cluster, or move the log back with 'ccrctl cluster leave --data {ShellWord.Quoted(layout.Root)}'.");
         }
     }
 }

@@ -62,10 +62,17 @@ internal sealed record StoreInfo(string Name, string Place)
     /// <summary>The message when no slot can be claimed.</summary>
     public string Exhausted { get; init; } = $"All slots in {Place} are in use, or wait for recovery.";
 
+    /// <summary>The command that the store's problems suggest.</summary>
+    public string Command
+    {
+        get => field ?? (DownKind == SlotReasonKind.EtcdDown ? "ccrctl cluster --cluster ETCD-URL" : StatusCommand);
+        init;
+    }
+
     public SlotReason Down(IOException? failure) => new(DownKind, Place, failure?.Message);
 
     public HealthProblem Unreachable(SlotReason why) =>
-        new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, Name, why.ToString(), StatusCommand);
+        new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, Name, why.ToString(), Command);
 }
 
 /// <summary>A claim prefers the first three, in this order.</summary>

@@ -3,6 +3,7 @@ using System.Globalization;
 using Ccr.Artemis;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Client.Settings;
+using Ccr.Protocol;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -64,7 +65,8 @@ internal sealed class ArtemisOptions(CommandContext context)
 
         return folder.Exists ? folder : throw new CommandFailedException(
             ExitCodes.Refused,
-            $"There is no group '{name}' in {DirectoryOf(parse)}. See 'artemis list', or specify another --dir.");
+            $"There is no group '{name}' in {DirectoryOf(parse)}. See "
+            + $"'ccrctl artemis list --dir {ShellWord.Quoted(DirectoryOf(parse))}', or specify another --dir.");
     }
 
     /// <summary>The node whose manager decides, where one is named; null: the group's own manager.</summary>

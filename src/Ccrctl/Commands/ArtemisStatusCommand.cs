@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Ccr.Artemis;
+using Ccr.Protocol;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -55,7 +56,8 @@ internal static class ArtemisStatusCommand
         {
             return folder.Forbidden is { } why ? Unknown(why)
                 : folder.Exists ? GroupStatus.Read(folder, DateTimeOffset.UtcNow)
-                : Unknown($"'{folder.Root}' does not exist. See 'artemis list', or specify another --dir.");
+                : Unknown($"'{folder.Root}' does not exist. See 'ccrctl artemis list --dir "
+                    + $"{ShellWord.Quoted(Path.GetFullPath("../..", folder.Root))}', or specify another --dir.");
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {

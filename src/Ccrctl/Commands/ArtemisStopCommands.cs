@@ -67,7 +67,8 @@ internal static class ArtemisStopCommands
         }
         catch (IOException lost)
         {
-            throw new CommandFailedException(ExitCodes.Unknown, $"{lost.Message} Check 'artemis status'.", lost);
+            throw new CommandFailedException(
+                ExitCodes.Unknown, $"{lost.Message} Check 'ccrctl artemis status {folder.InShell}'.", lost);
         }
         catch (SocketException absent)
         {

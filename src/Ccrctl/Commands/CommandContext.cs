@@ -28,6 +28,10 @@ internal sealed class CommandContext(Terminal terminal)
 
     public bool WantsJson(ParseResult parse) => parse.GetValue(Json);
 
+    /// <summary>Repeats the command line's --data in a printed command. Empty if it has none.</summary>
+    public string DataOption(ParseResult parse) =>
+        parse.GetValue(Data) is [_, ..] directory ? $" --data {ShellWord.Quoted(directory)}" : "";
+
     public NodeLayout Node(ParseResult parse) =>
         NodeChoice.HasCandidate(parse.GetValue(Data)) ? NodeChoice.Of(parse.GetValue(Data))
         : Terminal.Variable(Store.StoreOptions.Variable) is not [_, ..]

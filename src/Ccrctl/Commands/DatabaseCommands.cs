@@ -168,7 +168,8 @@ internal static class DatabaseCommands
                     s.Server, s.Kind[KindHead.Length..], s.Connected ? "yes" : "no",
                     states.Answers(s.Server) switch { true => "answers", false => DatabaseStates.NoAnswer, null => "" },
                 }),
-                "This node has no databases: register one with 'databases add'.");
+                $"This node has no databases: register one with '{CommandLine.InvokedAs}{context.DataOption(parse)} "
+                + "databases add NAME --connection CONNECTION-STRING'.");
             states.Remark(context.Terminal);
         }
 

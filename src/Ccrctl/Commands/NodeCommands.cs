@@ -192,7 +192,8 @@ internal static class NodeCommands
                     $"{TlsFolder.SubjectOf(one.Certificate)}", one.What, $"{one.Certificate.NotAfter:yyyy-MM-dd}",
                     TlsFolder.Fingerprint(one.Certificate),
                 }),
-                $"This node has no certificates: {CommandLine.InvokedAs} node init NAME creates them.");
+                $"This node has no certificates: '{CommandLine.InvokedAs}{context.DataOption(parse)} node init NAME' "
+                + "creates them.");
             foreach (string warning in CertificateEnds.Warnings(tls, TimeProvider.System.GetUtcNow()))
             {
                 context.Terminal.Error.WriteLine(warning);

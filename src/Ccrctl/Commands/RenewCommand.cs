@@ -39,7 +39,7 @@ internal static class RenewCommand
               certificate  {NodeCommands.Shown(file, context.Terminal)}
               SHA-256      {TlsFolder.Fingerprint(next)}
             Copy that file to each other node, and say there: {CommandLine.InvokedAs} node trust FILE
-            When all of them trust it, say here: {CommandLine.InvokedAs} node renew --show
+            When all of them trust it, say here: {CommandLine.InvokedAs}{context.DataOption(parse)} node renew --show
             """);
     }
 

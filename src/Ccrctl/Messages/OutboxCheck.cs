@@ -10,7 +10,8 @@ namespace Ccr.Ccrctl.Messages;
 internal static class OutboxCheck
 {
     public static async Task AddAsync(
-        HealthFindings findings, StoreOrphans databases, HashSet<string> applications, CancellationToken cancel)
+        HealthFindings findings, StoreRequest request, StoreOrphans databases, HashSet<string> applications,
+        CancellationToken cancel)
     {
         foreach ((string name, ReadOnlyDatabase database) in databases.Answering)
         {
@@ -20,7 +21,9 @@ internal static class OutboxCheck
                     .Where(one => applications.Contains(SlotNames.SharedNameOf(one))))
                 {
                     StoredOutbox outbox = await StoredOutbox.ReadAsync(database, application, cancel);
-                    OutboxHealth.Report(findings, name, database.Kind.Messages!, outbox.Counts, WhyWaiting(outbox));
+                    OutboxHealth.Report(
+                        findings, name, database.Kind.Messages!, outbox.Counts, WhyWaiting(outbox),
+                        databases.IsStore(database) ? request.AdviceOptions : OptionsFromVariable(name, database));
                 }
             }
             catch (CommandFailedException e) when (e.ExitCode == ExitCodes.Refused && !databases.IsStore(database))
@@ -35,6 +38,12 @@ internal static class OutboxCheck
             }
         }
     }
+
+    /// <summary>Names the variable that has the connection string. Null where a shell cannot expand it.</summary>
+    private static string? OptionsFromVariable(string name, ReadOnlyDatabase database) =>
+        OperatingSystem.IsWindows() || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') ? null
+            : $" --store \"${StoreOrphans.VariableOf(name)}\""
+                + (database.Kind.Messages is MySqlMessages ? " --kind mysql" : "");
 
     private static string WhyWaiting(StoredOutbox outbox) =>
         (outbox.Unconfirmed > 0 ? $"The commit of {outbox.Unconfirmed} is unconfirmed. " : "")

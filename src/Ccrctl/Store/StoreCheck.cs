@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using Ccr.Ccrctl.Messages;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -13,9 +14,6 @@ internal static class StoreCheck
 {
     /// <summary>MariaDB and MySQL do not tell the age of a branch. There, one is old after so long.</summary>
     private const int WatchMs = 5_000, LookMs = 250;
-
-    /// <summary>A restore looks like a store whose replicas have died. A replica's start would spoil it.</summary>
-    private const string AfterRestore = " If you have restored a backup of Ccr, first run ccrctl after-restore.";
 
     private const string NoSlots = "This database holds no log, so no application was checked. Name the database with "
         + "the log, which is usually the application's first one. If this is it, start the application.";
@@ -58,7 +56,8 @@ internal static class StoreCheck
         ILookup<string, string> reasons = slots.SelectMany(one => ReportOf(one.Slot, one.Liveness))
             .Where(one => one.Kind == ProblemKinds.StoreDegraded).ToLookup(one => one.Node, one => $" {one.Cause}");
         string otherwise = slots.Any(one => one.Liveness == StoreStatus.Alive) ? ""
-            : (store.Kind.Name == ConnectionUrl.PostgreSql ? AfterRestore : "") + " No replica runs: start one.";
+            : (store.Kind.Name == ConnectionUrl.PostgreSql ? AfterRestoreAdvice(request) : "")
+                + " No replica runs: start one.";
         foreach ((StoredSlot slot, string liveness) in slots)
         {
             findings.Include(OfSlot(slot, liveness, branches, reasons[slot.Row.Node].FirstOrDefault(otherwise)));
@@ -66,17 +65,21 @@ internal static class StoreCheck
 
         ConsumerEntries.Report(findings, slots.SelectMany(one => ReportOf(one.Slot, one.Liveness)));
         NodeHealth report = findings.ToReport();
-        string option = request.IsFromVariable ? "" : $" {StoreOptions.Name} CONNECTION-STRING";
-        option += request.Kind is null ? "" : $" --kind {store.Kind.Name}";
         HealthFindings all = new(store.Name, null);
         all.Include(report with
         {
             Problems = [.. report.Problems.Select(
-                one => one.Command.Length == 0 ? one : one with { Command = one.Command + option })],
+                one => one.Command.Length == 0 ? one : one with { Command = one.Command + request.AdviceOptions })],
         });
-        await OutboxCheck.AddAsync(all, databases, [.. slots.Select(one => one.Slot.Application)], cancel);
+        await OutboxCheck.AddAsync(all, request, databases, [.. slots.Select(one => one.Slot.Application)], cancel);
         return all.ToReport();
     }
+
+    /// <summary>A restore looks like a store whose replicas have died. A replica's start would spoil it.</summary>
+    private static string AfterRestoreAdvice(StoreRequest request) =>
+        " If you have restored a backup of Ccr, first run "
+        + $"'ccrctl after-restore BACKUP-DIR --production{request.AdviceOptions}'. If the original still runs, "
+        + "replace --production by --copy.";
 
     /// <summary>Sessions give up and come again, so it waits a while for one.</summary>
     private static async Task AddForeignAsync(
@@ -145,7 +148,7 @@ internal static class StoreCheck
             findings.Add(new HealthProblem(
                 ProblemKinds.StoreDegraded, HealthLevel.Critical, node,
                 $"The slot {node} needs an operator: {note}. In a clone, add --discard.",
-                findings.Ccrctl($"recover --slot {node}")));
+                findings.Ccrctl($"recover --slot {ShellWord.Quoted(node)}")));
         }
 
         ReportOf(slot, liveness).Where(one => one is { Kind: ProblemKinds.TransactionsFailing }

@@ -3,6 +3,7 @@ using Ccr.AtomicActionLog;
 using Ccr.Ccrctl.Commands;
 using Ccr.Client;
 using Ccr.Clustering;
+using Ccr.Protocol;
 using Ccr.Resources.Databases;
 
 namespace Ccr.Ccrctl.Store;
@@ -163,10 +164,15 @@ internal sealed class StoreRequest(Terminal terminal, string connection, string?
 
     public bool WantsJson { get; init; }
 
+    /// <summary>The options that repeat this request in a printed command. They never contain the password.</summary>
+    public string AdviceOptions => (IsFromVariable ? "" : " --store CONNECTION-STRING")
+        + (Kind is null ? "" : $" --kind {ShellWord.Quoted(Kind)}");
+
     public Task<ReadOnlyDatabase> ConnectAsync(CancellationToken cancel) => Cluster is null
         ? ReadOnlyDatabase.ConnectAsync("The store", connection, Kind, cancel)
         : throw new CommandFailedException(
-            ExitCodes.Usage, "This command reads only a store in a database. For etcd, see 'ccrctl cluster'.");
+            ExitCodes.Usage,
+            "This command reads only a store in a database. For etcd, see 'ccrctl cluster --cluster ETCD-URL'.");
 
     /// <summary>Null for a store in etcd.</summary>
     public async Task<ReadOnlyDatabase?> ConnectUnlessClusterAsync(CancellationToken cancel) =>

@@ -67,7 +67,8 @@ internal sealed class StoreRecovery(StoreRequest request, bool discards)
         }
         else if (!discards && await RemainingAsync(chosen, databases, cancel) is > 0 and int remaining)
         {
-            Say($"{remaining} branches are still prepared. A replica's health check, or 'ccrctl check', says why.");
+            Say($"{remaining} branches are still prepared. A replica's health check says why."
+                + (store is null ? "" : $" So does 'ccrctl check{request.AdviceOptions}'."));
             return ExitCodes.Refused;
         }
 

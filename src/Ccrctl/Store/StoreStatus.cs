@@ -67,13 +67,14 @@ internal static class StoreStatus
             details: ["owner", "epoch"]);
         if (request.Terminal.DrawsTables)
         {
-            Explain(request.Terminal, seen);
+            Explain(request, seen);
         }
     }
 
     /// <summary>Without these remarks, the table looks healthy after a replica's death.</summary>
-    private static void Explain(Terminal terminal, (StoredSlot Slot, string Liveness)[] seen)
+    private static void Explain(StoreRequest request, (StoredSlot Slot, string Liveness)[] seen)
     {
+        Terminal terminal = request.Terminal;
         foreach (IGrouping<string, string> owned in seen.Where(one => one.Liveness == Alive)
             .GroupBy(one => one.Slot.Row.Owner, one => one.Slot.Row.Node).Where(slots => slots.Count() > 1))
         {
@@ -83,7 +84,8 @@ internal static class StoreStatus
         if (seen.Any(one => one.Liveness != Alive && one.Slot.Row.Status != SlotRow.Free))
         {
             terminal.Line("The counts include only transactions with a record in the log. A replica that is not alive "
-                + $"may have left more prepared branches. To list them, run: {CommandLine.InvokedAs} orphans");
+                + "may have left more prepared branches. To list them, run: "
+                + $"{CommandLine.InvokedAs} orphans{request.AdviceOptions}");
         }
     }
 

@@ -24,15 +24,15 @@ internal static class TransactionProblems
             findings.Read(ReadingNames.InDoubtAgeMs, "", ageMs);
         }
 
-        Add(ProblemKinds.InDoubt, Select(stuck, IsInDoubt), null, "list --held", one =>
+        Add(ProblemKinds.InDoubt, Select(stuck, IsInDoubt), null, findings.Ccrctl("list --held"), one =>
             $"is in doubt and holds its locks: {Name(one)} waits for the decision of "
             + $"{one.Superior?.Value ?? "its Server"}. {one.Note}");
-        Add(ProblemKinds.Unconfirmed, unconfirmed, null, "list", one =>
+        Add(ProblemKinds.Unconfirmed, unconfirmed, null, findings.Ccrctl("list"), one =>
             $"is not finished at all participants: {Name(one)}. {one.Note}");
-        Add(ProblemKinds.HeuristicDamage, damaged, HealthLevel.Critical, "list --held", one =>
+        Add(ProblemKinds.HeuristicDamage, damaged, HealthLevel.Critical, findings.Ccrctl("list --held"), one =>
             $"has heuristic damage: {one.Action} may have another outcome at {one.Damages[0].Node}. "
             + one.Damages[0].Text);
-        Add(ProblemKinds.Quarantined, quarantined, HealthLevel.Critical, "list --held", one =>
+        Add(ProblemKinds.Quarantined, quarantined, HealthLevel.Critical, findings.Ccrctl("list --held"), one =>
             $"is quarantined and holds its locks: {one.Action} has caused an internal error.");
 
         void Add(string kind, ActionStatus[] all, HealthLevel? level, string command, Func<ActionStatus, string> why)
@@ -41,8 +41,7 @@ internal static class TransactionProblems
             {
                 string cause = $"A transaction {why(first)}".TrimEnd()
                     + (all.Length > 1 ? $" It is the oldest of {all.Length}." : "");
-                findings.Add(new HealthProblem(
-                    kind, level ?? HealthLimits.LevelOf(first.AgeMs), "", cause, findings.Ccrctl(command))
+                findings.Add(new HealthProblem(kind, level ?? HealthLimits.LevelOf(first.AgeMs), "", cause, command)
                 {
                     Count = all.Length,
                     AgeMs = first.AgeMs,

@@ -269,7 +269,8 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
                     RefusalCode.StaleIdentity,
                     $"The manager is {now}, but this Server has worked with {known}: its log was replaced or restored "
                     + "from an older copy. Start the manager on its own log. Only if that log is permanently lost: "
-                    + "stop the node, run 'ccrctl node new-log' there, and 'ccrctl node reset' at the other nodes. "
+                    + "stop the node, run 'ccrctl node new-log --data DIR' there, and "
+                    + $"'ccrctl node reset {now.Node}' at the other nodes. "
                     + "That also resets the node's file Server; any other Server must clear its ManagerSeen."));
             }
         }

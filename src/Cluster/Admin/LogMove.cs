@@ -2,6 +2,7 @@ using Ccr.AtomicActionLog;
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
@@ -76,7 +77,9 @@ internal sealed class LogMove(ClusterStore store)
         }
         else if (member is null || view.Record is { IsMoving: false })
         {
-            throw new IOException($"{_layout.LogDirectory} already has a log. Finish 'ccrctl cluster join' first.");
+            throw new IOException(
+                $"{_layout.LogDirectory} already has a log. Finish 'ccrctl cluster join --data "
+                + $"{ShellWord.Quoted(_layout.Root)} --cluster ETCD-URL' first.");
         }
         else
         {

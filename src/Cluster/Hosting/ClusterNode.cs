@@ -5,6 +5,7 @@ using Ccr.AtomicActionLog;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Transport;
@@ -43,7 +44,7 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
         {
             throw new IOException(
                 $"{start.Options.Node} has its log in {layout.LogDirectory}. Move it with 'ccrctl cluster "
-                + "join' first.");
+                + $"join --data {ShellWord.Quoted(layout.Root)} --cluster ETCD-URL' first.");
         }
 
         ClusterMember member = new(start.Options.Node, layout) { Databases = databases };

@@ -42,7 +42,8 @@ internal sealed record ClusterMember(string Name, NodeLayout Layout)
         string issued = Encoding.UTF8.GetString(lost.State.GetValueOrDefault(Deputies, []));
         return IsReplica || (issued.Length == 0 && !(HasDirectory && Layout.Tls.Exists)) ? null
             : DeputyCertificates.CredentialsOf(Layout.Tls, NodeName.Parse(lost.Node), issued) ?? throw new IOException(
-                $"{Name} cannot take over {lost.Node}, because {lost.Node} has not trusted it ('ccrctl node trust').");
+                $"{Name} cannot take over {lost.Node}, because {lost.Node} has not trusted it. Run "
+                + "'ccrctl node trust FILE' there, with this node's certificate.");
     }
 
     /// <summary>The directory of a slot's socket and trace, and what deletes it.</summary>

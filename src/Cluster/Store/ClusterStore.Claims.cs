@@ -1,4 +1,5 @@
 using Ccr.CcrManager;
+using Ccr.Protocol;
 
 namespace Ccr.Clustering;
 
@@ -44,7 +45,7 @@ internal sealed partial class ClusterStore
             throw new IOException(
                 $"The cluster {Cluster.Options.Name} does not have the log that {Member.Name} has used (cluster "
                 + $"{last.Cluster.Name} at {string.Join(',', last.Cluster.Etcd)}). Check the names and the URLs. If "
-                + "that log is lost, run 'ccrctl node new-log'.");
+                + $"that log is lost, run 'ccrctl node new-log --data {ShellWord.Quoted(Member.Layout.Root)}'.");
         }
 
         if (view.Record is not { } record)

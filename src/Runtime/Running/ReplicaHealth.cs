@@ -65,7 +65,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningC
             && one.Tag != setup.Recovery.SessionTag)];
         _others = owners.Length == 0 ? [] : await _probe
             .AskAsync(stop => Task.Run(() => Read(own, owners), stop), cancellation).ConfigureAwait(false);
-        string command = store is SqlSlotStore ? "ccrctl list --held --store CONNECTION-STRING" : "";
+        string command = store is SqlSlotStore sql ? $"ccrctl list --held{sql.Reports.StoreOptions}" : "";
         foreach (HealthProblem problem in _others.SelectMany(one => one.Value.ProblemsAt(one.Key))
             .Where(one => ProblemKinds.IsOfTransactions(one.Kind) || ProblemKinds.IsOfConsumer(one.Kind)))
         {

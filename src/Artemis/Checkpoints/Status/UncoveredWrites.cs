@@ -22,8 +22,8 @@ internal sealed class UncoveredWrites
             AgainstMove.Add(new(
                 StatusProblem.UncoveredFiles,
                 "An earlier release started the program, so SQLite could lose writes to "
-                + $"{UncoveredPaths.Quoted(databases)} after a move. End it with 'artemis stop --terminate', and "
-                + "start it again."));
+                + $"{UncoveredPaths.Quoted(databases)} after a move. End it with "
+                + $"'ccrctl artemis stop {folder.InShell} --terminate', and start it again."));
             Problems.AddRange(AgainstMove);
         }
 

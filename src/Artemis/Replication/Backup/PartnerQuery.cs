@@ -54,8 +54,8 @@ internal static class PartnerQuery
                 if (!hasTold)
                 {
                     tell(
-                        $"Waiting for {options.Settings.Backup}, which may have checkpoints of this group. Run "
-                        + $"'artemis up' there too, with the same --backup. {e.Message}");
+                        $"Waiting for {options.Settings.Backup}, which may have checkpoints of this group. Repeat "
+                        + $"this 'artemis up' there, with the same --backup. {e.Message}");
                 }
             }
 

@@ -48,7 +48,8 @@ internal static partial class DatabasesLog
         1105, LogLevel.Warning,
         "Database {Name}: {Count} branches of another log have been prepared for more than {Seconds} s and "
             + "hold their locks, for example {Branch}. Only the manager of that log ends them (SEM-3): start it. If "
-            + "that log is lost, see 'ccrctl orphans' and 'ccrctl resolve-orphan'.", EventName = "OrphanedBranches")]
+            + "that log is lost, list them with 'ccrctl orphans'. The command resolve-orphan finishes one.",
+        EventName = "OrphanedBranches")]
     public static partial void OldBranches(ILogger logger, string name, int count, int seconds, string branch);
 
     /// <summary>An operator has finished a branch.</summary>

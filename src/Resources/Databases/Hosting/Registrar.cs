@@ -163,7 +163,7 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts)
         {
             throw Refused(RefusalCode.Limit,
                 $"This node has {DatabaseLimits.DatabasesMax} databases, which is the limit: remove one with 'ccrctl "
-                + "databases remove'.");
+                + "databases remove NAME'.");
         }
 
         if (databases.Conflict(asked.Name, check.Identity) is { } conflict)

@@ -31,6 +31,9 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     /// <summary>True for a store in MariaDB or MySQL, which ccrctl has to be told.</summary>
     public bool IsMySql { get; init; }
 
+    /// <summary>The options that name this store in a printed command.</summary>
+    public string StoreOptions => $" --store CONNECTION-STRING{(IsMySql ? " --kind mysql" : "")}";
+
     /// <summary>The process's own store has slots of the same names, so each text names this one.</summary>
     public bool IsOtherStore { get; set; }
 
@@ -70,7 +73,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     public string TextOf(StoreProblem problem)
     {
         (StoreProblemKind kind, string subject, string detail) = problem;
-        string recover = $"ccrctl recover --store CONNECTION-STRING{(IsMySql ? " --kind mysql" : "")} --slot {subject}";
+        string recover = $"ccrctl recover{StoreOptions} --slot {subject}";
         string accept = $"'{recover}', which first shows what would be committed and rolled back. Without ccrctl, "
             + $"if nothing was lost: UPDATE {table} SET origin = '{SlotRow.Accepted}' WHERE node = '{subject}'";
         string delete = $"finish its prepared branches manually, and run: '{recover} --discard'. Without ccrctl: "

@@ -14,9 +14,13 @@ internal static class OutboxHealth
     /// <param name="sql">Its statements.</param>
     /// <param name="counts">Its messages.</param>
     /// <param name="why">Why the backlog waits, without a full stop; or null.</param>
-    public static void Report(HealthFindings findings, string name, MessageSql sql, OutboxCounts counts, string? why)
+    /// <param name="storeOptions">Name that database in the printed command. Null prints a placeholder.</param>
+    public static void Report(
+        HealthFindings findings, string name, MessageSql sql, OutboxCounts counts, string? why,
+        string? storeOptions = null)
     {
-        string list = $"ccrctl messages list --store CONNECTION-STRING{(sql is MySqlMessages ? " --kind mysql" : "")}";
+        string options = storeOptions ?? $" --store CONNECTION-STRING{(sql is MySqlMessages ? " --kind mysql" : "")}";
+        string list = $"ccrctl messages list{options}";
         findings.Read(ReadingNames.OutboxBacklog, name, counts.Waiting);
         findings.Read(ReadingNames.OutboxBacklogAgeMs, name, counts.OldestAgeMs);
         findings.Read(ReadingNames.OutboxDeadLetters, name, counts.Dead);

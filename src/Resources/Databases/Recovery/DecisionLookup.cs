@@ -103,8 +103,8 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
         return reasons.Count > 0 ? (null, "the deciding database cannot be queried: " + string.Join(' ', reasons))
             : isRolledBack ? (false, "")
             : standalone is not null ? (null, "the deciding database is not one of this program's.")
-            : (null, "the deciding database is not registered at this node: add it with 'ccrctl databases add', under "
-                + "the name that its application uses.");
+            : (null, "the deciding database is not registered at this node: add it with 'ccrctl databases add NAME "
+                + "--connection CONNECTION-STRING', under the name that its application uses.");
     }
 
     /// <summary>Returns neither an answer nor a reason if another database is meant.</summary>
@@ -125,7 +125,7 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
                         standalone.Manager.Log, place.Action, new(standalone.DeciderOrigin!.Value), cancel)
                         .ConfigureAwait(false),
                     $"{known.Name} has failed over, or is a restored copy or a clone, and may lack the decision. See "
-                    + "'ccrctl orphans' and 'ccrctl resolve-orphan'.");
+                    + "'ccrctl orphans'. The command resolve-orphan finishes a branch.");
         }
         catch (Exception e)
         {

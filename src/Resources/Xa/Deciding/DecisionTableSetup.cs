@@ -56,7 +56,7 @@ internal static class DecisionTableSetup
 
     private static string? Objection(Facts facts, bool isAskedFor)
     {
-        string role = SqlText.Name(facts.Role);
+        string role = SqlText.Name(facts.Role), script = SetupAdvice.SqlCommandOfPostgreSql(facts.Role);
         string grants = $"GRANT USAGE ON SCHEMA ccr TO {role}; "
             + $"GRANT SELECT, INSERT{(isAskedFor ? "" : ", DELETE")} ON ccr.decisions TO {role};";
         return facts switch
@@ -65,11 +65,11 @@ internal static class DecisionTableSetup
             { HasTable: true, MayUse: true } when isAskedFor || facts.MayDelete => null,
             { HasTable: true } => $"The role {role} may not use the table ccr.decisions. Its owner can run: {grants}",
             { MayCreate: false } =>
-                $"The role {role} may not create the table ccr.decisions. A DBA can create it (ccrctl sql, "
+                $"The role {role} may not create the table ccr.decisions. A DBA can create it ({script}, "
                 + $"docs/DBA.md), and then run: {grants}",
             { PublishesAll: true } when !isAskedFor =>
                 "It publishes all its tables, and a new one would stop the subscribers that lack it. Create the table "
-                + "ccr.decisions there and here (docs/DBA.md). The script comes from ccrctl sql.",
+                + $"ccr.decisions there and here (docs/DBA.md). The script comes from '{script}'.",
             _ => null,
         };
     }

@@ -74,7 +74,8 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
         catch (DbException e) when (DriverTraits.NumberOf(e) == NoRight)
         {
             return $"The user may not create or use the table {_table}. A DBA can create it (docs/DBA.md), and grant "
-                + "SELECT, INSERT, UPDATE and DELETE on it. The script comes from ccrctl sql.";
+                + "SELECT, INSERT, UPDATE and DELETE on it. The script comes from "
+                + $"'{SetupAdvice.SqlCommandOfConnection(connection, isMySql: true)}'.";
         }
 
         return await CommentAsync(connection, default).ConfigureAwait(false) is [_, ..]

@@ -32,7 +32,8 @@ public abstract partial class MessageContract
         {
             Exception denied = await Assert.ThrowsAsync<InvalidOperationException>(() => CommitAsync(ccr, "denied"));
             Assert.Contains("A DBA can create them", denied.Message, StringComparison.Ordinal);
-            Assert.Contains("ccrctl sql --messages", denied.Message, StringComparison.Ordinal);
+            string engine = !orders.IsMariaDb ? "postgresql" : isMySql ? "mysql" : "mariadb";
+            Assert.Contains($"'ccrctl sql {engine} --user {user} --messages'", denied.Message);
 
             await SetupScript.RunAsync(orders, user, "--messages");
             await CommitAsync(ccr, "granted", "k");

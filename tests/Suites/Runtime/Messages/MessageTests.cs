@@ -50,7 +50,7 @@ public sealed class PostgreSqlMessageTests(Servers servers, ITestOutputHelper ou
         await using CcrRuntime ccr = await StartAloneAsync(Broker, orders);
 
         Exception refused = await Assert.ThrowsAsync<InvalidOperationException>(() => CommitAsync(ccr, "refused"));
-        Assert.Matches("publishes all its tables.*ccrctl sql --messages", refused.Message);
+        Assert.Matches("publishes all its tables.*ccrctl sql postgresql --user .* --messages", refused.Message);
         Assert.Equal("0", await orders.AskAsync("SELECT count(*) FROM pg_tables WHERE tablename = 'outbox'"));
 
         await SetupScript.RunAsync(orders, orders.Own, "--messages");

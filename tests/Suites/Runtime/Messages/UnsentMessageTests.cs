@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Transactions;
 using Ccr.Ccrctl;
 using Ccr.Client;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Xunit.Abstractions;
 
@@ -68,6 +69,44 @@ public sealed class UnsentMessageTests(Servers servers, ITestOutputHelper output
         await CcrctlAsync(0, orders, "resend", id);
         await StartShopAsync(Broker, orders, audit);
         await Broker.HasAsync("left");
+    }
+
+    /// <summary>A shell splits the printed command, in the environment in which check has run.</summary>
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    public async Task The_command_of_a_backlog_runs_as_printed(bool isMariaDb, bool isInStore)
+    {
+        Db audit = await DatabaseAsync("audit"), orders = await DatabaseAsync("orders", isMariaDb);
+        await LeaveAsync(isInStore ? [orders] : [orders, audit]);
+        Dictionary<string, string> variables = new() { ["CCR_STORE"] = (isInStore ? orders : audit).Text };
+        if (!isInStore)
+        {
+            variables["ConnectionStrings__orders"] =
+                isMariaDb ? $"mysql://root@127.0.0.1:{orders.Gate.Port}/{orders.Own}" : orders.Text;
+        }
+
+        string report = await RunAsync(2, ["check"]);
+        string command = Assert.Single(report.Split('\n'), line => line.Contains("Run: ", StringComparison.Ordinal));
+        string assignments = string.Concat(variables.Select(one => $"{one.Key}={ShellWord.Quoted(one.Value)}; "));
+        string[] words = new TestCommand("bash", "-c", $"{assignments}printf '%s\\n' {command}").Run().Output
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+        Assert.DoesNotContain($"{orders.Gate.Port}", command);
+        Assert.Equal(["Run:", "ccrctl"], words[..2]);
+        Assert.Contains("shop: 1 unsent", await RunAsync(0, words[2..]));
+
+        async Task<string> RunAsync(int code, string[] arguments)
+        {
+            using StringWriter printed = new();
+            Terminal terminal = new(printed, printed, TextReader.Null, interactive: false)
+            {
+                Variable = variables.GetValueOrDefault,
+            };
+            Assert.True(await CommandLine.RunAsync(arguments, terminal, default) == code, $"{printed}");
+            return $"{printed}";
+        }
     }
 
     [Theory]

@@ -25,7 +25,7 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
         await StopReplicasAsync();
         Db[] restored = await RestoreAsync(Backup, "orders", "stock");
 
-        Assert.Matches("first run ccrctl after-restore.*start one", await CcrctlAsync(3, restored, "check"));
+        Assert.Matches("first run 'ccrctl after-restore.*start one", await CcrctlAsync(3, restored, "check"));
         Assert.Contains("The application can start", await CcrctlAsync(0, restored, "after-restore", Backup, kind));
 
         sender.IsDown = false;

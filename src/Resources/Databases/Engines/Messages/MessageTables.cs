@@ -60,7 +60,7 @@ internal sealed class MessageTables(
         {
             throw Unusable(
                 $"{Printable.Clause(e.Message)}. A DBA can create them, and grant SELECT, INSERT, UPDATE and DELETE on "
-                + "them (docs/DBA.md). The script comes from ccrctl sql --messages.", e);
+                + $"them (docs/DBA.md). The script comes from '{SetupCommand(connection)}'.", e);
         }
 
         await CheckVersionAsync(connection, cancel).ConfigureAwait(false);
@@ -84,7 +84,7 @@ internal sealed class MessageTables(
         {
             throw Unusable(
                 "The database publishes all its tables, and a new one would stop the subscribers that lack it. Create "
-                + "them there and here (docs/DBA.md). The script comes from ccrctl sql --messages.");
+                + $"them there and here (docs/DBA.md). The script comes from '{SetupCommand(connection)}'.");
         }
 
         string create = sql.Create(definitions, catalog.HasSchema);
@@ -99,6 +99,9 @@ internal sealed class MessageTables(
         connection, sql.Catalog(Names),
         row => new Catalog(row.Number(0) == Names.Length, row.Number(1) != 0, row.Number(2) != 0, row.Number(3) != 0),
         cancel).ConfigureAwait(false))[0];
+
+    private string SetupCommand(DbConnection connection) =>
+        $"{SetupAdvice.SqlCommandOfConnection(connection, sql is MySqlMessages)} --messages";
 
     private InvalidOperationException Unusable(string why, Exception? inner = null) =>
         new($"The {name}'s tables ({string.Join(", ", Names)}) cannot be used. {why}", inner);

@@ -198,7 +198,8 @@ internal sealed class MySqlStore : StoreSql
             throw new StoreDeniedException(
                 $"The tables ccr_slots and ccr_log cannot be created or used ({Printable.Clause(e.Message)}). An "
                 + "administrator can create them. The user needs SELECT, INSERT, UPDATE and DELETE on them, and the "
-                + "privilege PROCESS. The script comes from ccrctl sql.", e);
+                + "privilege PROCESS. The script comes from "
+                + $"'{SetupAdvice.SqlCommandOfConnection(connection, isMySql: true)}'.", e);
         }
     }
 }

@@ -234,12 +234,13 @@ internal sealed class PostgreSqlStore : StoreSql
             throw new StoreMissingException(NoKeys);
         }
 
+        string script = SetupAdvice.SqlCommandOfPostgreSql(role);
         role = SqlText.Name(role);
         return (hasTables ? mayUse : mayCreate)
             ? new Catalog(hasSchema, hasTables, isPlain)
             : throw new StoreDeniedException(
                 $"The role {role} may not {(hasTables ? "use" : "create")} the tables ccr.slots and ccr.log. "
-                + (hasTables ? "Their owner can run" : "An administrator can create them (ccrctl sql), and then run")
+                + (hasTables ? "Their owner can run" : $"An administrator can create them ({script}), and then run")
                 + $": GRANT USAGE ON SCHEMA ccr TO {role}; "
                 + $"GRANT SELECT, INSERT, UPDATE, DELETE ON ccr.slots, ccr.log TO {role};")
             {

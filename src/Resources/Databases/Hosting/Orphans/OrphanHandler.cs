@@ -142,7 +142,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
         return $"{found.NativeName} at {server.Definition.Name} is {Deed(commits)} manually, " + (fate == Fate.Undecided
             ? "instead of by the deciding database. Check whether that database has the same outcome."
             : $"contrary to the log. That is heuristic damage of {claim.Branch.Action}: it stays recorded until "
-                + "'ccrctl forget'.");
+                + $"'ccrctl forget {ShellWord.Quoted($"{claim.Branch.Action}")}'.");
     }
 
     /// <summary>No manager can be told: what was done stays in the registry.</summary>
