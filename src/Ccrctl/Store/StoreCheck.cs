@@ -53,14 +53,19 @@ internal static class StoreCheck
 
         await AddForeignAsync(findings, databases, shown, cancel);
         AddDatabases(findings, databases, branches, slots);
-        ILookup<string, string> reasons = slots.SelectMany(one => ReportOf(one.Slot, one.Liveness))
+        ILookup<string, string> rejections = slots.SelectMany(one => ReportOf(one.Slot, one.Liveness))
             .Where(one => one.Kind == ProblemKinds.StoreDegraded).ToLookup(one => one.Node, one => $" {one.Cause}");
-        string otherwise = slots.Any(one => one.Liveness == StoreStatus.Alive) ? ""
-            : (store.Kind.Name == ConnectionUrl.PostgreSql ? AfterRestoreAdvice(request) : "")
-                + " No replica runs: start one.";
+        HashSet<string> running =
+            [.. slots.Where(one => one.Liveness == StoreStatus.Alive).Select(one => one.Slot.Application)];
+        string restoreAdvice =
+            running.Count == 0 && store.Kind.Name == ConnectionUrl.PostgreSql ? AfterRestoreAdvice(request) : "";
         foreach ((StoredSlot slot, string liveness) in slots)
         {
-            findings.Include(OfSlot(slot, liveness, branches, reasons[slot.Row.Node].FirstOrDefault(otherwise)));
+            string nextStep = slot.Note is not null ? restoreAdvice
+                : running.Contains(slot.Application)
+                    ? " A running replica normally does so within seconds. Otherwise read its health check."
+                    : $"{restoreAdvice} No replica runs for {slot.Application}: start one, and it recovers the slot.";
+            findings.Include(OfSlot(slot, liveness, branches, rejections[slot.Row.Node].FirstOrDefault(), nextStep));
         }
 
         ConsumerEntries.Report(findings, slots.SelectMany(one => ReportOf(one.Slot, one.Liveness)));
@@ -133,7 +138,9 @@ internal static class StoreCheck
         }
     }
 
-    private static NodeHealth OfSlot(StoredSlot slot, string liveness, Branch[] branches, string whyNotTaken)
+    /// <summary>A takeover has failed only if a living replica reports its rejection of the slot.</summary>
+    private static NodeHealth OfSlot(
+        StoredSlot slot, string liveness, Branch[] branches, string? rejection, string nextStep)
     {
         string node = slot.Row.Node;
         HealthFindings findings = new(node, null);
@@ -157,8 +164,10 @@ internal static class StoreCheck
         if (isAbandoned)
         {
             findings.Add(new HealthProblem(
-                ProblemKinds.TakeoverFailed, HealthLevel.Warning, node,
-                $"The replica of {node} is {liveness}, and no other replica has taken its slot over yet.{whyNotTaken}",
+                rejection is null ? ProblemKinds.TakeoverPending : ProblemKinds.TakeoverFailed,
+                HealthLevel.Warning, node,
+                $"The replica of {node} is {liveness}, and no other replica has taken its slot over yet."
+                + (rejection ?? nextStep),
                 findings.Ccrctl("status")));
         }
 

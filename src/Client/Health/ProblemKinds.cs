@@ -33,6 +33,10 @@ internal static class ProblemKinds
     public const string HandlerHung = "handler-hung";
     public const string CheckFailed = "check-failed";
 
+    /// <summary>Only 'ccrctl check --store' reports this kind, so it has no metric and no alert.</summary>
+    public const string TakeoverPending = "takeover-pending";
+
+    /// <summary>The kinds that a running process reports.</summary>
     public static IReadOnlyList<string> All { get; } =
     [
         InDoubt, Unconfirmed, HeuristicDamage, Quarantined, PreparedBranches, OrphanedBranches, DatabaseUnreachable,

@@ -1,10 +1,29 @@
 namespace Ccr.Health.Tests;
 
-/// <summary>The only replica of an application dies in a commit. Another application shares its MariaDB.</summary>
+/// <summary>The only replica of an application dies. Another application may share its MariaDB.</summary>
 [Trait("Category", "Long")]
 [Needs("postgres mariadbd")]
 public sealed class ReplicaTests(ITestOutputHelper output) : HealthTest(output)
 {
+    [Fact]
+    public async Task After_a_kill_of_the_only_replica_the_takeover_is_pending_until_one_starts()
+    {
+        await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
+        string[] settings =
+            ["Ccr:Application=shop", "Ccr:LogDatabase=orders", .. await DatabaseAsync(server, "orders")];
+        string store = $"CCR_STORE={server.ConnectionString("orders")}";
+        Running shop = await StartApplicationAsync(settings);
+        await WatchApplication(shop).HealthyAsync();
+
+        await shop.KillAsync();
+
+        string report = await CcrctlProcessAsync(1, ["check"], store);
+        Assert.StartsWith("WARNING orders: takeover-pending\n", report);
+        Assert.Contains("start one, and it recovers the slot", report);
+        await WatchApplication(await StartApplicationAsync(settings)).HealthyAsync();
+        Assert.StartsWith("OK orders", await CcrctlProcessAsync(0, ["check"], store));
+    }
+
     [Fact]
     public async Task The_branches_of_a_lost_replica_show_in_the_store_and_at_its_neighbour()
     {
@@ -33,8 +52,9 @@ public sealed class ReplicaTests(ITestOutputHelper output) : HealthTest(output)
         await check.Process.Exited.WaitAsync(Running.Limit);
         Assert.InRange(check.Process.ExitCode, 1, 2);
         Assert.All(
-            (string[])["orphaned-branches orders", "orphaned-branches stock", "takeover-failed shop-r1"],
+            (string[])["orphaned-branches orders", "orphaned-branches stock", "takeover-pending shop-r1"],
             problem => Assert.Contains(problem, check.Output));
+        Assert.Contains("No replica runs for shop", check.Output);
 
         shop = await StartApplicationAsync(["Ccr:Application=shop", .. both]);
         await views.HealthyAsync();

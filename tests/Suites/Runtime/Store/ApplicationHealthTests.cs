@@ -164,8 +164,10 @@ public sealed class ApplicationHealthTests(Servers servers, ITestOutputHelper ou
         await stock.AskAsync("UPDATE ccr.slots SET status = 'unfinished'");
 
         Assert.True(await SaysAsync("No replica runs"));
+        Assert.True(await SaysAsync("takeover-pending shop-r1"));
         await StartReplicaAsync(SettingsOf(stock));
         await Until.TrueAsync(() => SaysAsync("audit, which this program does not have"), "ccrctl says why", 60_000);
+        Assert.True(await SaysAsync("takeover-failed shop-r1"));
 
         async Task<bool> SaysAsync(string words)
         {
