@@ -9,15 +9,19 @@ internal static class RenewCommand
 {
     public static Command Create(CommandContext context)
     {
-        Option<bool> show = new("--show")
+        Option<bool> activate = new("--activate")
         {
             Description = "switch to the next certificate; do this when all other nodes trust it",
         };
-        Command command = new("renew", "Create the node's next certificate; the current one stays valid") { show };
+        Option<bool> show = new("--show") { Description = "the former name of --activate" };
+        Command command = new("renew", "Create the node's next certificate; the current one stays valid")
+        {
+            activate, show,
+        };
         command.SetAction(parse => NodeCommands.Do(() =>
         {
             TlsFolder tls = NodeCommands.CertificatesOf(context, parse);
-            if (parse.GetValue(show))
+            if (parse.GetValue(activate) || parse.GetValue(show))
             {
                 Show(context, parse, tls);
             }
@@ -39,7 +43,7 @@ internal static class RenewCommand
               certificate  {NodeCommands.Shown(file, context.Terminal)}
               SHA-256      {TlsFolder.Fingerprint(next)}
             Copy that file to each other node, and say there: {CommandLine.InvokedAs} node trust FILE
-            When all of them trust it, say here: {CommandLine.InvokedAs}{context.DataOption(parse)} node renew --show
+            When all of them trust it, say here: {CommandLine.InvokedAs}{context.DataOption(parse)} node renew --activate
             """);
     }
 

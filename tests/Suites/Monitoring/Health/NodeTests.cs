@@ -19,7 +19,7 @@ public sealed class NodeTests(ITestOutputHelper output) : HealthTest(output)
         Assert.Contains("node renew", await views.ShowAsync("Degraded", "certificate-expiry", "quarantined"));
 
         await node.CcrctlAsync(0, "node", "renew");
-        await node.CcrctlAsync(0, "node", "renew", "--show");
+        await node.CcrctlAsync(0, "node", "renew", "--activate");
         await views.ShowAsync("Degraded", "quarantined");
 
         await node.CcrctlAsync(0, ["forget", "osaka:1.1", .. Confirmed]);
