@@ -56,6 +56,13 @@ internal sealed class CcrSetup
 
         Tenants = code.Tenants.Count == 0 ? null : new TenantPools(this);
         Recovery.Tenants = Tenants?.Directory;
+
+        // The names of tenants are not known yet.
+        string[] declared = Tenants is null ? Recovery.DeclaredLossless() : [];
+        foreach (string name in declared.Where(one => !Databases.ContainsKey(one)))
+        {
+            DatabasesLog.DeclaredDatabaseUnknown(Logger, name, string.Join(", ", Databases.Keys));
+        }
     }
 
     public CcrBuilder Code { get; }

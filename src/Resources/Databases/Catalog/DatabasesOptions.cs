@@ -68,8 +68,11 @@ public sealed class DatabasesOptions
     /// <inheritdoc cref="DatabaseKinds.LoadDrivers"/>
     internal void LoadDrivers() => Kinds.LoadDrivers(Drivers);
 
-    internal bool IsDeclaredLossless(string name) => $"{FailoversLoseNothingIn}"
-        .Split(',', StringSplitOptions.TrimEntries).Contains(name, StringComparer.OrdinalIgnoreCase);
+    internal string[] DeclaredLossless() =>
+        $"{FailoversLoseNothingIn}".Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
+    internal bool IsDeclaredLossless(string name) =>
+        DeclaredLossless().Contains(name, StringComparer.OrdinalIgnoreCase);
 
     internal bool IsTenant(string name) => Tenants?.Has(name) == true;
 

@@ -75,6 +75,14 @@ internal static partial class DatabasesLog
     public static partial void BranchesRecovered(
         ILogger logger, string node, string name, int committed, int rolledBack);
 
+    /// <summary><c>FailoversLoseNothingIn</c> names a database that the application does not have.</summary>
+    /// <remarks>Correct the name. Until then, a failover can need a person.</remarks>
+    [LoggerMessage(
+        1197, LogLevel.Warning,
+        "The setting Ccr:FailoversLoseNothingIn names {Name}, which is no database of this application. It has: "
+            + "{Databases}.")]
+    public static partial void DeclaredDatabaseUnknown(ILogger logger, string name, string databases);
+
     /// <summary>A database has failed over, and has lost no confirmed write.</summary>
     [LoggerMessage(1198, LogLevel.Information, "Database {Name} has failed over, and has lost nothing. {Proof}.")]
     public static partial void FailedOver(ILogger logger, string name, string proof);

@@ -58,6 +58,17 @@ public sealed class DeploymentReportTests(Servers servers, ITestOutputHelper out
     }
 
     [Fact]
+    public async Task A_misspelled_database_in_the_declaration_of_failovers_is_reported()
+    {
+        const int DeclaredDatabaseUnknown = 1197;
+
+        await StartReplicaAsync(
+            [.. DefaultsOf(await DatabaseAsync("orders")), "Ccr:FailoversLoseNothingIn=Orders, stok,"]);
+
+        Assert.Equal(["stok"], Seen.Values(DeclaredDatabaseUnknown, "Name"));
+    }
+
+    [Fact]
     public async Task A_transaction_after_the_stop_of_the_host_names_the_cause()
     {
         IHost host = await StartReplicaAsync(DefaultsOf(await DatabaseAsync("orders")));
