@@ -37,13 +37,14 @@ internal static class RenewCommand
     {
         tls.Renewal.Begin(TimeProvider.System.GetUtcNow());
         string file = tls.Renewal.NextCertificate;
+        string activate = $"{CommandLine.InvokedAs}{context.DataOption(parse)} node renew --activate";
         using X509Certificate2 next = X509CertificateLoader.LoadCertificateFromFile(file);
         NodeCommands.Tell(context, parse, next, $"""
             The next certificate of {TlsFolder.SubjectOf(next)} is made; the one before it is shown until you say so.
               certificate  {NodeCommands.Shown(file, context.Terminal)}
               SHA-256      {TlsFolder.Fingerprint(next)}
             Copy that file to each other node, and say there: {CommandLine.InvokedAs} node trust FILE
-            When all of them trust it, say here: {CommandLine.InvokedAs}{context.DataOption(parse)} node renew --activate
+            When all of them trust it, say here: {activate}
             """);
     }
 
