@@ -8,7 +8,7 @@ namespace Ccr.Monitoring;
 /// <summary>The node or the application that a console shows.</summary>
 internal interface IConsoleSource
 {
-    /// <summary>An application measures its own transactions, since most of them never reach a manager.</summary>
+    /// <summary>True for an application. It measures its own transactions, since most never reach a manager.</summary>
     bool IsApplication { get; }
 
     /// <summary>The manager's socket.</summary>
@@ -20,7 +20,7 @@ internal interface IConsoleSource
     /// <summary>The slots of the log store that are not free; empty where the log is in a directory.</summary>
     IEnumerable<Replica> Replicas { get; }
 
-    /// <summary>Null for a node.</summary>
+    /// <summary>The application's recent transactions. Null for a node.</summary>
     TransactionJournal? Journal => null;
 
     IEnumerable<PastProblem> EndedProblems { get; }

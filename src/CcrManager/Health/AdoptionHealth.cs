@@ -3,7 +3,7 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Health;
 
-/// <summary>Reports on the logs that this process has taken over from dead ones, or has failed to (SEM-17).</summary>
+/// <summary>Reports failed takeovers, and the problems of the logs that this process has taken over (SEM-17).</summary>
 internal sealed class AdoptionHealth(Adoption adoption) : IHealthSource
 {
     public string Subject => "the logs that were taken over";
@@ -20,7 +20,7 @@ internal sealed class AdoptionHealth(Adoption adoption) : IHealthSource
         return Task.WhenAll(adoption.Adopted.Select(async adopted =>
         {
             NodeHealth report = await adopted.Runtime.Health.RefreshAsync(cancellation).ConfigureAwait(false);
-            if (adoption.Adopted.Contains(adopted)) // it may have been finished and released meanwhile
+            if (adoption.Adopted.Contains(adopted)) // the log may have been released meanwhile
             {
                 findings.Include(report with { Problems = [.. report.Problems.Select(OfAnotherLog)] });
             }

@@ -23,12 +23,14 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     private Run? _run;
     private volatile Result? _last;
 
-    /// <summary>The limit for each source. It is longer than that of a database, and shorter than ccrctl's.</summary>
+    /// <summary>
+    /// The timeout of each source. It is longer than a database's timeout, and shorter than ccrctl's.
+    /// </summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(9);
 
     public ProblemHistory History { get; } = new(time);
 
-    /// <summary>Null is ignored.</summary>
+    /// <summary>Adds a source of problems. Null is ignored.</summary>
     public void Add(IHealthSource? source)
     {
         lock (_lock)
@@ -38,7 +40,7 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
         }
     }
 
-    /// <summary>The manager is ending, and will not answer the checks any more.</summary>
+    /// <summary>Called when the manager stops, because it will not answer the checks any more.</summary>
     public void Stop()
     {
         lock (_lock)
@@ -48,7 +50,7 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
         }
     }
 
-    /// <summary>A report that is at most a second old. A check that fails is a problem in it.</summary>
+    /// <summary>Returns a report that is at most a second old. A failed check appears in it as a problem.</summary>
     public Task<NodeHealth> GetAsync(CancellationToken cancellation) =>
         Start(s_cacheTime).Report.WaitAsync(cancellation);
 
@@ -56,7 +58,9 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
     public Task<NodeHealth> RefreshAsync(CancellationToken cancellation) =>
         Start(TimeSpan.Zero).Report.WaitAsync(cancellation);
 
-    /// <summary>For callers that cannot await. If the current run is slow, a recent report will do.</summary>
+    /// <summary>
+    /// Returns a report to a caller that cannot await. If the current run is slow, it returns the last one.
+    /// </summary>
     public NodeHealth Recent()
     {
         Run run = Start(s_cacheTime);
@@ -68,7 +72,7 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
             return last.Report;
         }
 
-        // An old report's problems stay, so that their alerts do not end. Its readings prove nothing.
+        // A stale report's problems are kept, so that their alerts do not end. Its readings are dropped.
         HealthFindings findings = begin();
         findings.Include(new NodeHealth(0, "", last?.Report.Problems ?? [], []));
         findings.Failed("", "The health check is still running, and there is no recent result.");
@@ -95,14 +99,14 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
 
     private async Task<NodeHealth> CheckAllAsync(HealthFindings findings, IHealthSource[] sources)
     {
-        using CancellationTokenSource late = new(Timeout, time);
+        using CancellationTokenSource deadline = new(Timeout, time);
         lock (_lock)
         {
-            _cancel = () => _ = late.CancelAsync();
+            _cancel = () => _ = deadline.CancelAsync();
             sources = _isStopped ? [] : sources;
         }
 
-        await Task.WhenAll(sources.Select(one => CheckAsync(one, findings, late.Token))).ConfigureAwait(false);
+        await Task.WhenAll(sources.Select(one => CheckAsync(one, findings, deadline.Token))).ConfigureAwait(false);
         lock (_lock)
         {
             _cancel = null;
@@ -123,7 +127,7 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
         return report;
     }
 
-    private async Task CheckAsync(IHealthSource source, HealthFindings findings, CancellationToken late)
+    private async Task CheckAsync(IHealthSource source, HealthFindings findings, CancellationToken deadline)
     {
         // A source may block, for example on a file system that hangs. It must not take a thread with each run.
         if (_checks.GetValueOrDefault(source) is { IsCompleted: false })
@@ -134,12 +138,12 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
 
         try
         {
-            Task check = _checks[source] = Task.Run(() => source.CheckAsync(findings, late), late);
-            await check.WaitAsync(late).ConfigureAwait(false);
+            Task check = _checks[source] = Task.Run(() => source.CheckAsync(findings, deadline), deadline);
+            await check.WaitAsync(deadline).ConfigureAwait(false);
         }
         catch (Exception e)
         {
-            findings.Failed("", late.IsCancellationRequested
+            findings.Failed("", deadline.IsCancellationRequested
                 ? $"The check of {source.Subject} timed out."
                 : $"The check of {source.Subject} failed: {e.Message}");
         }

@@ -5,9 +5,9 @@ namespace Ccr.CcrManager.Health;
 /// <summary>One check of a <see cref="HealthMonitor"/>. A companion, a slot or a slot store may implement it.</summary>
 internal interface IHealthSource
 {
-    /// <summary>What it checks, for the message that it could not.</summary>
+    /// <summary>Names what is checked, in the message about a failed check.</summary>
     string Subject => "the log store";
 
-    /// <summary>Adds what it finds. An exception or a timeout is reported as a check that failed.</summary>
+    /// <summary>Adds problems and readings. An exception or a timeout is reported as a failed check.</summary>
     Task CheckAsync(HealthFindings findings, CancellationToken cancellation);
 }

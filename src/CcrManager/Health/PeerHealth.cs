@@ -53,8 +53,9 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
     }
 
     /// <summary>
-    /// Replicas come and go, and replace their application's former directory slots. The callers of a service come and
-    /// go too, so an application only expects the peers in its settings.
+    /// True for a peer whose absence is no problem. Replicas come and go, and replace their application's former
+    /// directory slots. The callers of a service come and go too, so an application expects only the peers in its
+    /// settings.
     /// </summary>
     private bool MayGoAway(NodeName node, NodeName[] known) => SlotNames.IsShared(node)
         || (options.Network is not null && !options.PeerAddresses().ContainsKey(node))

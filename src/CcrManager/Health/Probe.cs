@@ -1,8 +1,8 @@
 namespace Ccr.CcrManager.Health;
 
 /// <summary>
-/// Asks something that may hang. After one timeout, callers get that result at once until it answers again. So one
-/// silent database or Server does not delay every health report, and with it the readiness probes of applications.
+/// Runs a request that may hang. After one timeout, callers wait only briefly until a request succeeds. So one silent
+/// database or Server delays neither every health report nor the readiness probes of applications.
 /// </summary>
 internal sealed class Probe<T>(TimeSpan timeout, TimeProvider time)
 {
@@ -10,14 +10,14 @@ internal sealed class Probe<T>(TimeSpan timeout, TimeProvider time)
     private Task<T>? _running;
     private volatile bool _isSilent;
 
-    /// <exception cref="TimeoutException">It does not answer in time.</exception>
+    /// <exception cref="TimeoutException">There is no response in time.</exception>
     public Task<T> AskAsync(Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
     {
         lock (_lock)
         {
             bool isSilent = _isSilent;
             _running = _running is { IsCompleted: false } ? _running : RunAsync(ask);
-            _ = _running.ContinueWith(static done => done.Exception, TaskScheduler.Default); // nobody may await it
+            _ = _running.ContinueWith(static done => done.Exception, TaskScheduler.Default); // observes a late failure
             return isSilent
                 ? _running.WaitAsync(TimeSpan.FromMilliseconds(250), time, cancellation)
                 : _running.WaitAsync(cancellation);
@@ -27,21 +27,21 @@ internal sealed class Probe<T>(TimeSpan timeout, TimeProvider time)
     private async Task<T> RunAsync(Func<CancellationToken, Task<T>> ask)
     {
         long since = time.GetTimestamp();
-        using CancellationTokenSource late = new(timeout, time);
+        using CancellationTokenSource deadline = new(timeout, time);
         try
         {
-            T answer = await ask(late.Token).WaitAsync(late.Token).ConfigureAwait(false);
+            T answer = await ask(deadline.Token).WaitAsync(deadline.Token).ConfigureAwait(false);
             _isSilent = false;
             return answer;
         }
-        catch (Exception e) when (late.IsCancellationRequested)
+        catch (Exception e) when (deadline.IsCancellationRequested)
         {
             _isSilent = true;
             throw new TimeoutException($"There was no answer within {timeout.TotalSeconds} s.", e);
         }
         catch
         {
-            _isSilent = time.GetElapsedTime(since) > timeout / 2; // a driver's own timeout
+            _isSilent = time.GetElapsedTime(since) > timeout / 2; // a slow failure is the driver's own timeout
             throw;
         }
     }

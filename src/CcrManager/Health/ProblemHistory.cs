@@ -14,7 +14,7 @@ internal sealed class ProblemHistory(TimeProvider time)
     private readonly Dictionary<(string Kind, string Subject), PastProblem> _present = [];
     private readonly Queue<PastProblem> _ended = [];
 
-    /// <summary>The latest first.</summary>
+    /// <summary>The problems that have ended, the latest first.</summary>
     public PastProblem[] Ended
     {
         get
@@ -26,8 +26,8 @@ internal sealed class ProblemHistory(TimeProvider time)
         }
     }
 
-    /// <param name="problems">What a check has found.</param>
-    /// <param name="isChecked">False for a problem that it may have missed.</param>
+    /// <param name="problems">The problems that a check has found.</param>
+    /// <param name="isChecked">Returns false for a problem that the check may have missed.</param>
     public void Observe(IReadOnlyList<HealthProblem> problems, Func<HealthProblem, bool> isChecked)
     {
         lock (_lock)

@@ -7,14 +7,17 @@ namespace Ccr.CcrManager.Health;
 /// <summary>Collects the reports of the file Server and of ARTEMIS groups, and reports dead ones.</summary>
 internal sealed class ServerHealth(ServerRegistry servers, NodeLayout layout) : IHealthSource
 {
-    /// <summary>A group that has failed over or was deleted never comes back. A file Server has to.</summary>
+    /// <summary>
+    /// How long a lost ARTEMIS group is reported. After a failover or a deletion, it never comes back.
+    /// </summary>
     private const int MissedForMs = 3_600_000;
 
     public string Subject => "the Servers";
 
     public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
-        // A file Server writes that file when it first connects. It is all that a restarted manager knows of one.
+        // A file Server writes the file "manager" when it first connects. After a restart, the manager has no other
+        // sign that the node had one.
         if (servers.AbsentMs("files") is >= HealthLimits.PreparedMs and long ageMs
             && File.Exists(Path.Combine(layout.FilesStateDirectory, "manager")))
         {
@@ -68,5 +71,5 @@ internal sealed class ServerHealth(ServerRegistry servers, NodeLayout layout) : 
     }
 }
 
-/// <summary>A Server that can be asked, or else how long ago it was lost.</summary>
+/// <summary>A connected Server with its health source, or a lost Server with the time since its loss.</summary>
 internal sealed record WatchedServer(string Name, string Kind, SessionHealth? Health, long LostForMs);

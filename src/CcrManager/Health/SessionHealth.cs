@@ -9,11 +9,11 @@ internal sealed class SessionHealth(Session session, TimeProvider time)
     private readonly Probe<NodeHealth?> _probe = new(TimeSpan.FromSeconds(6), time);
     private volatile Question _last = new(0);
 
-    /// <summary>True once it has said that it is stopping on purpose.</summary>
+    /// <summary>True once the Server or Client has announced a clean stop.</summary>
     public bool IsLeaving { get; private set; }
 
     /// <summary>Returns null if the session has ended.</summary>
-    /// <exception cref="TimeoutException">It does not answer.</exception>
+    /// <exception cref="TimeoutException">The Server or Client does not answer.</exception>
     public Task<NodeHealth?> AskAsync(CancellationToken cancellation) => _probe.AskAsync(
         _ =>
         {

@@ -48,7 +48,7 @@ internal sealed class TransactionHealth(LaneSet lanes, ManagerFailure failure, P
         findings.AddTransactions(held, stuck);
     }
 
-    /// <summary>True if it is decided here, and everybody that it still waits for is retired.</summary>
+    /// <summary>True if the transaction is decided here, and waits only for retired nodes.</summary>
     public static bool AwaitsOnly(ActionStatus action, IReadOnlyList<NodeName> retired)
     {
         // A state that is not listed here counts as waiting, which is the safe side.
@@ -56,7 +56,7 @@ internal sealed class TransactionHealth(LaneSet lanes, ManagerFailure failure, P
             [.. action.Branches.Where(b => b.State is not ("I" or "SN" or "Ended" or "NoChange")).Select(b => b.To)];
         if (action.Superior is { } superior && action.State.StartsWith("Ready", StringComparison.Ordinal))
         {
-            awaited.Add(WirePhrases.NodeLabel + superior.Value); // to compare a manual decision with
+            awaited.Add(WirePhrases.NodeLabel + superior.Value); // a manual decision awaits its outcome
         }
 
         return action.Outcome is Outcome.Committed or Outcome.RolledBack && awaited.Count > 0

@@ -12,7 +12,9 @@ internal static class ManagerGauges
 {
     private const string Transactions = "{transaction}", Branches = "{branch}", Database = "ccr.database";
 
-    /// <summary>All instruments of one collection share the reports, so it waits for a slow check only once.</summary>
+    /// <summary>
+    /// The instruments of one collection share the reports for this long, so a slow check delays it only once.
+    /// </summary>
     private const int CollectionMs = 250;
 
     private static readonly (HealthLevel Level, string Name)[] s_severities =
@@ -127,7 +129,10 @@ internal static class ManagerGauges
             () => MetricSources.Managers.Select(one => new Measurement<double>(read(one), Node(one.Self.Node.Value))),
             unit, description);
 
-    /// <summary>With zeros: a backend that receives pushed metrics would keep a vanished series for minutes.</summary>
+    /// <summary>
+    /// Counts the problems of each kind, including zeros: a backend for pushed metrics keeps a vanished series for
+    /// minutes.
+    /// </summary>
     private static IEnumerable<Measurement<double>> Problems() =>
         from report in Reports()
         from kind in ProblemKinds.All.Union(report.Problems.Select(problem => problem.Kind))
@@ -136,7 +141,9 @@ internal static class ManagerGauges
             report.Problems.Count(problem => problem.Kind == kind && problem.Level == severity.Level),
             Node(report.Node), new("ccr.kind", kind), new("ccr.severity", severity.Name));
 
-    /// <summary>Only kinds whose subjects are few. Those of the others include transaction IDs.</summary>
+    /// <summary>
+    /// Lists the subjects of the kinds that have few. The subjects of other kinds include transaction IDs.
+    /// </summary>
     private static IEnumerable<Measurement<double>> Subjects() =>
         from report in Reports()
         from problem in report.Problems.DistinctBy(one => (one.Kind, one.Subject))

@@ -7,11 +7,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.CcrManager.Operator;
 
-/// <summary>Answers the operators' questions, resets nodes, and releases actions that are set aside (SEM-16).</summary>
+/// <summary>Answers operators' requests, resets nodes, and releases quarantined transactions (SEM-16).</summary>
 internal sealed class OperatorHandler(
     LaneSet lanes, LinkTable links, TraceHandler traces, StatusReporter status, HeldActions held, ILogger logger)
 {
-    /// <summary>False when the message is none of an operator's.</summary>
+    /// <summary>Handles an operator's message. Returns false for any other message.</summary>
     public bool Take(Session session, SessionMessage message)
     {
         switch (message)
@@ -52,7 +52,9 @@ internal sealed class OperatorHandler(
                 (reference, part, more) => new Actions(reference, total, part) { More = more });
         });
 
-    /// <summary>Counted first: a lane that has begun to ask waits for an answer, and no longer for its time.</summary>
+    /// <summary>
+    /// Counts the waiting branches before it starts their retry, because a retrying branch is not counted.
+    /// </summary>
     private void Recover(Session session, RecoverNow recover) => LaneQuery.Ask(
         lanes,
         (_, core) => core.WaitingToRetry(recover.Action),

@@ -5,16 +5,16 @@ using Ccr.Transport;
 
 namespace Ccr.CcrManager;
 
-/// <summary>What a store that knows all nodes offers to the manager of a slot (ADR 0027).</summary>
+/// <summary>Finds the other members of a cluster, for the manager of a slot (ADR 0027).</summary>
 internal interface IMembership
 {
     /// <summary>Where the slot's manager listens. The other members find it there.</summary>
     string Address { set; }
 
-    /// <summary>Null without node certificates.</summary>
+    /// <summary>The manager's TLS credentials. Null without node certificates.</summary>
     NodeCredentials? Credentials { get; }
 
-    /// <summary>Blocks. Null for a node that is no member.</summary>
+    /// <summary>Looks a node up in the store, and blocks meanwhile. Null if the node is no member.</summary>
     /// <exception cref="IOException">The store does not answer.</exception>
     ClusterPeer? Find(NodeName node);
 
@@ -23,15 +23,15 @@ internal interface IMembership
 }
 
 /// <param name="Identity">The last start of a member's log.</param>
-/// <param name="Holder">The node that runs it.</param>
-/// <param name="Address">Where; empty while nobody does.</param>
-/// <param name="IsFree">It gets an owner only on request.</param>
+/// <param name="Holder">The node that runs this log.</param>
+/// <param name="Address">The holder's address. Empty while no node runs the log.</param>
+/// <param name="IsFree">True if the slot is free, so that it gets an owner only on request.</param>
 internal sealed record ClusterPeer(ManagerIdentity Identity, string Holder, string Address, bool IsFree);
 
 /// <summary>Starts the managers of a node whose log is not in its directory.</summary>
 internal interface IManagerRunner : IAsyncDisposable
 {
-    /// <summary>The node's own manager. It is another one after each fence, and null in between.</summary>
+    /// <summary>The node's own manager. A new one starts after each fence, and this is null in between.</summary>
     ManagerRuntime? Runtime { get; }
 
     Task StartAsync(ManagerStart start, CancellationToken cancellation);

@@ -12,7 +12,9 @@ internal interface ISlotStore : IAsyncDisposable
 {
     StoreInfo Info { get; }
 
-    /// <summary>Null where the operating system knows which owners are alive.</summary>
+    /// <summary>
+    /// Shows that this process is alive. Null where the operating system knows which owners are alive.
+    /// </summary>
     StoreHeartbeat? Heartbeat => null;
 
     /// <summary>The names of the slots that this process may have as its own, lowest first.</summary>
@@ -21,10 +23,12 @@ internal interface ISlotStore : IAsyncDisposable
     /// <summary>The application's slots at the last heartbeat.</summary>
     IEnumerable<SlotEntry> Seen => [];
 
-    /// <summary>The slots that may have unfinished work and no living owner. A hint that does not wait.</summary>
+    /// <summary>
+    /// The slots that may have unfinished work and no living owner. The list may be stale, and never blocks.
+    /// </summary>
     IEnumerable<string> Abandoned { get; }
 
-    /// <summary>Reads the status of the existing slots. One that cannot be taken now counts as taken.</summary>
+    /// <summary>Reads the status of the existing slots. A slot that cannot be taken now counts as taken.</summary>
     Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel);
 
     /// <summary>
@@ -32,21 +36,23 @@ internal interface ISlotStore : IAsyncDisposable
     /// or the log cannot be trusted.
     /// </summary>
     /// <param name="node">The slot.</param>
-    /// <param name="isOwn">It is for new transactions, so a free slot is taken too, and a missing one is added.</param>
+    /// <param name="isOwn">
+    /// True if the slot is for new transactions. Then a free slot is taken too, and a missing one is added.
+    /// </param>
     /// <param name="cancel">Ends the wait.</param>
     Task<ISlot?> TryTakeAsync(string node, bool isOwn, CancellationToken cancel);
 
-    /// <summary>A slot is needed for recovery. If it is free, it counts as abandoned once.</summary>
+    /// <summary>Requests an owner for a slot that recovery needs. A free slot then counts as abandoned once.</summary>
     void AskForOwner(string node)
     {
     }
 
-    /// <summary>Of a slot that can get no owner, a start that has ended with nothing unfinished; or null.</summary>
+    /// <summary>For a slot that can get no owner, returns a start that left nothing unfinished, or null.</summary>
     ManagerIdentity? FinishedStartOf(string node) => null;
 }
 
-/// <param name="Name">The subject of its problems: "orders".</param>
-/// <param name="Place">For messages: "the database orders".</param>
+/// <param name="Name">The subject of the store's problems, such as "orders".</param>
+/// <param name="Place">Names the store in messages, such as "the database orders".</param>
 internal sealed record StoreInfo(string Name, string Place)
 {
     public const string StatusCommand = "ccrctl status --store CONNECTION-STRING";
@@ -56,7 +62,7 @@ internal sealed record StoreInfo(string Name, string Place)
 
     public SlotReasonKind DownKind { get; init; } = SlotReasonKind.DatabaseDown;
 
-    /// <summary>Programs and their tests drop such a store while they run.</summary>
+    /// <summary>True for a store that programs and their tests may drop while they run.</summary>
     public bool MayBeDropped { get; init; }
 
     /// <summary>The message when no slot can be claimed.</summary>
@@ -75,20 +81,20 @@ internal sealed record StoreInfo(string Name, string Place)
         new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, Name, why.ToString(), Command);
 }
 
-/// <summary>A claim prefers the first three, in this order.</summary>
+/// <summary>The state of a slot. A process that claims a slot prefers the first three, in this order.</summary>
 internal enum SlotStatus
 {
     Unfinished,
     Free,
     Missing,
 
-    /// <summary>It is taken, and its owner seems to be gone.</summary>
+    /// <summary>The slot is taken, and its owner seems to be gone.</summary>
     Overdue,
     Taken,
 }
 
 /// <param name="Identity">The last start of the slot's log.</param>
-/// <param name="Status">Whether it has an owner.</param>
+/// <param name="Status">Whether the slot has an owner.</param>
 /// <param name="Tag">Marks the database sessions of that owner.</param>
 internal sealed record SlotEntry(ManagerIdentity Identity, SlotStatus Status, string Tag)
 {
@@ -110,21 +116,21 @@ internal interface ISlot : IDisposable
     /// <summary>False when no directory can be written: only this process can reach the manager.</summary>
     bool HasSocket => true;
 
-    /// <summary>Null where the log is only opened by its manager.</summary>
+    /// <summary>The slot's open log. Null where only its manager opens the log.</summary>
     BatchLog? Log => null;
 
-    /// <summary>This process can recover only a part of the slot, so it does not keep it for long.</summary>
+    /// <summary>True if this process lacks some databases of the slot. It then keeps the slot only briefly.</summary>
     bool LacksDatabases => false;
 
-    /// <summary>It has a log that is only checked when its manager starts.</summary>
+    /// <summary>True if the slot's log is not checked until its manager starts.</summary>
     bool HasUncheckedLog { get; }
 
     /// <summary>The parts of a manager that keeps its log and its state in this slot.</summary>
     ManagerParts PartsOf(ManagerParts usual);
 
-    /// <summary>The manager is about to end, so writes must not wait long for the store any more.</summary>
+    /// <summary>Shortens the wait of writes for the store, because the manager is about to end.</summary>
     void BeginClose();
 
-    /// <summary>Nothing is left to do for the log, which is closed: no other process needs to take it over.</summary>
+    /// <summary>Records that the closed log has no unfinished work, so that no process needs to take it over.</summary>
     void MarkSettled();
 }

@@ -71,12 +71,14 @@ internal sealed class HealthFindings(string node, string? directory)
             .DistinctBy(one => (one.Kind, one.Subject, ProblemKinds.IsShared(one.Kind) ? "" : one.Cause)),
     ];
 
-    /// <summary>One cause should raise one alert.</summary>
+    /// <summary>True if another problem explains this one. One cause should raise one alert.</summary>
     private bool IsConsequence(HealthProblem problem) => problem.Kind == ProblemKinds.TransactionsFailing
         && _problems.Exists(cause => ProblemKinds.RefusesTransactions(cause.Kind) || (cause.Subject == problem.Subject
             && cause.Kind is ProblemKinds.DatabaseUnreachable or ProblemKinds.ForeignBranches));
 
-    /// <summary>A check that could not run may hide something worse than a warning.</summary>
+    /// <summary>
+    /// Orders the levels. A check that could not run comes before a warning, because it may hide worse.
+    /// </summary>
     private static int Rank(HealthLevel level) => level switch
     {
         HealthLevel.Critical => 0,

@@ -3,13 +3,15 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
-/// <summary>When a state becomes a problem (docs/TROUBLESHOOTING.md), and how problems print quantities.</summary>
+/// <summary>The thresholds of problems (docs/TROUBLESHOOTING.md), and the formats of their quantities.</summary>
 internal static class HealthLimits
 {
-    /// <summary>Every two-phase commit is in doubt for a moment, and the restart of a node takes seconds.</summary>
+    /// <summary>
+    /// A transaction that waits this long is a problem. A commit or the restart of a node takes less.
+    /// </summary>
     public const int WaitingMs = 10_000;
 
-    /// <summary>A branch of this age is part of no ordinary commit, and of no ordinary takeover.</summary>
+    /// <summary>A branch that is prepared this long is a problem. An ordinary commit or takeover takes less.</summary>
     public const int PreparedMs = 20_000;
 
     public const int LogWarningPercent = 80, CertificateCriticalDays = 7;
@@ -21,7 +23,7 @@ internal static class HealthLimits
 
     private const int LocksCriticalMs = 60_000;
 
-    /// <summary>The level of something that has held locks for so long.</summary>
+    /// <summary>The severity of a transaction or a branch that has held locks for this long.</summary>
     public static HealthLevel LevelOf(long ageMs) =>
         ageMs >= LocksCriticalMs ? HealthLevel.Critical : HealthLevel.Warning;
 

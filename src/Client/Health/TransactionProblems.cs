@@ -8,7 +8,7 @@ internal static class TransactionProblems
 {
     /// <param name="findings">Gets the problems and readings.</param>
     /// <param name="held">The transactions that are in doubt, damaged or quarantined.</param>
-    /// <param name="stuck">Those that have waited too long for another participant.</param>
+    /// <param name="stuck">The transactions that have waited too long for another participant.</param>
     public static void AddTransactions(
         this HealthFindings findings, IReadOnlyList<ActionStatus> held, IReadOnlyList<ActionStatus> stuck)
     {
@@ -53,8 +53,8 @@ internal static class TransactionProblems
     /// <summary>Reports branches that have been prepared for too long.</summary>
     /// <param name="findings">Gets the problem.</param>
     /// <param name="kind">Prepared branches of a running manager, or orphaned ones.</param>
-    /// <param name="database">Where they are.</param>
-    /// <param name="old">Each with its age, and a sentence about why it may be there.</param>
+    /// <param name="database">The database that has the branches.</param>
+    /// <param name="old">The branches, each with its age and a sentence about its likely cause.</param>
     public static void AddBranches(
         this HealthFindings findings, string kind, string database,
         IReadOnlyList<(string Name, long AgeMs, string Why)> old)

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.Messaging;
 
-/// <summary>What the operator is told about the inbox and the outbox.</summary>
+/// <summary>The log events of the inbox and the outbox.</summary>
 internal static partial class MessagingLog
 {
     /// <summary>The outbox's sender throws, and messages wait.</summary>

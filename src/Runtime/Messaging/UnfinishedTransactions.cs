@@ -12,10 +12,10 @@ namespace Ccr.Messaging;
 /// shows no branch. For all that this process cannot scan, it needs a proof from the writer's log or from the caller.
 /// </summary>
 /// <param name="others">The program's other databases.</param>
-/// <param name="parts">Has the manager.</param>
+/// <param name="parts">Gives access to the manager.</param>
 internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningParts parts)
 {
-    /// <summary>A later answer serves the next sweep.</summary>
+    /// <summary>How long a sweep waits for a caller's confirmation. A later response serves the next sweep.</summary>
     private const int CallerWaitMs = 100;
 
     private const string Advice =
@@ -93,9 +93,9 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         IEnumerable<OutboxAction> actions, CancellationToken stop)
     {
         AtomicActionId[] joined = [.. actions.Where(one => one.IsJoined).Select(one => one.Id).Distinct()];
-        using Deadline late = new(BoundedCheck.Timeout, parts.Time, stop);
+        using Deadline deadline = new(BoundedCheck.Timeout, parts.Time, stop);
         IReadOnlyList<Completion> ended = joined.Length == 0 ? []
-            : await CompletionQuery.AskAsync(parts.Client, joined, CallerWaitMs, late.Token).ConfigureAwait(false);
+            : await CompletionQuery.AskAsync(parts.Client, joined, CallerWaitMs, deadline.Token).ConfigureAwait(false);
         return ended.ToLookup(one => one.Action, one => one.Kind);
     }
 

@@ -8,14 +8,14 @@ using Ccr.Resources.Xa;
 namespace Ccr;
 
 /// <summary>
-/// The report of the program's manager, and what only the program can know: that it has no manager, or that its own
-/// connections to a database fail.
+/// Adds the report of the program's manager, and two problems that only the program can see: it has no manager, or its
+/// own connections to a database fail.
 /// </summary>
 internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 {
     private const int HeldAskedFor = 100;
 
-    /// <summary>A manager limits its own checks to 9 s.</summary>
+    /// <summary>The wait for a node's report. It is longer than the 9 s to which a manager limits its checks.</summary>
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
 
     public string Subject => "the manager";
@@ -59,7 +59,8 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
                 : Task.CompletedTask,
             parts.Manager?.OtherStores?.CheckAsync(findings, cancellation) ?? Task.CompletedTask);
 
-        // Without a store, the search for one has just used recovery's connections.
+        // Until a store is chosen, there is no manager to ask. The search for one has just tested recovery's
+        // connections.
         NodeHealth? report = parts.Manager is { IsChosen: false } ? null
             : await OfManagerAsync(parts, findings, cancellation).ConfigureAwait(false);
         string?[] failures = await connecting.ConfigureAwait(false);
@@ -78,7 +79,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 
         if (!parts.IsEmbedded)
         {
-            parts.Health.Journal.Check(findings); // an embedded manager has it in its own report
+            parts.Health.Journal.Check(findings); // an embedded manager reports the journal itself
         }
 
         findings.Include(own.ToReport());
@@ -176,7 +177,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         return findings.ToReport();
     }
 
-    /// <summary>Messages are also reported while there is no manager.</summary>
+    /// <summary>Reports the inbox and the outbox, also while there is no manager.</summary>
     private sealed class OfMessages(CcrRuntime runtime) : IHealthSource
     {
         public string Subject => "the inbox and the outbox";

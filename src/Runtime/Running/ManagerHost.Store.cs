@@ -12,7 +12,9 @@ namespace Ccr;
 /// <content>Gathers the facts for the choice of the store, until there is one, and opens that store.</content>
 internal sealed partial class ManagerHost
 {
-    /// <summary>A program that has created no table after so many attempts may never do so.</summary>
+    /// <summary>
+    /// The attempts before the pauses get longer. A program without tables by then may never create any.
+    /// </summary>
     private const int QuickAttempts = 120;
     private const int QuickPauseMs = 500, SlowPauseMs = 5_000;
 
@@ -27,7 +29,7 @@ internal sealed partial class ManagerHost
 
     private EmbeddedCcrManagerOptions SharedOptions => field ??= DatabaseStore.OptionsOf(_setup);
 
-    /// <summary>The program starts without a manager while its store is unknown or down.</summary>
+    /// <summary>Starts the manager. While its store is unknown or down, the program starts without one.</summary>
     /// <exception cref="IOException">The store may not be used.</exception>
     public async Task StartAsync(CancellationToken cancellation)
     {
@@ -62,8 +64,9 @@ internal sealed partial class ManagerHost
     }
 
     /// <summary>
-    /// The first attempt also loads and compiles the driver, which can use up its timeout on a busy machine. Without a
-    /// second attempt, a short program would end before any recovery.
+    /// Chooses the store, and tries again after a timeout. The first attempt also loads and compiles the driver, which
+    /// can use up its timeout on a busy machine. Without a second attempt, a short program would end before any
+    /// recovery.
     /// </summary>
     private async Task<StoreChoice> ChooseAtStartAsync(CancellationToken cancel)
     {
@@ -73,7 +76,7 @@ internal sealed partial class ManagerHost
         int limitMs = _setup.Settings.RecoveryTimeoutMs;
         bool hasTime = limitMs == Timeout.Infinite || (took + timeout).TotalMilliseconds <= limitMs;
 
-        // Drivers report a timeout in several ways. A refusal comes at once.
+        // Drivers report a timeout in several ways, so the elapsed time identifies it. A refusal comes at once.
         if (!hasTime || choice.Rule != StoreRule.Unreachable || took <= timeout / 2)
         {
             return choice;
@@ -126,14 +129,17 @@ internal sealed partial class ManagerHost
         }
     }
 
-    /// <summary>An unreachable database may only be slow. Callers share one attempt, which can take seconds.</summary>
+    /// <summary>
+    /// Repeats the choice for a caller, since an unreachable database may only be slow. Callers share one attempt,
+    /// which can take seconds.
+    /// </summary>
     private Task ChooseForCallerAsync(bool isNeeded) =>
         _choice.Rule == StoreRule.NotNeeded ? Task.CompletedTask
         : _choice.IsPostponed ? DetachedTask.Run(() => ChooseAgainAsync(isNeeded))
         : _choice.Rule != StoreRule.Unreachable || !isNeeded ? Task.CompletedTask
         : _asked = _asked.IsCompleted ? DetachedTask.Run(() => ChooseAgainAsync(isNeeded)) : _asked;
 
-    /// <summary>Its errors appear in <see cref="WhyUnavailable"/>.</summary>
+    /// <summary>Repeats the choice of the store. Errors appear in <see cref="WhyUnavailable"/>.</summary>
     private async Task ChooseAgainAsync(bool isNeeded)
     {
         await _oneChoice.WaitAsync().ConfigureAwait(false);
@@ -162,7 +168,7 @@ internal sealed partial class ManagerHost
         }
         finally
         {
-            _choice = choice; // only now: callers keep waiting while the manager starts
+            _choice = choice; // set last, so that callers wait while the manager starts
             _oneChoice.Release();
         }
     }

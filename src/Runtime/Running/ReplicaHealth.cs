@@ -10,8 +10,8 @@ using Ccr.Resources.Databases;
 namespace Ccr;
 
 /// <summary>
-/// The problems of the application's transactions: those of this process, and those that the other replicas have
-/// written to the log store (ADR 0033). It looks at its own on a timer, and writes them when they change.
+/// Reports the problems of the application's transactions: those of this process, and those that other replicas have
+/// written to the log store (ADR 0033). A timer checks this process, and writes its problems when they change.
 /// </summary>
 internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningConsumers consumers)
     : IHealthSource, IAsyncDisposable
@@ -31,12 +31,12 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningC
     public TransactionJournal Journal { get; } = new(
         setup.Time, setup.Container is { } container ? OptionalHttp.Support?.RouteOf(container) : null);
 
-    /// <summary>The inbox and the outbox, or null. An embedded manager reports them too.</summary>
+    /// <summary>The health source of the inbox and the outbox, or null. An embedded manager reports them too.</summary>
     public IHealthSource? Messages { get; set; }
 
     public string Subject => "the other replicas";
 
-    /// <summary>What the owner of a slot had written at the last check, or null.</summary>
+    /// <summary>The report of a slot's owner as of the last check, or null.</summary>
     public ReplicaReport? ReportOf(SlotEntry slot) => slot.Tag == setup.Recovery.SessionTag
         ? ReplicaReport.Own(slot.Tag, [])
         : _others.Values.FirstOrDefault(one => one.Tag == slot.Tag);
@@ -58,7 +58,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningC
         await (Messages?.CheckAsync(findings, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         if (runner is not { Own.Slot: SharedSlot own, Store: { Heartbeat.Failure: null } store })
         {
-            return; // there is no store, or that is the problem
+            return; // there is no shared store, or it is down
         }
 
         SlotEntry[] owners = [.. store.Seen.Where(one => one is { IsTrusted: true, Status: SlotStatus.Taken }
@@ -157,7 +157,9 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningC
             : throw new IOException("A manager does not answer.");
     }
 
-    /// <summary>Each write is a snapshot of the log, so a mere change of wording can wait.</summary>
+    /// <summary>
+    /// Writes the report to the slot. Each write is a snapshot of the log, so a change of wording alone waits.
+    /// </summary>
     private void Publish(SharedSlot slot, HealthProblem[] problems)
     {
         ReplicaReport report = ReplicaReport.Own(setup.Recovery.SessionTag, problems);

@@ -5,7 +5,7 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.SystemTransactions;
 
-/// <summary>What users are told: what is wrong, and what to do.</summary>
+/// <summary>The texts of exceptions. Each says what is wrong, and what to do.</summary>
 internal static class ErrorMessages
 {
     public const string NoScope =

@@ -6,16 +6,16 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Keeps a deciding database in its node while a branch in another database may need its decision (ADR 0012). Nothing
-/// is prepared at the deciding database itself then.
+/// Prevents the removal of a deciding database while a branch in another database may need its decision (ADR 0012). The
+/// deciding database has no prepared branch of that transaction, so its own scan shows nothing.
 /// </summary>
 internal sealed class Dependents(DatabaseSet databases, WorkerParts parts)
 {
-    /// <summary>Returns when no branch depends on the database.</summary>
+    /// <summary>Throws if a branch depends on the database.</summary>
     /// <param name="decider">The database that is to be removed or replaced.</param>
-    /// <param name="successor">What takes its place; it may be the same database under another login.</param>
-    /// <param name="cancel">Ends it early.</param>
-    /// <exception cref="CcrRefusedException">One does, or that cannot be ruled out.</exception>
+    /// <param name="successor">The replacement, or null. It may be the same database under another login.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    /// <exception cref="CcrRefusedException">A branch depends on it, or that cannot be ruled out.</exception>
     public async Task RequireNoneAsync(DatabaseServer decider, IDatabase? successor, CancellationToken cancel)
     {
         string name = decider.Definition.Name;
@@ -23,7 +23,7 @@ internal sealed class Dependents(DatabaseSet databases, WorkerParts parts)
         if (others.Length == 0 || decider.Database.Decisions is not { } decisions
             || await TryAsync(decisions.ClockAsync, cancel).ConfigureAwait(false) is (true, null))
         {
-            return; // it has no table of decisions
+            return; // no other database can need its decisions
         }
 
         ulong number = await NumberAsync(name, decider.Database, cancel).ConfigureAwait(false);
@@ -68,7 +68,7 @@ internal sealed class Dependents(DatabaseSet databases, WorkerParts parts)
         ];
         ulong[] rest = places.Length == 0 ? [] : await Task.WhenAll(databases.All.Where(one => one != decider)
             .Select(one => NumberAsync(one.Definition.Name, one.Database, cancel))).ConfigureAwait(false);
-        // A branch counts unless it names another database for certain.
+        // A branch counts as dependent unless it certainly names another deciding database.
         int waiting = places.Count(
             place => number == 0 || place.MayBe(number) || !rest.Any(one => one != 0 && place.MayBe(one)));
         return waiting == 0 ? null : new Refusal(RefusalCode.WrongState,
@@ -76,19 +76,19 @@ internal sealed class Dependents(DatabaseSet databases, WorkerParts parts)
             + $"--database {ShellWord.Quoted(other)}', and try again when they are finished.");
     }
 
-    /// <summary>What names of branches call a database; 0 where that is not known.</summary>
+    /// <summary>The number that identifies a deciding database in the names of branches. 0 if it is unknown.</summary>
     private async Task<ulong> NumberAsync(string name, IDatabase? database, CancellationToken cancel) =>
         database?.Decisions is { } decisions
-            ? (await TryAsync(late => decisions.IdAsync(name, late), cancel).ConfigureAwait(false)).Value
+            ? (await TryAsync(deadline => decisions.IdAsync(name, deadline), cancel).ConfigureAwait(false)).Value
             : 0;
 
     private async Task<(bool IsAnswered, T? Value)> TryAsync<T>(
         Func<CancellationToken, Task<T>> ask, CancellationToken cancel)
     {
-        using Deadline late = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
+        using Deadline deadline = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
         try
         {
-            return (true, await ask(late.Token).ConfigureAwait(false));
+            return (true, await ask(deadline.Token).ConfigureAwait(false));
         }
         catch (Exception) when (!cancel.IsCancellationRequested)
         {

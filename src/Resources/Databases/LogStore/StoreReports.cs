@@ -6,7 +6,7 @@ namespace Ccr.Resources.Databases;
 
 internal enum StoreProblemKind
 {
-    /// <summary>The store has lost something.</summary>
+    /// <summary>The store has lost confirmed writes.</summary>
     OldCopy,
     SlotInOldCopy,
     SlotDamaged,
@@ -16,10 +16,10 @@ internal enum StoreProblemKind
     LaterFormat,
 }
 
-/// <summary>Something that needs an operator. Its subject is a slot or a database.</summary>
+/// <summary>A problem of the store that needs an operator. Its subject is a slot or a database.</summary>
 internal sealed record StoreProblem(StoreProblemKind Kind, string Subject, string Detail = "");
 
-/// <summary>What the store tells the operator, in the log and in the health check.</summary>
+/// <summary>Reports the store's problems, in the log and in the health check.</summary>
 internal sealed partial class StoreReports(string database, string table, ILogger logger, TimeProvider time)
 {
     /// <summary>How long the health check reports a loss.</summary>
@@ -28,13 +28,15 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     private readonly ConcurrentDictionary<string, StoreProblem> _rejected = new(StringComparer.Ordinal);
     private volatile Tuple<StoreProblem, long>? _loss;
 
-    /// <summary>True for a store in MariaDB or MySQL, which ccrctl has to be told.</summary>
+    /// <summary>True for a store in MariaDB or MySQL. ccrctl then needs --kind.</summary>
     public bool IsMySql { get; init; }
 
     /// <summary>The options that name this store in a printed command.</summary>
     public string StoreOptions => $" --store CONNECTION-STRING{(IsMySql ? " --kind mysql" : "")}";
 
-    /// <summary>The process's own store has slots of the same names, so each text names this one.</summary>
+    /// <summary>
+    /// True for a store other than the process's own. Both have slots of the same names, so each text names this store.
+    /// </summary>
     public bool IsOtherStore { get; set; }
 
     /// <summary>A prepared branch whose log is not in the store, or null.</summary>
@@ -42,7 +44,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
 
     private StoreProblem? Loss => _loss is var (problem, untilMs) && untilMs > time.NowMs() ? problem : null;
 
-    /// <summary>What needs an operator now.</summary>
+    /// <summary>Lists the problems that need an operator now.</summary>
     /// <param name="abandoned">The rows that need an owner. Null while they are not known.</param>
     public IEnumerable<StoreProblem> Open(SlotRow[]? abandoned)
     {
@@ -56,7 +58,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
                 .Select(row => new StoreProblem(StoreProblemKind.LaterFormat, row.Node, $"{row.Format}")));
     }
 
-    /// <summary>Reports why a row is not taken, until it changes.</summary>
+    /// <summary>Reports why a slot is not taken over, until its row changes.</summary>
     public void Reject(SlotRow row, StoreProblem why) =>
         _rejected[row.Version] = LogIfNew(_rejected.GetValueOrDefault(row.Version), why)!;
 

@@ -6,15 +6,19 @@ namespace Ccr.Resources.Databases;
 /// <summary>The problems and readings of an outbox, as a replica and ccrctl report them.</summary>
 internal static class OutboxHealth
 {
-    /// <summary>A takeover, or the restart of a broker, takes seconds.</summary>
+    /// <summary>
+    /// The ages at which a backlog is a problem. A takeover, or the restart of a broker, takes seconds.
+    /// </summary>
     private const int BacklogWarningMs = 10_000, BacklogCriticalMs = 600_000;
 
-    /// <param name="findings">Gets them.</param>
+    /// <param name="findings">Gets the problems and readings.</param>
     /// <param name="name">The outbox's database.</param>
-    /// <param name="sql">Its statements.</param>
-    /// <param name="counts">Its messages.</param>
+    /// <param name="sql">The SQL of that database's engine.</param>
+    /// <param name="counts">The counts of the outbox's messages.</param>
     /// <param name="why">Why the backlog waits, without a full stop; or null.</param>
-    /// <param name="storeOptions">Name that database in the printed command. Null prints a placeholder.</param>
+    /// <param name="storeOptions">
+    /// The options that name the database in the printed command. Null prints a placeholder.
+    /// </param>
     public static void Report(
         HealthFindings findings, string name, MessageSql sql, OutboxCounts counts, string? why,
         string? storeOptions = null)

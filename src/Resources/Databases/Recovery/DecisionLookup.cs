@@ -5,20 +5,23 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Finds the database that may have decided about a branch, and asks it (ADR 0012). Asking writes a fence where there
-/// is no decision, so the answer is final. A branch that a log may decide is asked about only after that log has said
-/// that it knows no commit. Databases are asked in parallel, so one that is silent delays only what it may decide.
+/// Finds the database that may have decided a branch's outcome, and queries it (ADR 0012). The query writes a fence
+/// where there is no decision, so the result is final. If a log may decide the branch, that log must first have
+/// reported no commit. Databases are queried in parallel, so a silent one delays only the branches that it may decide.
 /// </summary>
 /// <param name="databases">Returns the databases that can prepare.</param>
-/// <param name="onePhase">The other ones.</param>
+/// <param name="onePhase">The databases that cannot prepare.</param>
 internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases, IReadOnlyList<OutcomeTable> onePhase)
 {
     private readonly ConcurrentDictionary<string, ulong> _numbers = new(StringComparer.Ordinal);
 
-    /// <summary>Keeps the answers for a time when their database is down. Null if they are not kept.</summary>
+    /// <summary>Caches outcomes, for use while their database is down. Null without a cache.</summary>
     public SeenDecisions? Seen { get; init; }
 
-    /// <summary>For a branch whose log has no commit record. Null: it cannot be told now, for that reason.</summary>
+    /// <summary>
+    /// Finds the outcome of a branch whose log has no commit record. If it is unknown now, Commits is null and WhyNot
+    /// has the reason.
+    /// </summary>
     public async Task<(bool? Commits, string WhyNot)> AskAsync(DecisionPlace place, CancellationToken cancel)
     {
         (bool? Commits, string WhyNot) answer = Seen?.Of(place) is { } seen ? (seen, "")
@@ -38,7 +41,10 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
         return answer;
     }
 
-    /// <summary>For a branch that no log can decide: a standalone one, or that of a one-phase database.</summary>
+    /// <summary>
+    /// Finds the outcome of a branch that no log can decide: it was prepared without the log, or a one-phase database
+    /// decides it.
+    /// </summary>
     public Task<(bool? Commits, string WhyNot)> AskWithoutLogAsync(PreparedBranch branch, CancellationToken cancel) =>
         branch.Managed!.DeciderOrigin is null or 0
             ? OutcomeTable.AskAsync(onePhase, branch.DecidedAt!, cancel)
@@ -51,11 +57,11 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
     {
         Guid[] actions = [.. branches.Select(one => one.DecidedAt?.Action).OfType<Guid>().Distinct()];
         KnownDatabase[] asked = actions.Length == 0 ? [] : [.. databases()];
-        using Deadline late = new(DatabaseLimits.ConnectTimeout, time, cancel);
+        using Deadline deadline = new(DatabaseLimits.ConnectTimeout, time, cancel);
         Task<IReadOnlyList<Guid>>[] answers = Array.ConvertAll(
             asked,
             one => one.Database is SqlDatabase { Kind.Rows: { } rows } sql
-                ? sql.UseAsync(connection => rows.CommittedAsync(connection, actions, late.Token), late.Token)
+                ? sql.UseAsync(connection => rows.CommittedAsync(connection, actions, deadline.Token), deadline.Token)
                 : Task.FromResult<IReadOnlyList<Guid>>([]));
         await ((Task)Task.WhenAll(answers)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancel.ThrowIfCancellationRequested();
@@ -77,7 +83,7 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
         using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         (List<string> reasons, bool isRolledBack) = ([], false);
 
-        // A database that had the number before goes first, and usually saves the questions to all others.
+        // A database that last had the wanted number is queried first. That usually saves the queries to all others.
         foreach (IGrouping<bool, KnownDatabase> group in databases()
             .GroupBy(one => (_numbers.TryGetValue(one.Name, out ulong last) ? last : one.Number) is { } number
                 && place.MayBe(number)).OrderByDescending(group => group.Key))
@@ -93,7 +99,7 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
                     return (commits, "");
                 }
 
-                isRolledBack |= commits == false; // unless the short number means another database
+                isRolledBack |= commits == false; // a short number may also match another database
                 reasons.AddRange(whyNot is null ? [] : [whyNot]);
             }
         }
@@ -107,7 +113,9 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
                 + "--connection CONNECTION-STRING', under the name that its application uses.");
     }
 
-    /// <summary>Returns neither an answer nor a reason if another database is meant.</summary>
+    /// <summary>
+    /// Queries one database. Returns neither an outcome nor a reason if the branch names another one.
+    /// </summary>
     private async Task<(bool?, string?)> TryAskAsync(
         KnownDatabase known, DecisionPlace place, XaName? standalone, CancellationToken cancel)
     {
@@ -133,7 +141,10 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
         }
     }
 
-    /// <summary>It asks each time, because a database that was created again has decided nothing.</summary>
+    /// <summary>
+    /// True if the branch names this database as its decider. The number is read each time, because a recreated
+    /// database has decided nothing.
+    /// </summary>
     private async Task<bool> IsMeantAsync(KnownDatabase known, DecisionPlace place, CancellationToken cancel)
     {
         if (known.Database!.Decisions is not { } decisions || (place.IsShort && !decisions.DecidesAssisted))

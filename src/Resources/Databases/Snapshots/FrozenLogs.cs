@@ -43,7 +43,9 @@ internal sealed class FrozenLogs
     public bool HasApplicationOf(NodeName node) =>
         _all.Any(slot => slot.IsUsable && SlotNames.AreOfOneApplication(slot.Identity.Node, node));
 
-    /// <summary>A replica of release 0.3.0 or earlier. Its slot does not list its one-phase databases.</summary>
+    /// <summary>
+    /// Finds a replica of release 0.3.0 or earlier, whose slot does not list its one-phase databases.
+    /// </summary>
     public SlotRow? OldReplica(PausedDatabase[] read, SnapshotSetup setup) => _inUse.FirstOrDefault(
         slot => slot.Status == SlotRow.Taken && slot.Owner != setup.Tag && (setup.IsOwn(slot) || UsesTwoOf(read, slot))
             && !_inUse.Any(same => same.Owner == slot.Owner && DirectDatabases.IsOfOwner(same)));
@@ -132,7 +134,10 @@ internal sealed class FrozenLogs
     private static bool UsesTwoOf(PausedDatabase[] read, SlotRow slot) =>
         read.Count(one => slot.Resources.Values.Any(place => IsAt(one, place))) >= 2;
 
-    /// <summary>The replica has not reached the database yet, or has last seen it before a failover.</summary>
+    /// <summary>
+    /// True if a slot's database matches a paused one by name. The replica may not have reached it yet, or may have
+    /// last seen it before a failover.
+    /// </summary>
     private static bool IsNamed(PausedDatabase database, string name, string place) =>
         name.Equals(database.Name, StringComparison.OrdinalIgnoreCase)
         && (!Fingerprint.IsKnown(place) || Fingerprint.IdentityOf(place) == Fingerprint.IdentityOf(database.Place));

@@ -23,13 +23,15 @@ internal sealed class MessageTables(
     public async Task<bool> ExistAsync(DbConnection connection, CancellationToken cancel) =>
         (await CatalogAsync(connection, cancel).ConfigureAwait(false)).HasTables;
 
-    /// <summary>Returns false if the tables are missing, and may wait.</summary>
-    /// <param name="connection">Has no transaction.</param>
+    /// <summary>
+    /// Creates missing tables, and checks their rights and version. False if their creation is put off.
+    /// </summary>
+    /// <param name="connection">An open connection without a transaction.</param>
     /// <param name="isNeeded">
-    /// False: an empty database gets no table, because EF Core's EnsureCreated would then skip it.
+    /// If false, an empty database gets no table, because EF Core's EnsureCreated would then skip it.
     /// </param>
     /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="InvalidOperationException">They cannot be used. The message says what to do.</exception>
+    /// <exception cref="InvalidOperationException">The tables cannot be used. The message says what to do.</exception>
     public async Task<bool> ProvideAsync(DbConnection connection, bool isNeeded, CancellationToken cancel)
     {
         try
@@ -45,7 +47,7 @@ internal sealed class MessageTables(
                 await CreateAsync(connection, catalog, cancel).ConfigureAwait(false);
             }
 
-            // A sender that may not delete would repeat its messages for ever.
+            // This checks all rights now. A sender that may not delete would repeat its messages for ever.
             IEnumerable<string> allRights =
                 from one in own
                 let table = sql.Prefix + one.Table

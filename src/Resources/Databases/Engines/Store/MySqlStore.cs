@@ -71,7 +71,8 @@ internal sealed class MySqlStore : StoreSql
             $"SET SESSION innodb_lock_wait_timeout = 2{(isMariaDb ? ", max_statement_time = 0" : "")}; "
             + MySqlDialect.Tagging(tag), cancel).ConfigureAwait(false);
 
-        // An earlier session of this process may linger with the lock. Its end must not look like that of the process.
+        // An earlier session of this process may still hold the presence lock. When that session ends, the process must
+        // not look dead.
         string presence = $"'ccr1/{tag}/{(isHeartbeat ? "beat" : "log")}'";
         if (await Sql.RowsAsync(connection, $"SELECT IS_USED_LOCK({presence})", r => r.Number(0), cancel)
             .ConfigureAwait(false) is [> 0 and long earlier] && isHeartbeat)
@@ -87,7 +88,10 @@ internal sealed class MySqlStore : StoreSql
         return new StoreSession(IsDirect: true, origin);
     }
 
-    /// <summary>A restored dump has new table numbers. A replica has another server_id.</summary>
+    /// <summary>
+    /// Builds the query for the store's origin, which a restore (new table numbers) or a replica (another server_id)
+    /// changes.
+    /// </summary>
     public override Task<string> OriginQueryAsync(
         DbConnection connection, string first, string second, CancellationToken cancel)
     {

@@ -37,7 +37,7 @@ internal sealed class PostgreSqlStore : StoreSql
         GROUP BY n.oid
         """;
 
-    /// <summary>What EF Core's EnsureCreated asks.</summary>
+    /// <summary>Tests whether the database has no tables, as EF Core's EnsureCreated does.</summary>
     public const string IsEmpty = """
         NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE c.relkind IN ('r', 'v', 'm', 'f', 'p') AND n.nspname NOT IN ('pg_catalog', 'information_schema')
@@ -57,8 +57,8 @@ internal sealed class PostgreSqlStore : StoreSql
     private const string PublishesSchema =
         "SELECT EXISTS (SELECT FROM pg_publication_namespace WHERE pnnspid = 'ccr'::regnamespace)";
 
-    // It is evaluated before the row is locked. The timeout keeps retries from piling up behind a commit that waits for
-    // a synchronous standby.
+    // This condition makes the commit durable, and sets a lock timeout before the row is locked. The timeout keeps
+    // retries from piling up behind a commit that waits for a synchronous standby.
     private const string Durable =
         $"(SELECT {PostgreSqlStandbys.Forced} || pg_catalog.set_config('lock_timeout', '2s', true)) IS NOT NULL";
 
@@ -69,7 +69,7 @@ internal sealed class PostgreSqlStore : StoreSql
 
     public override string Log => "ccr.log";
 
-    /// <summary>It fails while a restore has not added the primary key yet.</summary>
+    /// <summary>This clause fails while a restore has not added the primary key yet.</summary>
     public override string UnlessPresent => "ON CONFLICT (node) DO NOTHING";
 
     public override string ShortLockWaits => "SET lock_timeout = '2s'";
@@ -82,8 +82,8 @@ internal sealed class PostgreSqlStore : StoreSql
 
     public override FactsQuery Facts => PostgreSqlFacts.Query;
 
-    // The locks are listed only while a session of another database may be at such a statement: that stops all others
-    // for a moment. The functions take less time to plan than their views.
+    // Listing the locks stops all sessions for a moment. So this query lists them only while a session of another
+    // database may drop, rename or copy this one. The functions take less time to plan than their views.
     public override string ServerState => $"""
         (SELECT concat_ws('/', extract(epoch FROM pg_catalog.pg_postmaster_start_time()),
             {PostgreSqlStandbys.AreAllSynchronous},
@@ -96,7 +96,10 @@ internal sealed class PostgreSqlStore : StoreSql
         FROM pg_catalog.pg_database d WHERE datname = current_database())
         """;
 
-    /// <summary>This query's own snapshot stands for open and prepared transactions. A standby can hold one.</summary>
+    /// <summary>
+    /// Finds the oldest snapshot, which may be a standby's. The query's own snapshot covers open and prepared
+    /// transactions.
+    /// </summary>
     public override string OldestSnapshot => """
         SELECT x::text FROM (
             SELECT backend_xmin FROM pg_catalog.pg_stat_activity WHERE coalesce(datname = current_database(), true)
@@ -146,7 +149,10 @@ internal sealed class PostgreSqlStore : StoreSql
             catalog.IsPlain ? "" : Begin, catalog.IsPlain ? "" : Commit);
     }
 
-    /// <summary>A restored dump has new table numbers. A promoted standby or a backup has a new timeline.</summary>
+    /// <summary>
+    /// Builds the query for the store's origin. A restored dump has new table numbers. A promoted standby or a backup
+    /// has a new timeline.
+    /// </summary>
     public override async Task<string> OriginQueryAsync(
         DbConnection connection, string first, string second, CancellationToken cancel)
     {
@@ -173,7 +179,8 @@ internal sealed class PostgreSqlStore : StoreSql
                 + "AND EXISTS (SELECT FROM mine) RETURNING 1";
         }
 
-        // The range passes over deleted rows that an old snapshot keeps. A repeated reservation must empty no batch.
+        // The range of positions skips deleted rows that an old snapshot keeps. A repeated reservation must not
+        // overwrite a batch.
         string more = write.Snapshot is not null
             ? $", old AS (DELETE FROM ccr.log WHERE node = (SELECT node FROM mine) AND position <> {write.To} "
                 + $"AND position BETWEEN (SELECT first_position FROM ccr.slots WHERE {node}) AND {long.MaxValue})"
@@ -189,7 +196,10 @@ internal sealed class PostgreSqlStore : StoreSql
     public override string WritePrepared(BatchWrite write) =>
         $"EXECUTE ccr_log ('{write.Node}', {write.Mark}, {write.From}, {write.To}, {BytesOf(write)})";
 
-    /// <summary>Not a commit that waits for a synchronous standby: it would become visible without it.</summary>
+    /// <summary>
+    /// Ends the sessions with these tags. It spares a commit that waits for a synchronous standby, which would
+    /// otherwise become visible without the standby.
+    /// </summary>
     public override Task EndSessionsAsync(
         DbConnection connection, IEnumerable<string> tags, CancellationToken cancel)
     {
@@ -205,7 +215,7 @@ internal sealed class PostgreSqlStore : StoreSql
             """, cancel);
     }
 
-    /// <summary>The name of each session has its tag.</summary>
+    /// <summary>Reads each session's tag from its application name.</summary>
     protected override string Pollers(NodeName node, string? shownTag) => $"""
         SELECT right(application_name, 16),
             CASE WHEN state = 'idle' THEN extract(epoch FROM clock_timestamp() - state_change)::bigint END
@@ -257,7 +267,7 @@ internal sealed class PostgreSqlStore : StoreSql
 
         try
         {
-            // The same lock as for ccr.decisions: IF NOT EXISTS fails when two sessions create the same thing.
+            // The advisory lock is that of ccr.decisions. IF NOT EXISTS fails when two sessions create the same object.
             string schema = catalog.HasSchema ? "" : "CREATE SCHEMA IF NOT EXISTS ccr; ";
             await Sql.CommitAsync(
                 connection, $"{Begin}SELECT pg_advisory_xact_lock(1128486449); {schema}{Tables}{Commit}", cancel)
@@ -283,6 +293,6 @@ internal sealed class PostgreSqlStore : StoreSql
         }
     }
 
-    /// <summary>A plain session is read-committed and may write.</summary>
+    /// <summary>What the catalog shows. IsPlain means that sessions are read-committed and may write.</summary>
     private sealed record Catalog(bool HasSchema, bool HasTables, bool IsPlain);
 }

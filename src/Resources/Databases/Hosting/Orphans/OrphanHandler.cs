@@ -9,7 +9,7 @@ using BranchEnd = Ccr.Resources.Xa.BranchEnd;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Shows every prepared branch of the node's databases with what the log says of it, and ends single ones.
+/// Lists the prepared branches of the node's databases with their logged outcomes, and resolves single ones.
 /// </summary>
 internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, ManagerQueries questions)
 {
@@ -17,7 +17,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
 
     private readonly Verdicts _verdicts = new(parts, questions, databases.Decisions);
 
-    /// <summary>All of them, of one database or of all; a long list the session sends in parts.</summary>
+    /// <summary>Lists the branches of one database or of all. The session sends a long list in parts.</summary>
     public async Task<Orphans> ListAsync(AskOrphans ask, CancellationToken cancel)
     {
         IReadOnlyList<DatabaseServer> asked = ask.Database is null ? databases.All : [Of(ask.Database)];
@@ -33,8 +33,8 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
         };
     }
 
-    /// <summary>Ends one as the log says, or by hand; gives a sentence.</summary>
-    /// <exception cref="CcrRefusedException">It may not be, or is not there.</exception>
+    /// <summary>Finishes a branch as its log or the operator says. Returns a message for the operator.</summary>
+    /// <exception cref="CcrRefusedException">The branch may not be finished, or does not exist.</exception>
     public async Task<string> ResolveAsync(ResolveOrphan order, CancellationToken cancel)
     {
         DatabaseServer server = Of(order.Database);
@@ -73,12 +73,12 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
                 $"{server.Database.Quoted(found.NativeName)} is not a branch of Ccr, so Ccr never changes it. Its "
                 + $"owner must finish it manually{server.Database.EndingByHand(found)}"),
             (Fate.NotMine, _) when found.Assisted is { } assisted && claim is null =>
-                throw Refused(RefusalCode.NotMine, StrangerMessage(server, found, nodes.NodeOf(assisted))),
+                throw Refused(RefusalCode.NotMine, OtherManagerMessage(server, found, nodes.NodeOf(assisted))),
             (Fate.Live, _) => throw Refused(RefusalCode.WrongState,
                 $"{claim!.Branch} is still active: its owner holds it, or the transaction is still open. Stop that "
                 + "Client, or wait for the transaction's timeout; the branch is then rolled back automatically."),
             (Fate.NotMine, bool commits) when claim is not null =>
-                await EndByHandAsync(server, found, claim, commits, order.Operator, cancel).ConfigureAwait(false),
+                await EndOfOtherLogAsync(server, found, claim, commits, order.Operator, cancel).ConfigureAwait(false),
             (Fate.NotMine, _) => throw Refused(RefusalCode.NotMine,
                 $"{found.NativeName} is {verdict.Text}: only that manager may finish it. Run the command there. No "
                 + "database of this node shows a commit decision, which does not prove a rollback."),
@@ -87,15 +87,18 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
             (Fate.InDoubt, _) or (Fate.Undecided, null) =>
                 throw Refused(RefusalCode.WrongState, $"{claim!.Branch} is {verdict.Text}."),
             (Fate.Undecided, bool commits) =>
-                await ByHandAsync(server, found, claim!, verdict.Fate, commits, order.Operator, cancel)
+                await OverrideAsync(server, found, claim!, verdict.Fate, commits, order.Operator, cancel)
                     .ConfigureAwait(false),
             (Fate fate, bool commits) when commits != (fate == Fate.Commit) =>
-                await ByHandAsync(server, found, claim!, fate, commits, order.Operator, cancel).ConfigureAwait(false),
+                await OverrideAsync(server, found, claim!, fate, commits, order.Operator, cancel).ConfigureAwait(false),
             _ => await AsLoggedAsync(server, found, verdict, cancel).ConfigureAwait(false),
         };
     }
 
-    /// <summary>A commit decision is final, so it needs neither the branch's log nor a note.</summary>
+    /// <summary>
+    /// Commits a branch whose deciding database has committed. That decision is final, so this needs neither the
+    /// branch's log nor a record of a manual resolution.
+    /// </summary>
     private async Task<string> AsDecidedAsync(
         DatabaseServer server, PreparedBranch found, KnownDatabase decider, ResolveOrphan order,
         CancellationToken cancel)
@@ -108,7 +111,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
                 + "split it. Run resolve-orphan without --rollback to commit the branch.");
         }
 
-        // Asked as recovery does, which makes the row durable before anything depends on it.
+        // This is recovery's query, which makes the decision's row durable before anything depends on it.
         if (!await decider.Database!.Decisions!.CommitsAsync(found.DecidedAt!.Action, cancel).ConfigureAwait(false))
         {
             throw Refused(RefusalCode.RetryLater, $"{decidedBy} no longer shows that decision: see 'ccrctl orphans'.");
@@ -121,7 +124,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
             : throw Refused(RefusalCode.Resource, end.Refusal.Text);
     }
 
-    /// <summary>The manager is told that it is there, and orders what its log says.</summary>
+    /// <summary>Reports the branch to the manager, which finishes it as its log says.</summary>
     private async Task<string> AsLoggedAsync(
         DatabaseServer server, PreparedBranch found, Verdict verdict, CancellationToken cancel)
     {
@@ -130,29 +133,32 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
     }
 
     /// <summary>
-    /// What the operator does is durable first; then the manager's order comes, finds it, and is answered with damage
-    /// where it says otherwise, which the manager records (SEM-4).
+    /// Stores the operator's decision, and then lets the manager finish the branch. If the manager's outcome differs,
+    /// the stored decision wins, and the manager records heuristic damage (SEM-4).
     /// </summary>
-    private async Task<string> ByHandAsync(
+    private async Task<string> OverrideAsync(
         DatabaseServer server, PreparedBranch found, Claim claim, Fate fate, bool commits, string by,
         CancellationToken cancel)
     {
-        Note(server, found, claim, commits, by);
+        RecordResolution(server, found, claim, commits, by);
         await FinishAsync(server, found.NativeName, cancel).ConfigureAwait(false);
-        return $"{found.NativeName} at {server.Definition.Name} is {Deed(commits)} manually, " + (fate == Fate.Undecided
-            ? "instead of by the deciding database. Check whether that database has the same outcome."
-            : $"contrary to the log. That is heuristic damage of {claim.Branch.Action}: it stays recorded until "
-                + $"'ccrctl forget {ShellWord.Quoted($"{claim.Branch.Action}")}'.");
+        return $"{found.NativeName} at {server.Definition.Name} is {OutcomeText(commits)} manually, "
+            + (fate == Fate.Undecided
+                ? "instead of by the deciding database. Check whether that database has the same outcome."
+                : $"contrary to the log. That is heuristic damage of {claim.Branch.Action}: it stays recorded until "
+                    + $"'ccrctl forget {ShellWord.Quoted($"{claim.Branch.Action}")}'.");
     }
 
-    /// <summary>No manager can be told: what was done stays in the registry.</summary>
-    private async Task<string> EndByHandAsync(
+    /// <summary>
+    /// Finishes a branch of another log. Its manager cannot be notified, so the registry keeps the decision.
+    /// </summary>
+    private async Task<string> EndOfOtherLogAsync(
         DatabaseServer server, PreparedBranch found, Claim claim, bool commits, string by, CancellationToken cancel)
     {
-        Note(server, found, claim, commits, by);
+        RecordResolution(server, found, claim, commits, by);
         EndResult end = await server.Database.EndAsync(found.NativeName, commits, cancel).ConfigureAwait(false);
         return end.End == BranchEnd.Done
-            ? $"{found.NativeName} at {server.Definition.Name} is {Deed(commits)} manually. The manager that it "
+            ? $"{found.NativeName} at {server.Definition.Name} is {OutcomeText(commits)} manually. The manager that it "
                 + $"belongs to, {claim.Promised}, is not this one: the decision stays recorded in this node's list of "
                 + "databases."
             : throw Refused(RefusalCode.Resource, end.Refusal.Text);
@@ -165,10 +171,10 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
                 reference, branch.Action, verdict.Subordinate, commits ? Decision.Commit : Decision.Rollback, by),
             cancel).ConfigureAwait(false)).Text;
 
-    private void Note(DatabaseServer server, PreparedBranch found, Claim claim, bool commits, string by)
+    private void RecordResolution(DatabaseServer server, PreparedBranch found, Claim claim, bool commits, string by)
     {
         long nowUs = (parts.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / 10;
-        // Another log of the same node name uses the same numbers: its note must not match an action of this log.
+        // Another log of the same node name uses the same IDs. Its record must not match a transaction of this log.
         string action = claim.Promised.Log == parts.Self.Log
             ? claim.Branch.Action.ToString()
             : $"{claim.Branch.Action} of log {claim.Promised.Log}";
@@ -178,7 +184,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
             parts.Logger, server.Definition.Name, by, commits ? "commits" : "rolls back", found.NativeName);
     }
 
-    /// <summary>Tells the manager of the branch, and waits until that has finished it.</summary>
+    /// <summary>Reports the branch to the manager by a scan, and waits until the manager has finished it.</summary>
     private async Task FinishAsync(DatabaseServer server, string name, CancellationToken cancel)
     {
         if (await server.Worker.ScanInTimeAsync(cancel).ConfigureAwait(false) is { } why)
@@ -214,17 +220,17 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
         }
     }
 
-    /// <summary>Copied from a list or a sentence, where a name of others stands as it can be seen.</summary>
+    /// <summary>True if the operator has typed the name as Ccr prints it: as an SQL literal, or with escapes.</summary>
     private static bool IsShownAs(string name, string shown) =>
         SqlText.Literal(name) == shown || Printable.Of(name) == shown;
 
     private DatabaseServer Of(string name) => databases.Find(name) ?? throw Refused(
         RefusalCode.NoSuchServer, $"This node has no database {name}: 'ccrctl databases' lists those that it has.");
 
-    private static string Deed(bool commits) => commits ? "committed" : "rolled back";
+    private static string OutcomeText(bool commits) => commits ? "committed" : "rolled back";
 
-    /// <summary>Its name alone does not say what became of it: its own manager's log does.</summary>
-    private static string StrangerMessage(DatabaseServer server, PreparedBranch found, NodeName? node) =>
+    /// <summary>The message for a branch of another manager. Only that manager's log has the outcome.</summary>
+    private static string OtherManagerMessage(DatabaseServer server, PreparedBranch found, NodeName? node) =>
         $"{server.Database.Quoted(found.NativeName)} belongs to " + (node is { } known
             ? $"the manager of node {known}: run 'ccrctl orphans' there to see its decision, and start that node if it "
                 + "is down. It finishes the branch automatically. "
