@@ -23,7 +23,7 @@ internal static class CcrGuard
         {
             throw new CheckpointFailedException(
                 $"The program uses Ccr, and connected outside its group without a door after checkpoint {number}. "
-                + $"{Risk} Start it with 'run --anew', and Ccr recovers from its log.");
+                + $"{Risk} Repeat its 'artemis run' with --anew, and Ccr recovers from its log.");
         }
 
         bool isCurrent =
@@ -32,7 +32,7 @@ internal static class CcrGuard
         {
             throw new CheckpointFailedException(
                 $"The program uses Ccr, and its outbound doors have released output since checkpoint {number}. {Risk} "
-                + "Restart it without --at, or start it with 'run --anew'.");
+                + "Restart it without --at, or repeat its 'artemis run' with --anew.");
         }
     }
 

@@ -142,7 +142,7 @@ internal sealed class ProgramRestart(
             ?? throw new CheckpointFailedException($"The group '{options.Folder.Name}' has no committed checkpoint.");
         return !options.Folder.HasEnded ? last : throw new CheckpointFailedException(
             $"The program of '{options.Folder.Name}' exited by itself, and its last responses were released. A restart "
-            + $"would undo them. Start it again with 'run --anew', or restart anyway with --at {last}.");
+            + $"would undo them. Repeat its 'artemis run' with --anew, or restart anyway with --at {last}.");
     }
 
     private string Others(long number)

@@ -106,7 +106,7 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
             return Report(
                 TrialState.OldJacket,
                 "The program was started by Ccr 0.2.0 or earlier. With its old jacket, checkpoints need unchanged "
-                + "executables and libraries, and have no trial restore. Start it again with 'run --anew'.");
+                + "executables and libraries, and have no trial restore. Repeat its 'artemis run' with --anew.");
         }
 
         NamedResources named = new(processes);

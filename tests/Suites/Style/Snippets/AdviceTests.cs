@@ -17,6 +17,7 @@ public sealed partial class AdviceTests
     private static Terminal Silent => new(TextWriter.Null, TextWriter.Null, TextReader.Null, interactive: false);
 
     [Fact]
+    [Trait("Category", "Integration")]
     public async Task Every_command_in_the_source_runs_as_printed()
     {
         (string At, string Text)[] texts =

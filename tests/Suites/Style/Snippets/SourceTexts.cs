@@ -76,7 +76,7 @@ internal sealed partial class SourceTexts
         BinaryExpressionSyntax sum when sum.IsKind(SyntaxKind.AddExpression) =>
             [.. Join(Expand(sum.Left, expanding), Expand(sum.Right, expanding))],
         BinaryExpressionSyntax fallback when fallback.IsKind(SyntaxKind.CoalesceExpression) =>
-            [.. Expand(fallback.Left, expanding), .. Expand(fallback.Right, expanding)],
+            [.. Expand(fallback.Left, expanding).Except([Sample]), .. Expand(fallback.Right, expanding)],
         ConditionalExpressionSyntax choice =>
             [.. Expand(choice.WhenTrue, expanding), .. Expand(choice.WhenFalse, expanding)],
         SwitchExpressionSyntax choice => [.. choice.Arms.SelectMany(arm => Expand(arm.Expression, expanding))],
