@@ -80,7 +80,7 @@ public sealed record FrameAddress
         if (!hasCertificates && !IPAddress.IsLoopback(host))
         {
             return $"Will not listen on {this}: without certificates, traffic is neither encrypted nor authenticated. "
-                + "Create them with 'ccrctl node init', or listen on 127.0.0.1 or [::1].";
+                + "Create them with 'ccrctl node init NAME', or listen on 127.0.0.1 or [::1].";
         }
 
         return announced is null && (host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any))

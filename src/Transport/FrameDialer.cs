@@ -96,7 +96,7 @@ public static class FrameDialer
             socket.Dispose();
             throw new IOException(
                 $"{node} is on another machine, {address}, and this node has no certificate: create one with 'ccrctl "
-                + "node init'.");
+                + "node init NAME'.");
         }
 
         // Who does not speak TLS may take our greeting for the beginning of something long, and wait for its end.

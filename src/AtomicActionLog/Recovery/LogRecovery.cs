@@ -16,7 +16,8 @@ internal sealed class LogRecovery
     /// <summary>Ends the error for a log that has lost records. A backup would lack the later decisions.</summary>
     internal const string LostRecordsAdvice =
         "Do not restore the log from a backup. If the node's current log exists elsewhere, start the node there. "
-        + "Otherwise run 'ccrctl node new-log' for its data directory (docs/TROUBLESHOOTING.md). Nothing was changed.";
+        + "Otherwise run 'ccrctl node new-log --data DIR' for its data directory (docs/TROUBLESHOOTING.md). "
+        + "Nothing was changed.";
 
     private readonly LogFiles _files;
     private readonly LogIdentityFile _identity;

@@ -32,7 +32,8 @@ internal static class OldCopyFile
             throw new LogFailedException(
                 $"The log in '{files.Root}' is an old copy, and is not used again: "
                 + $"{Encoding.UTF8.GetString(files.Disk.ReadAll(files.OldCopy)).Trim()} Start the node on its newest "
-                + "log. If that log is lost, run 'ccrctl node new-log' for this directory. Nothing was changed.");
+                + "log. If that log is lost, run 'ccrctl node new-log --data DIR' for this directory. Nothing was "
+            + "changed.");
         }
     }
 }

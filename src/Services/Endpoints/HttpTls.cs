@@ -76,7 +76,7 @@ internal sealed class HttpTls(TlsFolder folder, IReadOnlyCollection<string> name
                 }
 
                 DateTime written = folder.Exists ? File.GetLastWriteTimeUtc(folder.NodeCertificate)
-                    : throw new IOException("The node has no certificates: create them with 'ccrctl node init'.");
+                    : throw new IOException("The node has no certificates: create them with 'ccrctl node init NAME'.");
                 if (_issued is not { } issued || issued.Written != written)
                 {
                     _issued = issued = (written, SslStreamCertificateContext.Create(Issue(), null, offline: true));

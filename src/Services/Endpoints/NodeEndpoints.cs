@@ -108,7 +108,7 @@ internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider
     /// <summary>Other machines get only the probes.</summary>
     /// <remarks>Run <c>ccrctl node init</c>. Do not proxy the loopback port without authentication.</remarks>
     [LoggerMessage(912, LogLevel.Warning, "Other machines get only the probes at {Address}. The metrics and the "
-        + "console need certificates: create them with 'ccrctl node init'.")]
+        + "console need certificates: create them with 'ccrctl node init NAME'.")]
     private static partial void HttpWithoutCertificates(ILogger logger, IPEndPoint address);
 
     private async Task<EndpointResponse> RespondAsync(

@@ -85,7 +85,7 @@ internal sealed class AccessRules
     /// <summary>The same where a port of the loopback is all that stands between two nodes.</summary>
     public static string MessageAtPort(string user, Rights missing) => missing == Rights.Serve
         ? $"User {user} may not connect as another node: grant that with the setting Access:Serve of this node's "
-            + "services, or give both nodes certificates ('ccrctl node init')."
+            + "services, or give both nodes certificates ('ccrctl node init NAME')."
         : Message(user, missing);
 
     private static string Words(Rights right) => right switch

@@ -35,7 +35,7 @@ internal sealed class LoopbackAccess
             options.Log?.Invoke(
                 $"tcp:{listening.LocalEndPoint} cannot identify the users that connect (neither sock_diag nor "
                 + "/proc/net/tcp can be read): any user of this machine can connect as another node. If the machine "
-                + "has other users, create certificates with 'ccrctl node init'.");
+                + "has other users, create certificates with 'ccrctl node init NAME'.");
         }
 
         return null;
@@ -51,7 +51,7 @@ internal sealed class LoopbackAccess
         {
             return "The system cannot identify its user: the connection closed immediately, "
                 + "or " + (Platform.IsWindows
-                ? "belongs to another user. Nodes of different users need certificates ('ccrctl node init')."
+                ? "belongs to another user. Nodes of different users need certificates ('ccrctl node init NAME')."
                 : "comes from another container.");
         }
 

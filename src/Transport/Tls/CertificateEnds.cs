@@ -23,7 +23,7 @@ public static class CertificateEnds
         {
             using X509Certificate2 own = TlsFiles.ReadCertificate(folder.NodeCertificate);
             all.Add(Of(own, now, folder.Renewal.IsUnderWay
-                ? "when all other nodes trust the next one, switch to it: ccrctl node renew --show"
+                ? "when all other nodes trust the next one, switch to it: ccrctl node renew --activate"
                 : "'ccrctl node renew' creates the next one"));
         }
 

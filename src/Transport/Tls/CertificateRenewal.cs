@@ -37,7 +37,7 @@ public sealed class CertificateRenewal(TlsFolder folder)
         {
             throw new IOException(
                 $"The next certificate already exists: {NextCertificate}. When all other nodes trust it, switch to it "
-                + "with 'ccrctl node renew --show'.");
+                + "with 'ccrctl node renew --activate'.");
         }
 
         using X509Certificate2 current = TlsFiles.ReadCertificate(folder.NodeCertificate);

@@ -118,6 +118,6 @@ internal sealed class PeerValidator(NodeName? expected, bool applicationsToo)
         string who = $"the certificate of '{Printable.Of(name)}' (SHA-256 {digits}..)";
         return chain.ChainStatus.Any(status => status.Status == X509ChainStatusFlags.NotTimeValid)
             ? $"{who} is only valid from {certificate.NotBefore:yyyy-MM-dd} to {certificate.NotAfter:yyyy-MM-dd}"
-            : $"{who} is not trusted here: add it with 'ccrctl node trust'";
+            : $"{who} is not trusted here: add it with 'ccrctl node trust FILE'";
     }
 }

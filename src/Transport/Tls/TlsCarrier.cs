@@ -178,7 +178,8 @@ internal sealed class TlsCarrier : Carrier
 
     /// <summary>Under TLS 1.3 our certificate is judged when we have greeted each other already.</summary>
     private string TurnedAway() =>
-        $"{Peer.Node} closed the connection without a response; it may not trust this node ('ccrctl node trust' there)";
+        $"{Peer.Node} closed the connection without a response; it may not trust this node "
+        + "('ccrctl node trust FILE' there)";
 
     private static string Reason(Exception e) => Printable.Clause((e.InnerException ?? e).Message);
 }

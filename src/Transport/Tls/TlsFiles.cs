@@ -104,7 +104,7 @@ internal static class TlsFiles
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
             string what = e is not UnauthorizedAccessException ? Printable.Clause(e.Message)
-                : $"this user may not read '{key}', which belongs to the user who ran 'ccrctl node init'. Give it to "
+                : $"this user may not read '{key}', which belongs to the user who ran 'node init'. Give it to "
                 + "the user of the node's services. To let a group run applications, use chgrp and chmod 640 on "
                 + "application.key";
             throw new IOException($"The certificate '{certificate}' cannot be used: {what}.", e);

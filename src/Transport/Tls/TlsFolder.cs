@@ -79,7 +79,7 @@ public sealed class TlsFolder(string path)
         X509Certificate2 certificate = TlsFiles.ReadCertificate(file);
         NodeName node = SubjectOf(certificate) ?? throw new IOException(
             $"The subject of '{file}' is '{Printable.Of(certificate.Subject)}', which is not a node name: use the "
-            + "node.crt that 'ccrctl node init' created.");
+            + "node.crt that 'node init' created.");
         if (CertificateMaker.IsOfApplications(certificate))
         {
             throw new IOException(

@@ -12,6 +12,6 @@ internal static class FailoverRule
     /// <summary>The proofs that need no question to the new server. Null if there is none.</summary>
     public static string? ProofOf(bool wasSynchronous, bool isDeclared) =>
         wasSynchronous ? "The standby was synchronous"
-        : isDeclared ? "The setting FailoversLoseNothing is on"
+        : isDeclared ? "The setting FailoversLoseNothingIn or FailoversLoseNothing covers it"
         : null;
 }

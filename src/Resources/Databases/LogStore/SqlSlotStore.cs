@@ -40,6 +40,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         {
             DownAfter = SqlHeartbeat.DownAfter,
             MayBeDropped = true,
+            Command = $"{StoreInfo.StatusCommand}{(databases.StoreSql is MySqlStore ? " --kind mysql" : "")}",
         };
         Table = new SlotTable(databases, _application, connect);
         Reports = new StoreReports(Info.Name, databases.StoreSql.Slots, logger, time)
@@ -135,7 +136,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     }
 
     public HealthProblem HealthOf(StoreProblem problem) => new(
-        ProblemKinds.StoreDegraded, HealthLevel.Critical, Info.Name, Reports.TextOf(problem), StoreInfo.StatusCommand);
+        ProblemKinds.StoreDegraded, HealthLevel.Critical, Info.Name, Reports.TextOf(problem), Info.Command);
 
     public async Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel)
     {

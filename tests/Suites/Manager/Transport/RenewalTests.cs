@@ -98,7 +98,7 @@ public sealed class RenewalTests : IDisposable
         Assert.Contains("ccrctl node renew", Assert.Throws<IOException>(none.Show).Message, StringComparison.Ordinal);
         _tokyo.Renewal.Begin(DateTimeOffset.UtcNow);
         Assert.Contains(
-            "ccrctl node renew --show",
+            "ccrctl node renew --activate",
             Assert.Throws<IOException>(() => _tokyo.Renewal.Begin(DateTimeOffset.UtcNow)).Message,
             StringComparison.Ordinal);
     }

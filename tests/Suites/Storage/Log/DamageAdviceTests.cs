@@ -57,7 +57,7 @@ public sealed class DamageAdviceTests : IDisposable
     private static void AssertAdvice(string cause, string? message)
     {
         Assert.Contains(cause, message, StringComparison.Ordinal);
-        Assert.Contains("'ccrctl node new-log'", message, StringComparison.Ordinal);
+        Assert.Contains("'ccrctl node new-log --data DIR'", message, StringComparison.Ordinal);
         Assert.Contains("Do not restore the log from a backup", message, StringComparison.Ordinal);
         Assert.DoesNotContain("from a complete copy", message, StringComparison.Ordinal);
     }
