@@ -8,16 +8,16 @@ namespace Ccr.Client;
 /// <summary>What a database's error means for a retry.</summary>
 internal enum ErrorKind
 {
-    /// <summary>The table does not list it. It is retried if its driver calls it transient.</summary>
+    /// <summary>The table does not list the error. It is retried if its driver marks it as transient.</summary>
     Other,
 
     /// <summary>A serialization failure or a deadlock.</summary>
     Conflict,
 
-    /// <summary>The session is gone, or the server takes no work for the moment.</summary>
+    /// <summary>The session is lost, or the server is temporarily unavailable.</summary>
     Unavailable,
 
-    /// <summary>It ends the session, but a retry would fail in the same way, or add to an overload.</summary>
+    /// <summary>The error ends the session, but a retry would fail in the same way, or add to an overload.</summary>
     Permanent,
 
     /// <summary>The statement may have committed.</summary>
@@ -54,7 +54,9 @@ internal static class DatabaseErrors
         .SelectMany(row => row.Codes.Select(code => KeyValuePair.Create((row.Engine, (string?)code), row.Kind)))
         .ToFrozenDictionary();
 
-    /// <summary>Looks only at this exception, and at a socket's error inside a driver's.</summary>
+    /// <summary>
+    /// Classifies this exception alone. Of its inner exceptions, only a socket or stream error counts.
+    /// </summary>
     public static ErrorKind KindOf(Exception error)
     {
         if (error is not DbException database)
@@ -74,7 +76,10 @@ internal static class DatabaseErrors
             : ErrorKind.Other;
     }
 
-    /// <summary>For the error of a session that is now closed. False if the program or a limit has closed it.</summary>
+    /// <summary>
+    /// True if the error may be why a session is now closed. False if a cancellation or a server's limit has closed the
+    /// session.
+    /// </summary>
     public static bool MayHaveEndedSession(Exception error) =>
         TransientErrors.CausesOf(error).Any(static cause => cause is DbException or SocketException or IOException)
         && !TransientErrors.CausesOf(error).Any(

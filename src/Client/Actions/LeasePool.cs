@@ -4,8 +4,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.Client;
 
 /// <summary>
-/// Leased identifiers, so that opening an action costs no round trip. The next block is asked for when half of the last
-/// one is used. A block lives and dies with its session.
+/// Holds transaction IDs leased from the manager, so that opening an action costs no round trip. The next block is
+/// requested when half of the current block is used. A block is valid only as long as its session.
 /// </summary>
 internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> session)
 {
@@ -21,7 +21,7 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
     public static Refusal Drained(NodeName node) =>
         new(RefusalCode.RetryLater, $"Node {node} is drained for maintenance, and rejects new transactions.");
 
-    /// <summary>While a session's node is drained, no identifier is given out.</summary>
+    /// <summary>While a session's node is drained, the pool hands out no ID of that session.</summary>
     public void SetDrained(ManagerSession of, bool isDrained)
     {
         lock (_lock)
@@ -41,7 +41,7 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
         }
     }
 
-    /// <summary>An identifier, and the block that it has to be given back to.</summary>
+    /// <summary>Returns the next transaction ID, and the block to which the ID must be returned.</summary>
     public async ValueTask<(LeaseBlock Block, AtomicActionId Action)> NextAsync(CancellationToken cancellation)
     {
         while (true)
@@ -73,7 +73,7 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
         }
     }
 
-    /// <summary>One question at a time; the caller holds the lock.</summary>
+    /// <summary>Requests a block, unless a request is already in flight. The caller holds the lock.</summary>
     private Task Ask()
     {
         if (_asking is null or { IsCompleted: true })
@@ -107,7 +107,9 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
         }
     }
 
-    /// <summary>It gives back the blocks that are over, and forgets them.</summary>
+    /// <summary>
+    /// Builds the next lease request, which also returns the finished blocks. The pool drops those blocks.
+    /// </summary>
     private LeaseActions NextRequest(ManagerSession live)
     {
         lock (_lock)

@@ -3,7 +3,7 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Client;
 
-/// <summary>Asks what became of an action until the manager tells, with growing pauses.</summary>
+/// <summary>Polls the manager, with backoff, until it reports the outcome of an action.</summary>
 internal sealed class OutcomeQuery(
     CcrClient client, AtomicActionId action, ManagerIdentity asked, TimeSpan timeout, TimeProvider time)
 {
@@ -38,7 +38,10 @@ internal sealed class OutcomeQuery(
         }
     }
 
-    /// <summary>The session broke because the manager ended. The next one may have another log.</summary>
+    /// <summary>
+    /// Queries the embedded manager's host. The session broke because that manager ended, and the next manager may have
+    /// another log.
+    /// </summary>
     private (CcrOutcome? Outcome, string Last) AskHost(IManagerHost host) => host.OutcomeOf(asked, action) switch
     {
         null => (null, "The manager is still stopping."),

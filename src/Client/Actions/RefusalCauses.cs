@@ -3,7 +3,9 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
-/// <summary>Keeps the driver's exception beside a refusal, which is a value of the wire and cannot hold one.</summary>
+/// <summary>
+/// Associates a driver's exception with a refusal. A refusal is a wire value, and cannot hold an exception.
+/// </summary>
 internal static class RefusalCauses
 {
     private static readonly ConditionalWeakTable<Refusal, Exception> Causes = [];

@@ -4,8 +4,8 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Client;
 
 /// <summary>
-/// Limits a client's retries after the timeouts and refusals of load of each service (ADR 0022). Each service has a
-/// token bucket. A retry takes a token, and ten commits return one.
+/// Limits a client's retries after a service has timed out or has rejected a request for overload (ADR 0022). Each
+/// service has a token bucket. A retry takes a token, and ten commits return one.
 /// </summary>
 /// <remarks>
 /// Polly has no retry budget. Its circuit breaker would reject first attempts, and its rate limiters refill with time
@@ -58,7 +58,8 @@ internal sealed class RetryBudget
 
     private bool TryTake(AtomicAction action, string service)
     {
-        // A commit does not say which services it has used below its own. The failed attempt's services stand for them.
+        // A commit does not report which services were called indirectly. So commits that call the same services as the
+        // failed attempt refill the bucket.
         string[] path = [.. action.AtServers.Places.Keys];
         path = path.Length == 0 || path.Contains(service) ? [service] : path;
         lock (_lock)

@@ -20,18 +20,22 @@ internal sealed class RunAttempt(RunAttempt? previous)
 
     public static RunAttempt? Current => Ambient.Value is { HasEnded: false } running ? running : null;
 
-    /// <summary>That of the attempt which has started the running code, also after its end.</summary>
+    /// <summary>
+    /// The fence of the attempt that has started the running code, also after that attempt has ended.
+    /// </summary>
     public static AttemptFence? Fence => Ambient.Value?._fence;
 
     public bool HasEnded { get; set; }
 
-    /// <summary>Why it was rolled back.</summary>
+    /// <summary>The error for which the attempt was rolled back.</summary>
     public Exception? Failure { get; set; }
 
-    /// <summary>An error after which it must not commit, even if the work catches that error.</summary>
+    /// <summary>An error after which the attempt must not commit, even if the work catches that error.</summary>
     public Exception? Rejection { get; set; }
 
-    /// <summary>UTC ticks of the first attempt. A retry keeps its age, or it would lose every deadlock.</summary>
+    /// <summary>
+    /// The start of the first attempt, in UTC ticks. A retry keeps this age, or it would lose every deadlock.
+    /// </summary>
     public long Began { get; } = previous?.Began ?? DateTime.UtcNow.Ticks;
 
     public RunAttempt? Previous => previous;
@@ -40,7 +44,9 @@ internal sealed class RunAttempt(RunAttempt? previous)
     public ConcurrentDictionary<object, object?[]?> Saved =>
         LazyInitializer.EnsureInitialized(ref _saved, static () => new(1, 4, SavedComparer.Instance));
 
-    /// <summary>Makes it current for the rest of the calling method, which runs the work in a scope.</summary>
+    /// <summary>
+    /// Makes this attempt current for the rest of the calling method, which runs the work in a scope.
+    /// </summary>
     public void Enter(AttemptFence fence)
     {
         (Ambient.Value, _fence) = (this, fence);
@@ -57,7 +63,10 @@ internal sealed class RunAttempt(RunAttempt? previous)
     public RunAttempt? SavedEarlier(object key) =>
         previous is null || previous._saved?.ContainsKey(key) == true ? previous : previous.SavedEarlier(key);
 
-    /// <summary>Registers a reset. It throws <see cref="StaleState"/> if there must be no retry.</summary>
+    /// <summary>
+    /// Registers a callback that resets state before a retry. The callback throws <see cref="StaleState"/> to forbid
+    /// the retry.
+    /// </summary>
     public void BeforeRetry(Action reset)
     {
         lock (_lock)

@@ -1,17 +1,22 @@
 namespace Ccr.Client;
 
-/// <summary>What several parts of a program want at the same time, the first of them gets for all.</summary>
-/// <param name="guard">Guards what is looked up, too.</param>
+/// <summary>
+/// Merges concurrent requests for the same named value: the first caller creates it, and the others wait.
+/// </summary>
+/// <param name="guard">
+/// The lock for the list of requests. It also protects the data that a request's Find reads.
+/// </param>
 /// <param name="sharesFailure">
-/// True: the others fail as the first did. False: each looks again, and may be the next to get it.
+/// If true, waiting callers get the first caller's exception. If false, each looks the value up again, and may be the
+/// next to create it.
 /// </param>
 internal sealed class SingleFlight(Lock guard, bool sharesFailure)
 {
     private Flight? _underWay;
 
-    /// <summary>What is there already; else what is got now.</summary>
-    /// <param name="mine">What this caller wants.</param>
-    /// <param name="cancellation">Ends the wait, of this caller alone.</param>
+    /// <summary>Returns the existing value, or creates it, or waits for the caller that is creating it.</summary>
+    /// <param name="mine">This caller's request.</param>
+    /// <param name="cancellation">Cancels only this caller's wait.</param>
     public async ValueTask<T> GetAsync<T>(Flight<T> mine, CancellationToken cancellation)
         where T : class
     {
@@ -74,34 +79,36 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
 
         if (failure is null)
         {
-            flight.Over?.SetResult(); // the others find it, or get it themselves
+            flight.Over?.SetResult(); // the waiters find the value, or create it themselves
         }
         else
         {
             flight.Over?.SetException(failure);
-            _ = flight.Over?.Task.Exception; // seen, also when nobody waits any more
+            _ = flight.Over?.Task.Exception; // marks the exception as observed, in case no waiter is left
         }
     }
 
-    /// <summary>A list, because few are under way at a time, and usually one.</summary>
+    /// <summary>
+    /// A request in flight. Requests form a linked list, because there are few at a time, and usually one.
+    /// </summary>
     internal abstract class Flight(string name)
     {
         public Flight? Next;
 
         public string Name => name;
 
-        /// <summary>Null until a second caller waits.</summary>
+        /// <summary>Completes when the request has ended. Null until a second caller waits.</summary>
         public TaskCompletionSource? Over { get; set; }
     }
 
-    /// <summary>One caller's request for the thing with this name.</summary>
+    /// <summary>One caller's request for the value with this name.</summary>
     internal abstract class Flight<T>(string name) : Flight(name)
         where T : class
     {
-        /// <summary>Looks for it, under the lock.</summary>
+        /// <summary>Returns the value if it exists, or null. Called under the lock.</summary>
         public abstract T? Find();
 
-        /// <summary>Gets it, so that it is found afterwards.</summary>
+        /// <summary>Creates the value, and stores it where <see cref="Find"/> looks.</summary>
         public abstract ValueTask<T> GetAsync(CancellationToken cancellation);
     }
 }

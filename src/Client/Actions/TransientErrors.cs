@@ -16,7 +16,7 @@ internal static class TransientErrors
     /// <summary>True for a serialization failure or a deadlock.</summary>
     public static bool IsConflict(Exception error) => Has(error, ErrorKind.Conflict);
 
-    /// <summary>True for a lost connection, or a server that takes no work for the moment.</summary>
+    /// <summary>True for a lost connection, or a server that is temporarily unavailable.</summary>
     public static bool IsUnavailable(Exception error) =>
         Has(error, ErrorKind.Unavailable) || CausesOf(error).Any(static cause => Marked.TryGetValue(cause, out _));
 
@@ -28,7 +28,8 @@ internal static class TransientErrors
     public static void Mark(Exception error) => Marked.TryAdd(error, null);
 
     /// <summary>
-    /// Npgsql remembers that none of several hosts is a primary, as during a switchover. That error has no code.
+    /// True for Npgsql's error that none of several hosts is a primary, as during a switchover. Npgsql caches that
+    /// state, and the error has no code.
     /// </summary>
     private static bool IsWithoutPrimary(Exception error) =>
         error is DbException { InnerException: null, Message: "No suitable host was found." };
@@ -37,7 +38,9 @@ internal static class TransientErrors
     public static bool IsOfFailedBranch(Exception error) => CausesOf(error).Any(
         static cause => cause is CcrRolledBackException or DbException { SqlState: "25P02" or "XAE07" });
 
-    /// <summary>True if something may have committed, or a retry would use wrong state. Nothing overrides it.</summary>
+    /// <summary>
+    /// True if something may have committed, or a retry would use stale state. No option overrides this.
+    /// </summary>
     public static bool ForbidsRetry(Exception error) => Has(error, ErrorKind.InDoubt) || HasEffectOutside(error)
         || CausesOf(error).Any(static cause => cause is CcrOutcomeUnknownException or TransactionInDoubtException
             or CcrRolledBackException { Outcome.Damages.Count: > 0 } or StaleStateException);

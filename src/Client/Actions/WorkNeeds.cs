@@ -1,18 +1,18 @@
 namespace Ccr.Client;
 
-/// <summary>The kinds of things that work can need. Their names are stored in a consumer's notes.</summary>
+/// <summary>The kinds of dependencies that work can have. Their names are stored in a consumer's notes.</summary>
 internal enum NeedKind
 {
-    /// <summary>A database that answers.</summary>
+    /// <summary>A database that responds.</summary>
     Database,
 
-    /// <summary>A database that takes writes.</summary>
+    /// <summary>A database that accepts writes.</summary>
     Writes,
 
     /// <summary>A service that begins branches.</summary>
     Service,
 
-    /// <summary>A manager that takes transactions.</summary>
+    /// <summary>A manager that accepts transactions.</summary>
     Manager,
 
     /// <summary>The inbox's tables.</summary>
@@ -22,26 +22,28 @@ internal enum NeedKind
     Inbox,
 }
 
-/// <summary>Something that work needs, and that a probe can check.</summary>
-/// <param name="Kind">What it is.</param>
+/// <summary>A dependency of the work, which a probe can check.</summary>
+/// <param name="Kind">The kind of dependency.</param>
 /// <param name="Name">The database or the service. It is empty for the other kinds.</param>
 internal sealed record Need(NeedKind Kind, string Name = "")
 {
     public string Text => $"{Kind} {Name}";
 
-    /// <summary>Null for a kind of a later version.</summary>
+    /// <summary>Parses <see cref="Text"/>. Returns null for a kind that only a later version knows.</summary>
     public static Need? Parse(string text) =>
         text.Split(' ', 2) is [var kind, var name] && Enum.TryParse(kind, out NeedKind known) ? new(known, name) : null;
 }
 
-/// <summary>Records the databases and services that the transactions of a consumer's attempt have asked for.</summary>
+/// <summary>
+/// Records the databases and services that the transactions of a consumer's attempt have tried to use.
+/// </summary>
 internal sealed class WorkNeeds
 {
     private static readonly AsyncLocal<WorkNeeds?> Ambient = new();
 
     private readonly List<(NeedKind Kind, string Name)> _all = [];
 
-    /// <summary>Null outside a consumer's attempt.</summary>
+    /// <summary>The recorder of the running attempt. Null outside a consumer's attempt.</summary>
     public static WorkNeeds? Current { get => Ambient.Value; set => Ambient.Value = value; }
 
     public IReadOnlyList<Need> All
@@ -55,7 +57,9 @@ internal sealed class WorkNeeds
         }
     }
 
-    /// <summary>One of them has returned an error. The work may have caught it, and thrown another.</summary>
+    /// <summary>
+    /// True if a dependency has returned an error. The work may have caught that error, and thrown another.
+    /// </summary>
     public bool HasError { get; private set; }
 
     public bool HasRefusedWrite { get; private set; }

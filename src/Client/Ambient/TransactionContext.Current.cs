@@ -4,15 +4,16 @@ using System.Transactions;
 namespace Ccr.Client;
 
 /// <content>
-/// The only reader of ambient state (eng/OneTransaction.targets). What CcrAmbient has entered comes first, and then
-/// the TransactionScope. In a handler's RunAsync, an inner scope with Suppress or RequiresNew hides the branch.
+/// The only reader of ambient state (eng/OneTransaction.targets). A transaction entered through CcrAmbient takes
+/// precedence over the TransactionScope. In a handler's RunAsync, an inner scope with Suppress or RequiresNew hides the
+/// branch.
 /// </content>
 internal abstract partial class TransactionContext
 {
     private static readonly AsyncLocal<Entry?> Entries = new();
     private static Func<AtomicAction?>[] s_sources = [];
 
-    /// <summary>Set once Ccr takes part in scopes.</summary>
+    /// <summary>The map from scopes to actions. Null until Ccr takes part in scopes.</summary>
     public static IScopeActions? Scopes { get; set; }
 
     /// <summary>The current transaction, or null. Ccr joins the current scope if it has not done so yet.</summary>
@@ -32,7 +33,7 @@ internal abstract partial class TransactionContext
     /// <summary>True in an entered action, in a service's request, and after EnterNothing.</summary>
     public static bool IsEntered => CurrentEntry is not null;
 
-    /// <summary>True in any transaction. Ccr does not join a scope for this.</summary>
+    /// <summary>True in any transaction. Reading this property does not make Ccr join a scope.</summary>
     public static bool IsActive => Scope is not null || Current is not null;
 
     /// <summary>The transaction of the current TransactionScope or RunAsync, unless it stands for a branch.</summary>
@@ -102,7 +103,7 @@ internal abstract partial class TransactionContext
         return null;
     }
 
-    /// <param name="context">Null after EnterNothing.</param>
+    /// <param name="context">The entered transaction. Null after EnterNothing.</param>
     /// <param name="suppression">Hides the scope of a handler's RunAsync from drivers too.</param>
     private sealed class Entry(TransactionContext? context, TransactionScope? suppression) : IDisposable
     {

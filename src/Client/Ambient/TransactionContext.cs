@@ -66,7 +66,7 @@ internal abstract partial class TransactionContext
     {
         public BranchContext Branch => branch;
 
-        /// <summary>False if the request has never asked for its transaction, and so has done no work in it.</summary>
+        /// <summary>False if the request has never accessed its transaction, and so has done no work in it.</summary>
         public bool IsUsed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
         public override object Identity => branch;

@@ -7,10 +7,10 @@ namespace Ccr.Client;
 /// <summary>An enlisted branch whose commit can be observed when recovery finishes it.</summary>
 internal interface IObservableBranch
 {
-    /// <summary>True if it was prepared, and this process has not seen it commit.</summary>
+    /// <summary>True if the branch was prepared, and this process has not seen it commit.</summary>
     bool MayBePrepared { get; }
 
-    /// <summary>Asks its database. False also if that does not answer.</summary>
+    /// <summary>Queries the branch's database. Also returns false if the database does not respond.</summary>
     Task<bool> IsFinishedAsync();
 }
 
@@ -23,10 +23,12 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
     private readonly Lock _lock = new();
     private List<(Func<Task> Call, Activity? Span, Savepoint? In)>? _waiting = [];
 
-    /// <summary>The enlisted branches when the commit began. The commit forgets them as they end.</summary>
+    /// <summary>
+    /// The enlisted branches when the commit began. The action itself drops each branch when it ends.
+    /// </summary>
     public IReadOnlyList<IApplicationBranch> Branches { get; set; } = [];
 
-    /// <summary>The commit has returned without the confirmation of its services.</summary>
+    /// <summary>True if the commit has returned without the confirmation of its services.</summary>
     public bool MayHaveUnconfirmed { get; set; }
 
     public static Func<Task> Of(Action callback)
@@ -48,10 +50,13 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
         }
     }
 
-    /// <summary>A transaction of this process has ended. Completes when the callbacks have run, or must wait.</summary>
+    /// <summary>
+    /// Runs the callbacks after a transaction of this process has committed. The task completes when they have run, or
+    /// when they were left to wait in the background.
+    /// </summary>
     /// <param name="ended">The transaction.</param>
     /// <param name="outcome">Its outcome.</param>
-    /// <param name="areDriversFinished">In assisted mode, asks whether the drivers have committed.</param>
+    /// <param name="areDriversFinished">In assisted mode, checks whether the drivers have committed.</param>
     public Task RunAsync(AtomicAction ended, CcrOutcome outcome, Func<Task<bool>>? areDriversFinished = null)
     {
         if (!outcome.IsCommitted)
@@ -79,7 +84,9 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
         return Task.CompletedTask;
     }
 
-    /// <summary>Waits until the transaction has ended at its root. Null if that takes too long.</summary>
+    /// <summary>
+    /// Waits until the transaction has ended at its root. Returns null after a timeout or a cancellation.
+    /// </summary>
     public async Task<CompletionKind?> CompletionAsync(CancellationToken cancellation)
     {
         long began = client.Time.GetTimestamp();
@@ -98,7 +105,9 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
         return null;
     }
 
-    /// <summary>The decision is commit, and <see cref="CompletionAsync"/> has returned.</summary>
+    /// <summary>
+    /// Runs or skips the callbacks of a committed transaction, by the result of <see cref="CompletionAsync"/>.
+    /// </summary>
     public Task RunCompletedAsync(CompletionKind? completion, Func<Task<bool>>? areDriversFinished = null) =>
         completion switch
         {
@@ -109,7 +118,9 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
 
     private bool IsTooLate(long began) => client.IsDisposed || client.Time.GetElapsedTime(began) > WaitMax;
 
-    /// <summary>Branches that were left to recovery are awaited in the background.</summary>
+    /// <summary>
+    /// Runs the callbacks. If branches were left to recovery, the callbacks wait for them in the background.
+    /// </summary>
     private async Task RunCommittedAsync(Func<Task<bool>>? areDriversFinished)
     {
         List<Func<Task<bool>>> unfinished = [.. Branches.OfType<IObservableBranch>()
@@ -137,7 +148,7 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
         return Task.CompletedTask;
     }
 
-    /// <summary>Runs on the pool, and without the caller's ambient transaction, which has ended.</summary>
+    /// <summary>Runs work on the thread pool, without the caller's ambient transaction, which has ended.</summary>
     private static Task<bool> Detached(Func<Task<bool>> work)
     {
         using (ExecutionContext.SuppressFlow())

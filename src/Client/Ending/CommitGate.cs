@@ -1,6 +1,6 @@
 namespace Ccr.Client;
 
-/// <summary>Counts the commits under way, and holds new ones back while the process is about to end.</summary>
+/// <summary>Counts the commits in progress, and blocks new commits while the process is about to exit.</summary>
 internal sealed class CommitGate
 {
     private readonly Lock _lock = new();
@@ -9,7 +9,10 @@ internal sealed class CommitGate
 
     public bool IsAnyUnderWay => !_underWay.NoneAsync().IsCompleted;
 
-    /// <summary>Before the first branch is prepared. <see cref="Leave"/> has to follow.</summary>
+    /// <summary>
+    /// Waits until the gate is open. Call it before the first branch is prepared, and call <see cref="Leave"/>
+    /// afterwards.
+    /// </summary>
     public async ValueTask<bool> EnterAsync()
     {
         while (true)
@@ -30,7 +33,9 @@ internal sealed class CommitGate
 
     public void Leave() => _underWay.End();
 
-    /// <summary>Holds new commits back until a task ends. The result ends when no commit is under way.</summary>
+    /// <summary>
+    /// Blocks new commits until the given task completes. The returned task completes when no commit is in progress.
+    /// </summary>
     public Task CloseUntil(Task opened)
     {
         lock (_lock)

@@ -3,13 +3,18 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Client;
 
-/// <summary>Asks the manager whether transactions have ended in all their branches, at any node.</summary>
+/// <summary>Queries the manager whether transactions have ended in all their branches, at any node.</summary>
 internal static class CompletionQuery
 {
-    /// <summary>A service confirms within milliseconds. One that has died must not hold up its callers.</summary>
+    /// <summary>
+    /// How long to wait for confirmations. A service confirms within milliseconds, and a dead service must not block
+    /// its callers.
+    /// </summary>
     public const int PatienceMs = 2_000;
 
-    /// <summary>Returns those that have ended within the time. Without a manager that is none.</summary>
+    /// <summary>
+    /// Returns the transactions that have ended within the wait. The list is empty if no manager responds.
+    /// </summary>
     public static async Task<IReadOnlyList<Completion>> AskAsync(
         CcrClient client, IReadOnlyList<AtomicActionId> actions, int waitMs, CancellationToken cancellation)
     {
@@ -50,7 +55,10 @@ internal static class CompletionQuery
         (await session.RequestAsync(new AskCompletion(session.NextReference(), actions, waitMs), cancellation)
             .ConfigureAwait(false) as Completions)?.Items ?? [];
 
-    /// <summary>A node up to release 0.2.0 lists a transaction until the branches below it have confirmed.</summary>
+    /// <summary>
+    /// The fallback for nodes up to release 0.2.0. Such a node lists a transaction until the branches below it have
+    /// confirmed.
+    /// </summary>
     private static async Task<IReadOnlyList<Completion>> ListAsync(
         CcrClient client, IReadOnlyList<AtomicActionId> actions, CancellationToken cancellation)
     {

@@ -1,6 +1,9 @@
 namespace Ccr.Client;
 
-/// <summary>How many actions are ending behind their answer, and a way to wait until there is none.</summary>
+/// <summary>
+/// Counts commits in progress, such as those whose second phase runs after the caller has returned. A caller can wait
+/// until the count is zero.
+/// </summary>
 internal sealed class PendingEnds
 {
     private readonly Lock _lock = new();

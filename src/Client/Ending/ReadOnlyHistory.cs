@@ -3,9 +3,9 @@ using System.Collections.Concurrent;
 namespace Ccr.Client;
 
 /// <summary>
-/// Whether actions over the same databases have lately had branches that changed nothing. Only then is it asked before
-/// the first phase: with one writer left, two phases are spared; where all write, the question would cost and gain
-/// nothing.
+/// Remembers the sets of databases whose recent transactions had a branch that changed nothing. Only for those sets
+/// does a commit check for changes before the first phase. If only one branch has written, the check saves the
+/// two-phase commit. If all have written, the check is wasted.
 /// </summary>
 internal sealed class ReadOnlyHistory
 {
@@ -14,7 +14,7 @@ internal sealed class ReadOnlyHistory
 
     private readonly ConcurrentDictionary<string, int> _left = new(StringComparer.Ordinal);
 
-    /// <summary>True when it pays to ask.</summary>
+    /// <summary>True if the check for read-only branches is likely to pay off for these databases.</summary>
     public bool Expects(string databases)
     {
         if (!_left.TryGetValue(databases, out int left) || left <= 0)
@@ -26,7 +26,7 @@ internal sealed class ReadOnlyHistory
         return true;
     }
 
-    /// <summary>A branch of an action over these databases changed nothing.</summary>
+    /// <summary>Records that a branch of an action over these databases has changed nothing.</summary>
     public void Seen(string databases)
     {
         if (_left.Count < SetsMax || _left.ContainsKey(databases))

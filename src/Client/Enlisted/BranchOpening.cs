@@ -27,7 +27,7 @@ internal abstract class BranchOpening(AtomicAction action, string database)
         }
         catch
         {
-            await branch.RollbackAsync(CancellationToken.None).ConfigureAwait(false); // it was closed meanwhile
+            await branch.RollbackAsync(CancellationToken.None).ConfigureAwait(false); // the action was closed meanwhile
             throw;
         }
     }

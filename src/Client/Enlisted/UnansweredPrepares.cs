@@ -6,7 +6,7 @@ namespace Ccr.Client;
 /// </summary>
 internal sealed class UnansweredPrepares
 {
-    /// <summary>The limit of the wait where the caller's own limit is not known.</summary>
+    /// <summary>The timeout of the wait, for callers whose own timeout is not known.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);

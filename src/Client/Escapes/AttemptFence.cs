@@ -8,16 +8,19 @@ namespace Ccr.Client;
 /// its own, and the retry would repeat it. Only an attempt that commits releases its tasks at once.
 /// </summary>
 /// <param name="transaction">The attempt's transaction.</param>
-/// <param name="status">Its status, which can be read after its disposal.</param>
+/// <param name="status">The transaction's status, which can still be read after the transaction is disposed of.</param>
 /// <param name="time">The clock.</param>
 /// <param name="log">Gets the warnings.</param>
 internal sealed class AttemptFence(
     Transaction transaction, TransactionInformation status, TimeProvider time, LineLog log)
 {
-    /// <summary>The attempt may have started a background loop by accident, which must not fail for good.</summary>
+    /// <summary>
+    /// How long writes are rejected. The attempt may have started a background loop by accident, which must not fail
+    /// forever.
+    /// </summary>
     private static readonly TimeSpan Duration = TimeSpan.FromMinutes(10);
 
-    /// <summary>The commit may be waiting for the task itself.</summary>
+    /// <summary>Limits a task's wait for the commit, because the commit may be waiting for that task.</summary>
     private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
@@ -43,7 +46,10 @@ internal sealed class AttemptFence(
     /// <summary>Called in the scope of the work.</summary>
     public void BeginWork() => _scope = CurrentScope.Key;
 
-    /// <summary>Called in the scope of an inner RunAsync. False if that has joined another transaction.</summary>
+    /// <summary>
+    /// Registers the current scope, which belongs to an inner RunAsync. Returns false if that call has joined another
+    /// transaction.
+    /// </summary>
     public bool TryJoin(Transaction joined)
     {
         lock (_lock)
@@ -62,7 +68,7 @@ internal sealed class AttemptFence(
         }
     }
 
-    /// <summary>An unknown outcome counts as a failure.</summary>
+    /// <summary>Records the attempt's outcome. An unknown outcome counts as a failure.</summary>
     public void End(bool hasCommitted)
     {
         lock (_lock)
@@ -73,8 +79,10 @@ internal sealed class AttemptFence(
         }
     }
 
-    /// <summary>For a task outside every scope. It waits for a commit that is in progress.</summary>
-    /// <param name="target">The database or service that it may write to.</param>
+    /// <summary>
+    /// Returns true if a task outside every scope must not write. A commit in progress is awaited first.
+    /// </summary>
+    /// <param name="target">The database or service that the task may write to.</param>
     public async ValueTask<bool> ForbidsWriteAsync(string target)
     {
         bool? isOfWork = IsOfWork(out Task commit);
@@ -82,7 +90,7 @@ internal sealed class AttemptFence(
         return Forbids(isOfWork, target);
     }
 
-    /// <summary>The same for a synchronous caller.</summary>
+    /// <summary>The synchronous form of <see cref="ForbidsWriteAsync"/>.</summary>
     public bool ForbidsWrite(string target)
     {
         bool? isOfWork = IsOfWork(out Task commit);
@@ -113,7 +121,8 @@ internal sealed class AttemptFence(
     /// <summary>Whether the task was started in the work's own scope. Null while the work runs.</summary>
     private bool? IsOfWork(out Task commit)
     {
-        // An inner scope that has ended may have been one with Suppress. It was not, if it has aborted the transaction.
+        // An inner scope that has ended may have had the option Suppress. A scope that has aborted the transaction
+        // cannot have had that option.
         object? key = CurrentScope.Key;
         commit = Task.CompletedTask;
         lock (_lock)

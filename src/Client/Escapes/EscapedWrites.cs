@@ -3,20 +3,23 @@ using System.Transactions;
 namespace Ccr.Client;
 
 /// <summary>
-/// Finds writes that commit on their own, although their code seems to be in a transaction. Those of a failed attempt
-/// of RunAsync are rejected. Those beside a transaction that is not ambient get a warning, because they may be meant.
+/// Detects writes that commit on their own, although their code seems to be in a transaction. Writes of a failed
+/// attempt of RunAsync are rejected. Writes beside an open transaction that is not ambient only get a warning, because
+/// they may be intended.
 /// </summary>
 internal static class EscapedWrites
 {
     private static readonly AsyncLocal<Begun?> Latest = new();
 
-    /// <summary>True if writes of the running code must be checked. Ask only outside a transaction.</summary>
+    /// <summary>
+    /// True if writes of the running code must be checked. Read this property only outside a transaction.
+    /// </summary>
     public static bool AreWatched => (RunAttempt.Fence is { HasCommitted: false } || Latest.Value?.Open is not null)
         && !TransactionContext.IsEntered && CurrentScope.Find().Scope is null && TransactionContext.Scope is null;
 
     /// <summary>
-    /// Notes a transaction that the program is beginning. The caller must not be an async method, because its own
-    /// caller would not see the note.
+    /// Records a transaction that the program is beginning. The caller must not be an async method, because the
+    /// AsyncLocal value would not flow back to that method's caller.
     /// </summary>
     public static ValueTask<AtomicAction> Watch(ValueTask<AtomicAction> beginning)
     {
@@ -26,7 +29,7 @@ internal static class EscapedWrites
         async ValueTask<AtomicAction> NoteAsync() => begun.Action = await beginning.ConfigureAwait(false);
     }
 
-    /// <summary>True if the running code may only read. Ask only if <see cref="AreWatched"/>.</summary>
+    /// <summary>True if the running code may only read. Call it only if <see cref="AreWatched"/> is true.</summary>
     /// <param name="target">The database or service.</param>
     public static ValueTask<bool> AreForbiddenAsync(string target) =>
         RunAttempt.Fence?.ForbidsWriteAsync(target) ?? default;
@@ -48,7 +51,9 @@ internal static class EscapedWrites
         }
     }
 
-    /// <summary>The same for a synchronous caller. It blocks only during the commit of that caller's attempt.</summary>
+    /// <summary>
+    /// The synchronous form of <see cref="CheckAsync"/>. It blocks only while the caller's attempt commits.
+    /// </summary>
     public static void Check(string target)
     {
         if (AreWatched)

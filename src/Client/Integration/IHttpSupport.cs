@@ -4,15 +4,15 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Client.Settings;
 
 /// <summary>
-/// What CcrRuntime uses of Ccr.Http, if the program has that package. Neither references the other: Ccr.Http needs
-/// ASP.NET Core, and CcrRuntime needs a manager and drivers (docs/adr/0020).
+/// The part of Ccr.Http that CcrRuntime uses, if the program has that package. Neither assembly references the other,
+/// because Ccr.Http needs ASP.NET Core, and CcrRuntime needs a manager and drivers (docs/adr/0020).
 /// </summary>
 internal interface IHttpSupport
 {
     /// <summary>The configuration section of a service.</summary>
     const string Section = "CcrService";
 
-    /// <summary>The settings of that section.</summary>
+    /// <summary>The settings that <see cref="Section"/> may contain.</summary>
     SettingShape ShapeOf(bool serves);
 
     /// <summary>Makes the host's HTTP clients and its request pipeline carry transactions.</summary>
@@ -26,10 +26,12 @@ internal interface IHttpSupport
     /// <summary>Returns a function that gives the route of the current request, or null.</summary>
     Func<string?>? RouteOf(IServiceProvider container);
 
-    /// <summary>Starts the program's service. The inner task ends when the manager has registered it.</summary>
+    /// <summary>
+    /// Starts the program's service. The task Registered completes when the manager has registered the service.
+    /// </summary>
     /// <param name="name">The name of the service.</param>
-    /// <param name="node">The directory of its node.</param>
-    /// <param name="network">Null where the node is a separate process.</param>
+    /// <param name="node">The directory of the service's node.</param>
+    /// <param name="network">The embedded manager's network. Null if the node is a separate process.</param>
     /// <param name="bind">Binds <see cref="Section"/> to the service's options.</param>
     /// <param name="loggers">For the service's log.</param>
     /// <param name="cancellation">Cancels the start.</param>
@@ -37,11 +39,11 @@ internal interface IHttpSupport
         string name, string node, IServiceNetwork? network, Action<object> bind, ILoggerFactory loggers,
         CancellationToken cancellation);
 
-    /// <summary>Asks at a service's address for one of its replicas.</summary>
+    /// <summary>Sends a discovery request to a service's address, to find one of its replicas.</summary>
     /// <param name="container">The host's services, for its HTTP clients; null without a host.</param>
     /// <param name="service">The name of the service.</param>
-    /// <param name="address">Its base address.</param>
-    /// <param name="isUrgent">A transaction waits for it.</param>
+    /// <param name="address">The service's base address.</param>
+    /// <param name="isUrgent">True if a transaction is waiting for the result.</param>
     /// <param name="cancellation">Cancels the request.</param>
     /// <exception cref="IOException">No replica has responded.</exception>
     Task<string> DiscoverAsync(

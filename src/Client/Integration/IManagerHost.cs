@@ -9,16 +9,18 @@ namespace Ccr.Client;
 /// </summary>
 internal interface IManagerHost
 {
-    /// <summary>The database that holds the log. Null while none is chosen, or if a directory was in the end.</summary>
+    /// <summary>
+    /// The database that holds the log. Null until a store is chosen, or if the chosen store is a directory.
+    /// </summary>
     string? Database { get; }
 
-    /// <summary>Where the manager listens.</summary>
+    /// <summary>The socket on which the manager listens.</summary>
     string Socket { get; }
 
     /// <summary>Cancelled when the store has been down for so long that commits stop waiting for it.</summary>
     CancellationToken Outage { get; }
 
-    /// <summary>Null for a program that has no links to other applications.</summary>
+    /// <summary>The links to other applications. Null for a program that has none.</summary>
     Settings.IServiceNetwork? Network { get; }
 
     /// <summary>Why no transaction can begin now, or null.</summary>
@@ -33,35 +35,46 @@ internal interface IManagerHost
     /// <summary>Why another replica may have ended the sessions of this manager's transactions, or null.</summary>
     string? WhyFenced(ManagerIdentity manager);
 
-    /// <summary>Throws unless a branch may begin in a database. Nobody would recover it without a manager.</summary>
+    /// <summary>
+    /// Throws unless a branch may begin in a database. Without a manager, nothing would recover that branch.
+    /// </summary>
     /// <param name="database">The branch's database.</param>
-    /// <param name="action">Its transaction, if that began here. During an outage it continues without the log.</param>
+    /// <param name="action">
+    /// The branch's transaction, if it began in this process. During an outage it continues without the log.
+    /// </param>
     /// <param name="cancellation">Ends the wait.</param>
     Task BeforeUseAsync(string database, AtomicAction? action, CancellationToken cancellation);
 
     /// <summary>Waits for a manager that is about to start. It does not wait for a store that went down.</summary>
-    /// <param name="isNeeded">A transaction begins, so the store must not wait for the program's tables.</param>
+    /// <param name="isNeeded">
+    /// True if a transaction is beginning, so the store must not wait for the program's tables.
+    /// </param>
     /// <param name="cancellation">Ends the wait.</param>
     ValueTask PrepareAsync(bool isNeeded, CancellationToken cancellation);
 
-    /// <summary>The same for a transaction that may not need the log. Says why the store is down, or null.</summary>
+    /// <summary>
+    /// Like <see cref="PrepareAsync"/>, for a transaction that may not need the log. Returns why the store is down, or
+    /// null if it is up.
+    /// </summary>
     ValueTask<string?> PrepareTransactionAsync(CancellationToken cancellation);
 
     /// <summary>The identity for a transaction that begins now, while the store is down.</summary>
     IStandaloneIdentity Standalone();
 
-    /// <summary>A transaction that had begun while the store was down has failed, because it needs the log.</summary>
+    /// <summary>
+    /// Reports that a transaction which began while the store was down has failed, because it needs the log.
+    /// </summary>
     void MissedLog();
 
-    /// <summary>A transaction has ended.</summary>
+    /// <summary>Reports that a transaction has ended.</summary>
     void Ended();
 
-    /// <summary>Counts a transaction that the manager has not heard of in the manager's metrics.</summary>
+    /// <summary>Adds a transaction that the manager has never seen to the manager's metrics.</summary>
     void DatabaseDecided(ManagerIdentity manager, CcrOutcome outcome, TimeSpan duration);
 
     /// <summary>
-    /// How a transaction ended that this manager was asked to commit. Null while that manager's log is open.
-    /// <see cref="Outcome.InDoubt"/>: this process will never know.
+    /// The outcome of a transaction whose commit was sent to the given manager. Null while that manager's log is open.
+    /// <see cref="Outcome.InDoubt"/> means that this process will never learn the outcome.
     /// </summary>
     Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action);
 }

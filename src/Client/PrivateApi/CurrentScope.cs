@@ -4,7 +4,9 @@ using System.Transactions;
 
 namespace Ccr.Client;
 
-/// <summary>The TransactionScope of the running code. The runtime shows only its transaction in public.</summary>
+/// <summary>
+/// Finds the TransactionScope of the running code. The public API of .NET exposes only the scope's transaction.
+/// </summary>
 internal static class CurrentScope
 {
     private static readonly MethodInfo? Lookup = DotNetNames.FindScope.MethodIn(typeof(Transaction));
@@ -13,7 +15,9 @@ internal static class CurrentScope
     /// <summary>Identifies the scope in which a task was started, also after that scope has ended.</summary>
     public static object? Key => Keys?.Value;
 
-    /// <summary>The innermost scope that has not ended, and its transaction. With Suppress it has none.</summary>
+    /// <summary>
+    /// The innermost scope that has not ended, and its transaction. A scope with Suppress has no transaction.
+    /// </summary>
     public static (TransactionScope? Scope, Transaction? Transaction) Find()
     {
         object?[] found = new object?[4]; // the default lookup; the transaction, the scope, the context's transaction
@@ -21,7 +25,10 @@ internal static class CurrentScope
         return (found[2] as TransactionScope, found[1] as Transaction);
     }
 
-    /// <summary>The keys' class is not public. Every AsyncLocal of a class has the same layout.</summary>
+    /// <summary>
+    /// Finds .NET's AsyncLocal of scope keys. The key class is not public, so this casts to AsyncLocal of object. That
+    /// works because all AsyncLocals of reference types have the same layout.
+    /// </summary>
     private static AsyncLocal<object?>? FindKeys() =>
         DotNetNames.ScopeKey.StaticValueIn(DotNetNames.ScopeKey.LoadType()) is { } local
         && local.GetType() is { GenericTypeArguments: [{ IsClass: true }] } type

@@ -10,10 +10,12 @@ namespace Ccr.Client;
 /// add a member take its type as a constant "TYPE, ASSEMBLY". Their annotations make the trimmer keep the member, if
 /// the program has that assembly.
 /// </summary>
-/// <param name="isGuarantee">True if data would be at risk without the members, unless Ccr acted on that.</param>
+/// <param name="isGuarantee">True if a missing member would put data at risk, unless Ccr handled that case.</param>
 /// <param name="purpose">What Ccr does with the members.</param>
-/// <param name="without">What happens if one is missing. For a guarantee, that is a safe way or a rejection.</param>
-/// <param name="shared">Members of earlier rows that it needs too.</param>
+/// <param name="without">
+/// What happens if a member is missing. For a guarantee, that is a safe fallback or a rejection.
+/// </param>
+/// <param name="shared">Members of earlier rows that this row needs too.</param>
 internal sealed class LibraryUse(bool isGuarantee, string purpose, string without, params NamedMember[] shared)
 {
     private const MemberTypes Value = MemberTypes.Field | MemberTypes.Property;
@@ -33,7 +35,9 @@ internal sealed class LibraryUse(bool isGuarantee, string purpose, string withou
     /// <summary>The name of the assembly.</summary>
     public string Library => _members[0].Library;
 
-    /// <summary>For a use that depends on behavior which names and signatures do not show.</summary>
+    /// <summary>
+    /// Limits the row to tested major versions. Use it for behavior that names and signatures do not show.
+    /// </summary>
     public LibraryUse OnlyWithMajors(params int[] tested)
     {
         _majors = tested;
@@ -64,11 +68,14 @@ internal sealed class LibraryUse(bool isGuarantee, string purpose, string withou
 
     public bool IsTestedWith(Assembly library) => _majors?.Contains(library.GetName().Version!.Major) != false;
 
-    /// <summary>The cause and its effect. Null if the library has all members, or is another library.</summary>
+    /// <summary>
+    /// Describes a missing member or an untested version, and its effect. Null if the library has no such problem, or
+    /// is not this row's library.
+    /// </summary>
     public string? ProblemIn(Assembly library) =>
         _problems.GetOrAdd(library, static (key, self) => self.Check(key), this);
 
-    /// <summary>The same for the library of an object's class.</summary>
+    /// <summary>Calls <see cref="ProblemIn"/> for the assembly of an object's class.</summary>
     public string? ProblemOf(object instance) => ProblemIn(instance.GetType().Assembly);
 
     /// <summary>Rejects the feature if the library lacks a member.</summary>

@@ -11,7 +11,9 @@ namespace Ccr.Client;
 /// <param name="declaringType">"TYPE, ASSEMBLY".</param>
 /// <param name="kind">TypeInfo stands for the type itself.</param>
 /// <param name="name">"*" stands for all members of that kind.</param>
-/// <param name="signature">The name of a value's type, or those of the parameters' types. Null accepts any.</param>
+/// <param name="signature">
+/// The type name of a field or property, or the type names of the parameters. Null matches any signature.
+/// </param>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Kept)]
 [UnconditionalSuppressMessage("Trimming", "IL2057", Justification = Kept)]
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = Kept)]
@@ -36,7 +38,9 @@ internal sealed class NamedMember(string declaringType, MemberTypes kind, string
 
     private ConcurrentDictionary<Type, Found> Known => field ??= new(concurrencyLevel: 1, capacity: 3);
 
-    /// <summary>Earlier versions of the library have neither the member nor the feature that needs it.</summary>
+    /// <summary>
+    /// Sets the first version that has the member. Earlier versions also lack the feature that needs the member.
+    /// </summary>
     public NamedMember Since(int major, int minor = 0, int build = 0)
     {
         _since = new(major, minor, build);
@@ -49,7 +53,7 @@ internal sealed class NamedMember(string declaringType, MemberTypes kind, string
 
     public Type? TypeIn(Assembly library) => library.GetType(TypeName);
 
-    /// <summary>Loads the library. Null if the program does not have it.</summary>
+    /// <summary>Loads the library, and returns the type. Null if the program does not have the library.</summary>
     public Type? LoadType() => Type.GetType(declaringType);
 
     public bool IsTypeOf(object? instance) => instance?.GetType().FullName == TypeName;
@@ -67,7 +71,7 @@ internal sealed class NamedMember(string declaringType, MemberTypes kind, string
     /// <summary>All matching members that the type itself declares.</summary>
     public MemberInfo[] AllIn(Type type) => Array.FindAll(type.GetMember(name, kind, Declared), HasSignature);
 
-    /// <summary>Null if the owner lacks the method. The invoker does not wrap exceptions.</summary>
+    /// <summary>An invoker of the method, which does not wrap exceptions. Null if the owner lacks the method.</summary>
     public MethodInvoker? InvokerFor(object owner) => Find(owner.GetType())!.Invoker;
 
     /// <summary>The value of the field or property. Null if the owner is null, or lacks the member.</summary>

@@ -18,7 +18,7 @@ internal interface IBranchSavepoint
 
 /// <summary>One call of RunInSavepointAsync: what its work has touched, and whether that can be undone.</summary>
 /// <param name="action">The transaction.</param>
-/// <param name="unit">Its change trackers and open savepoints.</param>
+/// <param name="unit">The transaction's change trackers and open savepoints.</param>
 internal sealed class Savepoint(AtomicActionId action, UnitOfWork unit)
 {
     private static readonly AsyncLocal<Savepoint?> Ambient = new();
@@ -37,7 +37,9 @@ internal sealed class Savepoint(AtomicActionId action, UnitOfWork unit)
 
     public Savepoint? Parent { get; } = Of(action);
 
-    /// <summary>SQL savepoints form a stack, so the inner savepoints of this one run one at a time.</summary>
+    /// <summary>
+    /// Lets the inner savepoints of this savepoint run one at a time, because SQL savepoints form a stack.
+    /// </summary>
     public SemaphoreSlim InnerTurn { get; } = new(1, 1);
 
     /// <summary>True as soon as the work of this savepoint, or of an outer one, has failed.</summary>
@@ -104,7 +106,9 @@ internal sealed class Savepoint(AtomicActionId action, UnitOfWork unit)
         }
     }
 
-    /// <summary>A branch that begins in the work needs the SQL savepoints of the outer ones too.</summary>
+    /// <summary>
+    /// Adds a branch that began inside the work. The branch also needs the SQL savepoints of all outer savepoints.
+    /// </summary>
     public async Task AddNewAsync(IApplicationBranch branch)
     {
         ThrowIfUndone();
@@ -134,7 +138,10 @@ internal sealed class Savepoint(AtomicActionId action, UnitOfWork unit)
         }
     }
 
-    /// <summary>A task that outlives a released savepoint belongs to the outer one.</summary>
+    /// <summary>
+    /// Finds the innermost matching savepoint. A task that outlives a released savepoint belongs to the outer
+    /// savepoint.
+    /// </summary>
     private static Savepoint? Find<T>(T key, Func<Savepoint, T, bool> matches)
     {
         Savepoint? found = Ambient.Value;

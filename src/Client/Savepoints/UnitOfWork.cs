@@ -7,13 +7,18 @@ internal interface IChangeTracker
 {
     bool IsDisposed { get; }
 
-    /// <summary>Its name if it has unsaved changes, or had them at its disposal. It never throws.</summary>
+    /// <summary>
+    /// Returns the tracker's name if it has unsaved changes, or had them when it was disposed of. Otherwise returns
+    /// null. Never throws.
+    /// </summary>
     string? NameIfUnsaved();
 
     /// <summary>Remembers the present state for this savepoint.</summary>
     void Save(Savepoint savepoint);
 
-    /// <summary>Discards the changes of the savepoint's work, or sets its obstacle.</summary>
+    /// <summary>
+    /// Discards the changes of the savepoint's work, or sets <see cref="Savepoint.Obstacle"/> if that is impossible.
+    /// </summary>
     void RollBack(Savepoint savepoint);
 
     void Release(Savepoint savepoint);
@@ -26,10 +31,10 @@ internal sealed class UnitOfWork
 
     private readonly Dictionary<object, IChangeTracker> _trackers = [];
 
-    /// <summary>That of the current transaction; null outside one.</summary>
+    /// <summary>The unit of work of the current transaction. Null outside a transaction.</summary>
     public static UnitOfWork? Current => Key is { } key ? Known.GetValue(key, static _ => new()) : null;
 
-    /// <summary>The outermost savepoints run one at a time.</summary>
+    /// <summary>Lets the outermost savepoints run one at a time.</summary>
     public SemaphoreSlim Turn => LazyInitializer.EnsureInitialized(ref field, static () => new(1, 1));
 
     public Savepoint? Innermost { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
@@ -38,7 +43,7 @@ internal sealed class UnitOfWork
     public bool WarnsOfUnsaved { get; private set; } =
         RunAttempt.Current is not null || TransactionContext.Request is not null;
 
-    /// <summary>The transaction's log, once a savepoint has been rolled back.</summary>
+    /// <summary>The transaction's log for warnings. Null until a savepoint has been rolled back.</summary>
     public LineLog? LinesAfterRollback { get; set; }
 
     public IChangeTracker[] Trackers
@@ -52,7 +57,10 @@ internal sealed class UnitOfWork
         }
     }
 
-    /// <summary>A context can track entities in a scope that Ccr has not joined yet, so that is its own key.</summary>
+    /// <summary>
+    /// The key of the current transaction. A scope has a key of its own, because a context can track entities before
+    /// Ccr has joined that scope.
+    /// </summary>
     private static object? Key
     {
         get
@@ -114,8 +122,8 @@ internal sealed class UnitOfWork
     }
 
     /// <summary>
-    /// Called for a statement or a tracked change. An open savepoint of another task would undo that too, so it can no
-    /// longer be rolled back. Returns the savepoint of the running code.
+    /// Records a statement or a tracked change, and returns the savepoint of the running code. An open savepoint of
+    /// another task would undo that work too, so such a savepoint can no longer be rolled back.
     /// </summary>
     public Savepoint? NoteWork()
     {

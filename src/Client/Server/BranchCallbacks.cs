@@ -5,7 +5,9 @@ namespace Ccr.Client;
 /// <summary>Runs the callbacks of AfterCommit in a service's branch, once all branches have committed.</summary>
 internal static class BranchCallbacks
 {
-    /// <summary>The Server's own part is over: it has committed, or has voted that it changed nothing itself.</summary>
+    /// <summary>
+    /// Called when the Server's own part has ended: it has committed, or has voted that it changed nothing itself.
+    /// </summary>
     public static void Start(BranchContext branch, bool hasCommitted)
     {
         if (branch.Callbacks is { } callbacks)
@@ -16,7 +18,8 @@ internal static class BranchCallbacks
 
     private static async Task RunAsync(CommitCallbacks callbacks, EnlistedBelow[] prepared, bool hasCommitted)
     {
-        // The question goes out with the vote, so a caller that exits after its commit still answers it.
+        // The completion query is sent with the vote, so that a caller which exits after its commit still responds to
+        // it.
         using CancellationTokenSource needless = new();
         Task<CompletionKind?> asking = callbacks.CompletionAsync(needless.Token);
         BranchEnd[] ends = await Task.WhenAll(prepared.Select(one => one.End)).ConfigureAwait(false);

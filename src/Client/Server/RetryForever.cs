@@ -1,12 +1,14 @@
 namespace Ccr.Client;
 
 /// <summary>
-/// Calls that have to succeed in the end, because the branch is decided: repeated with growing pauses until they do or
-/// the Server stops. The branch is kept, and its manager waits.
+/// Retries a call that must eventually succeed, because the branch is decided. It retries with backoff until the call
+/// succeeds or the Server stops. Meanwhile the branch is kept, and its manager waits.
 /// </summary>
 internal sealed class RetryForever(CcrServerOptions options, CancellationToken stopping)
 {
-    /// <summary>How it ended, or null when the Server stops and the branch stays as it is.</summary>
+    /// <summary>
+    /// Returns how the branch ended. Returns null if the Server stops first, which leaves the branch unchanged.
+    /// </summary>
     public async ValueTask<BranchEnd?> RunAsync(
         string name, BranchSlot slot, Func<BranchContext, CancellationToken, ValueTask<BranchEnd>> call)
     {

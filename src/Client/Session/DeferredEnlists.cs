@@ -4,9 +4,9 @@ using Ccr.Transport;
 namespace Ccr.Client;
 
 /// <summary>
-/// Tells an embedded manager of a new transaction without waking it while the databases prepare (ADR 0010). The Enlist
-/// waits briefly for the next message. A manager in another process has to get it at once, because this process may be
-/// paused (SEM-9).
+/// Notifies an embedded manager of a new transaction, without waking that manager while the databases prepare (ADR
+/// 0010). The Enlist stays buffered briefly, until the next message. A manager in another process must get the Enlist
+/// at once, because this process may be paused (SEM-9).
 /// </summary>
 internal sealed class DeferredEnlists(TimeProvider time)
 {
@@ -15,7 +15,7 @@ internal sealed class DeferredEnlists(TimeProvider time)
 
     private int _isFlushDue;
 
-    /// <summary>False when it has to be sent at once.</summary>
+    /// <summary>Buffers the Enlist. Returns false if the caller must send it at once instead.</summary>
     public bool TryTell(FramedConnection connection, Enlist enlist)
     {
         if (!connection.IsInProcess)

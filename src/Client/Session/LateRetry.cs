@@ -2,10 +2,12 @@ using Polly;
 
 namespace Ccr.Client;
 
-/// <summary>Builds a retry pipeline only after a failure. So a normal start does not compile Polly.</summary>
+/// <summary>Builds a retry pipeline only after a failure, so that a normal start does not JIT-compile Polly.</summary>
 internal static class LateRetry
 {
-    /// <summary>The pipeline gets the first failure as the result of its own first attempt.</summary>
+    /// <summary>
+    /// Runs the attempt. If it fails, the pipeline gets that failure as the result of its own first attempt.
+    /// </summary>
     public static async Task RunAsync(
         Func<CancellationToken, Task> attempt, Func<ResiliencePipeline> pipeline, CancellationToken cancellation)
     {
@@ -18,7 +20,7 @@ internal static class LateRetry
         }
     }
 
-    /// <summary>The same for an attempt with a result.</summary>
+    /// <summary>The overload for an attempt that returns a result.</summary>
     public static async Task<T> RunAsync<T>(
         Func<CancellationToken, Task<T>> attempt, Func<ResiliencePipeline> pipeline, CancellationToken cancellation)
     {

@@ -1,25 +1,25 @@
 namespace Ccr.Client;
 
 /// <summary>
-/// Keeps a Server known to its node's Location Server, for one that tells the manager more of itself than everybody may
-/// hear.
+/// Keeps a Server registered at its node's Location Server, separately from its registration with the manager. The
+/// manager may get details, such as a key, that the Location Server would publish to everybody.
 /// </summary>
 internal sealed class LocationKeeper : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
     private readonly LocationRegistrar _registrar;
 
-    /// <summary>Starts; it is known as soon as its node is.</summary>
+    /// <summary>Starts the registration, which takes effect as soon as the Server's node is known.</summary>
     public LocationKeeper(CcrServerOptions options)
     {
-        _ = Transport.FrameAddress.Parse("unix:" + options.LocationSocket); // a wrong path is told now
+        _ = Transport.FrameAddress.Parse("unix:" + options.LocationSocket); // rejects an invalid path now
         _registrar = new LocationRegistrar(options, _stopping.Token);
     }
 
-    /// <summary>The manager was reached, and has said which node this is.</summary>
+    /// <summary>Supplies the node's name, which the manager has reported after connecting.</summary>
     public void NodeIs(Protocol.Names.NodeName node) => _registrar.NodeIs(node);
 
-    /// <summary>Withdraws the Server.</summary>
+    /// <summary>Unregisters the Server.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);

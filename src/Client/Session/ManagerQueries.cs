@@ -2,7 +2,9 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
-/// <summary>Asks the manager as an operator does: what its log says, and what it is to resolve.</summary>
+/// <summary>
+/// Sends requests to the manager in an operator session: queries about its log, and requests to resolve transactions.
+/// </summary>
 internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : ISessionEvents, IAsyncDisposable
 {
     private readonly SemaphoreSlim _one = new(1);
@@ -13,9 +15,9 @@ internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : I
     {
     }
 
-    /// <summary>Asks; the request is given its reference.</summary>
-    /// <exception cref="CcrRefusedException">The manager refuses.</exception>
-    /// <exception cref="IOException">It cannot be asked now.</exception>
+    /// <summary>Sends a request, and returns the response. The factory gets the request's reference number.</summary>
+    /// <exception cref="CcrRefusedException">The manager rejects the request.</exception>
+    /// <exception cref="IOException">The manager is unreachable, or its response is unexpected.</exception>
     public async Task<TAnswer> AskAsync<TAnswer, TRequest>(Func<long, TRequest> request, CancellationToken cancel)
         where TAnswer : SessionMessage
         where TRequest : SessionMessage, IReferenceMessage

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Ccr.Client.Settings;
 
 /// <summary>
-/// Turns a database URL, as in DATABASE_URL, or libpq's words into the keywords that ADO.NET drivers take. No message
-/// repeats a part of the text, since a password with an unescaped character can end up in any part.
+/// Converts a database URL, as in DATABASE_URL, or libpq's keyword/value string to an ADO.NET connection string. No
+/// error message quotes the input, because a password with an unescaped character can end up in any part of it.
 /// </summary>
 internal static partial class ConnectionUrl
 {
@@ -15,7 +15,9 @@ internal static partial class ConnectionUrl
     private const string Form = "postgres://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE (or postgresql://, mysql://, "
         + "mariadb://), with special characters percent-encoded";
 
-    /// <summary>Parameters by their names without '_' and '-'. Any other one is taken as a driver's keyword.</summary>
+    /// <summary>
+    /// Maps parameter names, without '_' and '-', to driver keywords. Any other name is passed to the driver unchanged.
+    /// </summary>
     private static readonly Dictionary<string, string> Keywords = new(StringComparer.OrdinalIgnoreCase)
     {
         ["host"] = "Host",
@@ -50,9 +52,9 @@ internal static partial class ConnectionUrl
         _ => null,
     };
 
-    /// <summary>The connection string for a URL or for libpq's words; any other text as it is.</summary>
+    /// <summary>Converts a URL or libpq's keyword/value string. Any other text is returned unchanged.</summary>
     /// <param name="text">What the user gave.</param>
-    /// <param name="kind">The kind that the database is said to have.</param>
+    /// <param name="kind">The configured kind of the database.</param>
     /// <exception cref="ArgumentException">The text cannot be used; the message gives the right form.</exception>
     public static string ToConnectionString(string text, string kind)
     {

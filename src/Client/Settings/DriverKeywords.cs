@@ -27,9 +27,13 @@ internal static partial class DriverKeywords
     public static bool IsSocket(string host) =>
         host.TrimStart() is ['/' or '\\' or '@', ..] or [_, ':', '/' or '\\', ..];
 
-    /// <summary>Rejects a password inside a setting that a resolver gets, or that a server's errors repeat.</summary>
+    /// <summary>
+    /// Rejects a password inside a setting that goes to a DNS resolver, or that a server quotes in its errors.
+    /// </summary>
     /// <param name="keywords">A connection string for the driver.</param>
-    /// <param name="typed">What the user gave. A user or a database that is quoted there may have any name.</param>
+    /// <param name="typed">
+    /// The user's original text. A user name or database name that is quoted there is never rejected.
+    /// </param>
     public static void RejectMisplacedPassword(string keywords, string typed)
     {
         foreach ((string key, string value) in Read(keywords))
@@ -48,7 +52,10 @@ internal static partial class DriverKeywords
         }
     }
 
-    /// <summary>Gives a driver the text in any of its forms. The driver's own error could quote the password.</summary>
+    /// <summary>
+    /// Assigns a connection string in any supported form to a driver's builder. The driver's own error is replaced,
+    /// because it could quote the password.
+    /// </summary>
     /// <returns>The result of <see cref="ConnectionUrl.ToConnectionString"/>.</returns>
     /// <exception cref="ArgumentException">The text cannot be used. The message repeats no value.</exception>
     public static string Assign(DbConnectionStringBuilder driver, string text, string kind)
@@ -83,7 +90,10 @@ internal static partial class DriverKeywords
         }
     }
 
-    /// <summary>A list works while one of its hosts does. Some drivers take attributes in parentheses.</summary>
+    /// <summary>
+    /// True if a host setting contains other settings or a password. A list of hosts is accepted, because it works
+    /// while any of its hosts does. Some drivers accept attributes in parentheses.
+    /// </summary>
     private static bool IsMoreThanHosts(string value) => value.Split(',') switch
     {
         _ when Password().IsMatch(value) => !Directory.Exists(value),
@@ -99,14 +109,17 @@ internal static partial class DriverKeywords
     [GeneratedRegex(PasswordIs, RegexOptions.IgnoreCase)]
     private static partial Regex PasswordKeyword();
 
-    /// <summary>A password's setting, or a URL with a password.</summary>
+    /// <summary>Matches a password setting, or a URL with a password.</summary>
     [GeneratedRegex($"{PasswordIs}|://[^:]*:.*@", RegexOptions.IgnoreCase)]
     private static partial Regex Password();
 
     [GeneratedRegex("^[^:]*:.*@")]
     private static partial Regex UserAndPassword();
 
-    /// <summary>In a pasted command or address, all that precedes the first '=' counts as a keyword.</summary>
+    /// <summary>
+    /// Matches a plausible keyword. In a pasted command or address, the parser takes everything before the first '=' as
+    /// a keyword.
+    /// </summary>
     [GeneratedRegex("^[a-z]+([ _-][a-z]+)*$")]
     private static partial Regex Keyword();
 }

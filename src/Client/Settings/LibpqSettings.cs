@@ -8,7 +8,7 @@ internal static class LibpqSettings
 {
     public const string Target = "Target Session Attributes";
 
-    /// <summary>The default of Linux and of Windows.</summary>
+    /// <summary>The default TCP keepalive time of Linux and Windows.</summary>
     private const int IdleSeconds = 7_200;
 
     public static void Translate(DbConnectionStringBuilder settings)
@@ -17,7 +17,8 @@ internal static class LibpqSettings
         TranslatePorts(settings, hosts);
         TranslateKeepalives(settings, hosts);
 
-        // Npgsql takes a target only with several hosts. With one there is no choice, and Ccr rejects a standby itself.
+        // Npgsql accepts a target only with several hosts. With one host there is no choice, and Ccr rejects a standby
+        // itself.
         if (hosts.Length == 1 && settings.TryGetValue(Target, out object? target)
             && !"any".Equals($"{target}", StringComparison.OrdinalIgnoreCase))
         {

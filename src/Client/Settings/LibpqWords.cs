@@ -9,8 +9,8 @@ internal static partial class LibpqWords
     private const string Space = @" \t-\r";
 
     /// <summary>
-    /// The last value of each name. Null if the text has another form, or names no host. A text that is valid in both
-    /// forms keeps the meaning that it has in ADO.NET.
+    /// Returns the last value of each keyword. Returns null if the text has another form, or names no host. A text that
+    /// is also a valid ADO.NET connection string keeps that meaning.
     /// </summary>
     public static Dictionary<string, string>? Read(string text)
     {
@@ -18,7 +18,8 @@ internal static partial class LibpqWords
         int end = 0;
         foreach (Match word in Word().Matches(text))
         {
-            // Only a password may look like further settings. Elsewhere a separator is wrong, or a value is missing.
+            // Only a password may contain text that looks like another setting. In any other value, such text means a
+            // wrong separator or a missing value.
             string name = word.Groups["name"].Value, bare = word.Groups["bare"].Value;
             if (name is not ("password" or "sslpassword") && FurtherSetting().IsMatch(bare))
             {

@@ -7,7 +7,7 @@ internal static class LimitedInput
 {
     private const int ChunkBytes = 1 << 18;
 
-    /// <summary>All of it; null if there is more than <paramref name="limit"/> bytes.</summary>
+    /// <summary>Reads the whole stream. Returns null if it has more than <paramref name="limit"/> bytes.</summary>
     public static byte[]? Read(Stream input, int limit)
     {
         if (input.CanSeek && input.Length - input.Position > limit)
@@ -43,11 +43,13 @@ internal static class LimitedInput
         return Read(file, limit);
     }
 
-    /// <summary>What is said of input that is too large.</summary>
+    /// <summary>The error message for input that exceeds the limit.</summary>
     public static string TooLarge(string what, int limit) =>
         $"{what} has more than {(limit < 1 << 20 ? $"{limit >> 10} KiB" : $"{limit >> 20} MiB")}, which is the limit.";
 
-    /// <summary>Text as editors and shells save it: UTF-8 or UTF-16, with a byte-order mark or without.</summary>
+    /// <summary>
+    /// Decodes text as editors and shells save it: UTF-8 or UTF-16, with or without a byte-order mark.
+    /// </summary>
     public static string TextOf(byte[] saved)
     {
         Encoding withoutMark = saved switch

@@ -8,7 +8,9 @@ internal readonly record struct ListenAddresses(string? Tcp, string? Osi)
     /// <summary>Marks the address of an OSI listener.</summary>
     public const string OsiPrefix = "osi:";
 
-    /// <summary>The address that is announced to other nodes. Earlier releases can only use the first kind.</summary>
+    /// <summary>
+    /// The address that is announced to other nodes. CCR-Link is preferred, because earlier releases cannot use OSI.
+    /// </summary>
     public string Primary => Tcp ?? Osi!;
 
     /// <summary>Of several addresses of one kind, the last counts.</summary>

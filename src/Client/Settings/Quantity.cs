@@ -24,14 +24,17 @@ internal sealed partial class Quantity
     /// <summary>The unit of results.</summary>
     public string Unit { get; }
 
-    /// <summary>The right form, for error messages.</summary>
+    /// <summary>Describes the accepted format, for error messages.</summary>
     public string Form { get; }
 
-    /// <summary>The value in <see cref="Unit"/>, rounded, and never to 0; null if the text has another form.</summary>
+    /// <summary>
+    /// Parses a value in <see cref="Unit"/>. The result is rounded, but a positive value never becomes 0. Returns null
+    /// if the text has another format.
+    /// </summary>
     /// <param name="text">"5s", "1.5 GiB", "0,5s", "60,000ms", or a TimeSpan: "00:00:15".</param>
     /// <param name="ambiguity">
-    /// For "1,500s", whose comma may be a decimal one: says how to write either. The result takes it for a thousands
-    /// separator.
+    /// Set for a text such as "1,500s", whose comma may be a decimal separator. The message shows how to write both
+    /// meanings. The result treats the comma as a thousands separator.
     /// </param>
     public double? Read(string text, out string? ambiguity)
     {

@@ -5,12 +5,12 @@ using Ccr.Transport;
 
 namespace Ccr.Client.Settings;
 
-/// <summary>What may stand at one key of a configuration: a value, a section, a list, or entries by name.</summary>
+/// <summary>The schema of one configuration key: a value, a section, a list, or named entries.</summary>
 internal sealed record SettingShape
 {
     private const DynamicallyAccessedMemberTypes Properties = DynamicallyAccessedMemberTypes.PublicProperties;
 
-    /// <summary>Anything: another reader checks it.</summary>
+    /// <summary>Accepts anything, because another reader validates the key.</summary>
     public static SettingShape Any { get; } = new();
 
     public static SettingShape Text { get; } = new() { ValueType = typeof(string), Example = "\"...\"" };
@@ -39,16 +39,16 @@ internal sealed record SettingShape
 
     public bool IsList { get; private init; }
 
-    /// <summary>True where unknown keys of this section are another check's job.</summary>
+    /// <summary>True if another check validates the unknown keys of this section.</summary>
     public bool AllowsOtherKeys { get; init; }
 
     /// <summary>True where the caller rejects an unknown key of this section, and does not ignore it.</summary>
     public bool RejectsOtherKeys { get; init; }
 
-    /// <summary>For a setting that has no effect at this place: what to do instead.</summary>
+    /// <summary>For a setting that has no effect in this section: the advice on what to do instead.</summary>
     public string? Instead { get; private init; }
 
-    /// <summary>The right form, in JSON.</summary>
+    /// <summary>An example of the correct form, in JSON.</summary>
     public string Example { get; init; } = "";
 
     /// <summary>A section with the public properties of an options class.</summary>

@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Client.Settings;
 
 /// <summary>
-/// Prepares configuration for the binder, which takes plain numbers only, and skips an unknown key or a wrong shape
-/// silently. A setting's name says what it holds: "...Ms" a duration, "...Bytes" a size, "Host", "Peers", a path.
+/// Prepares configuration for the binder, which accepts only plain numbers, and silently skips an unknown key or a
+/// wrong shape. A setting's name determines how its value is parsed: "...Ms" is a duration, and "...Bytes" a size.
+/// "Host", "Peers" and the names of paths have rules of their own.
 /// </summary>
 internal sealed partial class SettingsReader
 {
@@ -17,7 +18,7 @@ internal sealed partial class SettingsReader
     private readonly List<(string Path, string Text)> _errors = [];
 
     /// <param name="settings">Paths and values. The first spelling of a key counts, and its last value.</param>
-    /// <param name="shape">That of the configuration's root.</param>
+    /// <param name="shape">The shape of the configuration's root.</param>
     public SettingsReader(IEnumerable<KeyValuePair<string, string?>> settings, SettingShape shape)
     {
         Node root = new("", "");
@@ -38,8 +39,10 @@ internal sealed partial class SettingsReader
 
     /// <summary>Rejects values that cannot be read, and warns of settings that are ignored.</summary>
     /// <param name="warn">Takes each warning.</param>
-    /// <param name="isUsed">False for a path that nobody binds: there a wrong value is a warning only.</param>
-    /// <exception cref="InvalidOperationException">As from the binder; the message gives the right form.</exception>
+    /// <param name="isUsed">Returns false for a path that nothing binds. A wrong value there is only a warning.</param>
+    /// <exception cref="InvalidOperationException">
+    /// A value is invalid. The binder throws the same type, but this message shows the correct form.
+    /// </exception>
     public void Report(Action<string> warn, Func<string, bool>? isUsed = null)
     {
         if (_errors.Find(error => isUsed?.Invoke(error.Path) ?? true).Text is { } text)
@@ -88,7 +91,8 @@ internal sealed partial class SettingsReader
                 Complain(child, SettingShape.NoSetting(child.Path, names, isIgnored: !shape.RejectsOtherKeys));
             }
 
-            // A variable's name is written in capitals and cannot have a hyphen; a node's name has no capitals.
+            // An environment variable's name is in upper case, and cannot have a hyphen. A node's name has no upper
+            // case.
             bool isVariable = shape.Entry is not null && (Is(node.Key, "Peers") || Is(node.Key, "Partners"))
                 && !child.Key.Any(char.IsLower);
             string key = isVariable ? child.Key.ToLowerInvariant().Replace('_', '-') : child.Key;
@@ -104,7 +108,7 @@ internal sealed partial class SettingsReader
             _warnings.Add($"{node.Path} is ignored: {shape.Instead}.");
         }
 
-        // The value is not repeated: it may be a connection string.
+        // The message omits the value, which may be a connection string.
         string? wrong = isObject && hasText ? "a single value, which is ignored"
             : isObject && node.IsList && !shape.IsList ? "a list, and takes names"
             : shape.ValueType is not null && node.Children.Count > 0 ? "a list or an object, which is ignored"
@@ -116,7 +120,10 @@ internal sealed partial class SettingsReader
         }
     }
 
-    /// <summary>A partner whose Begins is ignored would commit without those Servers, so that is an error.</summary>
+    /// <summary>
+    /// Records a warning, or an error for a key under Partners. A partner whose Begins is ignored would commit without
+    /// those Servers.
+    /// </summary>
     private void Complain(Node node, string text)
     {
         if (node.Path.Split(':') is [_, var key, ..] && Is(key, "Partners"))
@@ -130,8 +137,8 @@ internal sealed partial class SettingsReader
     }
 
     /// <param name="node">The setting.</param>
-    /// <param name="type">Its type.</param>
-    /// <param name="map">The key of its parent where the user has chosen its name; else empty.</param>
+    /// <param name="type">The setting's type.</param>
+    /// <param name="map">The parent's key if the user has chosen the setting's name. Otherwise empty.</param>
     private string? ValueOf(Node node, Type type, string map)
     {
         if (node.Value is not { } text || (text.Length == 0 && !Is(node.Key, "Host")))
@@ -202,7 +209,7 @@ internal sealed partial class SettingsReader
     [GeneratedRegex("^(Data|NodeData|Root|State|Path)$", RegexOptions.IgnoreCase)]
     private static partial Regex PathName();
 
-    /// <summary>The binder that uses reflection takes these.</summary>
+    /// <summary>Matches the hexadecimal forms that the reflection-based binder accepts.</summary>
     [GeneratedRegex(@"^\s*(0x|#|&h)[0-9a-f]+\s*$", RegexOptions.IgnoreCase)]
     private static partial Regex Hexadecimal();
 

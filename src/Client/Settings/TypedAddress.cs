@@ -3,15 +3,17 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Client.Settings;
 
-/// <summary>Host names and peer addresses as people type them: copied from a URL, or with a port too many.</summary>
+/// <summary>
+/// Normalizes host names and peer addresses as people type them, such as copied from a URL, or with a needless port.
+/// </summary>
 internal static partial class TypedAddress
 {
     public const string ClusterForm = "\"Cluster\": { \"Etcd\": [\"https://HOST:2379\"], \"Name\": \"NAME\" }";
 
     /// <summary>The host alone, without a scheme, a port or brackets.</summary>
     /// <param name="typed">The value.</param>
-    /// <param name="setting">Its setting or option, for the warning.</param>
-    /// <param name="warn">Is told when a part of the value is ignored.</param>
+    /// <param name="setting">The name of the setting or option, for the warning.</param>
+    /// <param name="warn">Called when a part of the value is ignored.</param>
     public static string Host(string typed, string setting, Action<string> warn)
     {
         string bare = WithoutScheme(typed);
@@ -49,11 +51,15 @@ internal static partial class TypedAddress
         return bare;
     }
 
-    /// <summary>True for a port, a switch or the word for a missing value, which resolvers take for a host.</summary>
+    /// <summary>
+    /// True for a number, a Boolean word or a word such as "null". A DNS resolver would treat these as host names.
+    /// </summary>
     public static bool IsNoHost(string host) => NoHost().IsMatch(host.Trim());
 
-    /// <summary>A single word for "Cluster" or --cluster is as likely the cluster's name as a host.</summary>
-    /// <exception cref="ArgumentException">The word is a number or a switch.</exception>
+    /// <summary>
+    /// Warns if "Cluster" or --cluster is a single word, which is as likely the cluster's name as a host.
+    /// </summary>
+    /// <exception cref="ArgumentException">The word is a number, a Boolean word or a word such as "null".</exception>
     public static void CheckClusterValue(string? value, Action<string> warn)
     {
         if (value?.Trim().Trim(',') is [_, ..] word and not "localhost"

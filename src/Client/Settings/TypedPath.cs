@@ -9,7 +9,7 @@ internal static partial class TypedPath
     /// <summary>The path as <see cref="NodeFiles.WholePath"/> expands it; a plain one stays as it was typed.</summary>
     public static string Expand(string typed) => Placeholder().IsMatch(typed) ? NodeFiles.WholePath(typed) : typed;
 
-    /// <summary>The same, with a warning where "~" or a variable remains as the name of a directory.</summary>
+    /// <summary>Expands the path, and warns if "~" or a variable remains as a literal directory name.</summary>
     public static string Expand(string typed, string setting, Action<string> warn)
     {
         string path = Expand(typed);

@@ -6,8 +6,8 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Client;
 
 /// <summary>
-/// Exchanges reports of waits between this process's part of a transaction and its other parts (ADR 0029). A report
-/// goes to the root, which sends it to all. The channel exists only once a part has waited.
+/// Exchanges wait reports between this process's part of a transaction and its other parts (ADR 0029). A report goes to
+/// the root, which sends it to all parts. The channel exists only once a part has waited.
 /// </summary>
 internal abstract class WaitChannel
 {
@@ -32,7 +32,9 @@ internal abstract class WaitChannel
 
     public static WaitChannel? Find(object owner) => ByOwner.TryGetValue(owner, out WaitChannel? found) ? found : null;
 
-    /// <summary>Sends this part's report. It is lost if the way to the root has an earlier release.</summary>
+    /// <summary>
+    /// Sends this part's report. The report is lost if a node on the path to the root runs an earlier release.
+    /// </summary>
     public abstract void Send(WaitReport report);
 
     /// <summary>Asks the root to make the transaction a victim. The task completes only if the root does.</summary>

@@ -2,15 +2,16 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
-/// <summary>What decides whether a transaction is the victim of a cycle of locks across services.</summary>
-/// <param name="Transaction">Its ID.</param>
-/// <param name="Began">UTC ticks of its first attempt.</param>
-/// <param name="IsCommitting">True if its commit has begun.</param>
+/// <summary>The data that decides whether a transaction is the victim of a deadlock across services.</summary>
+/// <param name="Transaction">The transaction's ID.</param>
+/// <param name="Began">The start of the transaction's first attempt, in UTC ticks.</param>
+/// <param name="IsCommitting">True if the transaction's commit has begun.</param>
 internal readonly record struct WaitRank(string Transaction, long Began, bool IsCommitting)
 {
     /// <summary>
-    /// The chain as the transaction's other parts get it, or null. A chain of a lock passes only transactions that
-    /// outrank its origin. So in a cycle it comes back to one member, the youngest that is not committing.
+    /// Returns the chain to forward to the transaction's other parts, or null to drop it. A chain of lock waits passes
+    /// only through transactions that outrank the one that started it. So in a cycle, only one chain returns to its
+    /// origin: that of the youngest transaction that is not committing.
     /// </summary>
     public WaitChain? Pass(WaitChain chain) => chain switch
     {

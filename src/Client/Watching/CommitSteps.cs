@@ -5,8 +5,9 @@ using Ccr.Protocol.Names;
 namespace Ccr.Client.Watching;
 
 /// <summary>
-/// What an application and its databases exchange to end one transaction, for the console's sequence chart. No manager
-/// sees these steps. They are recorded only while the console is open, or the transaction is traced.
+/// Records the requests and responses between an application and its databases that end one transaction, for the
+/// console's sequence chart. No manager sees these steps. They are recorded only while the console is open, or the
+/// transaction is traced.
 /// </summary>
 internal sealed class CommitSteps(AtomicActionId action)
 {
@@ -27,7 +28,7 @@ internal sealed class CommitSteps(AtomicActionId action)
         }
     }
 
-    /// <summary>Each request that a database has answered, with that answer.</summary>
+    /// <summary>Each request to which a database has responded, with that response.</summary>
     public IEnumerable<(string Database, TraceEvent Request, TraceEvent Response)> Exchanges =>
         from database in Events.GroupBy(one => one.From == Application ? one.To : one.From)
         from pair in database.Zip(database.Skip(1))
@@ -61,7 +62,7 @@ internal sealed class CommitSteps(AtomicActionId action)
         end.IsDeclined ? "Declined"
             : end.Committed switch { true => "Committed", false => "RolledBack", _ => "Unknown" });
 
-    /// <summary>Reports the transaction to the console. Null: the outcome is unknown.</summary>
+    /// <summary>Reports the transaction to the console. A null outcome means that the outcome is unknown.</summary>
     public void End(CcrOutcome? outcome, TimeSpan duration)
     {
         Outcome end = outcome is null ? Outcome.InDoubt : outcome.IsCommitted ? Outcome.Committed : Outcome.RolledBack;

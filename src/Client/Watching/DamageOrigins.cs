@@ -26,7 +26,7 @@ internal static class DamageOrigins
         }
     }
 
-    /// <summary>Sentences to append to the text of damage. Empty where nothing is known.</summary>
+    /// <summary>The route and the trace ID, as text to append to a damage report. Empty if neither is known.</summary>
     public static string Of(LogIdentity log, AtomicActionId action)
     {
         lock (Origins)

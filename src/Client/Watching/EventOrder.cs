@@ -3,8 +3,8 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Client.Watching;
 
 /// <summary>
-/// Puts the events that several nodes recorded into the order of time. A message that both its sender and its receiver
-/// recorded stands once, where it was sent.
+/// Sorts the events that several nodes have recorded by time. A message that both its sender and its receiver have
+/// recorded appears once, at the time of sending.
 /// </summary>
 internal static class EventOrder
 {

@@ -10,14 +10,16 @@ internal interface IConsoleSite
 {
     /// <param name="path">Relative to the console's root, without a leading slash.</param>
     /// <param name="query">The encoded query string.</param>
-    /// <param name="cancellation">Cancelled when the client has left.</param>
+    /// <param name="cancellation">Cancelled when the client has disconnected.</param>
     Task<EndpointResponse> GetAsync(string path, string query, CancellationToken cancellation);
 }
 
 /// <summary>A response of the console, a probe or the metrics.</summary>
 internal sealed record EndpointResponse(int Status, string ContentType, byte[] Body)
 {
-    /// <summary>For every response. With Trusted Types, the browser refuses to parse any string as HTML.</summary>
+    /// <summary>
+    /// The headers of every response. With Trusted Types, the browser refuses to parse any string as HTML.
+    /// </summary>
     public static IReadOnlyList<(string Name, string Value)> Headers { get; } =
     [
         ("Cache-Control", "no-store"),

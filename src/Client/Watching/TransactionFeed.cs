@@ -3,16 +3,16 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Client.Watching;
 
-/// <summary>Who has seen a transaction end.</summary>
+/// <summary>The role of the component that has seen a transaction end.</summary>
 internal enum FeedRole
 {
-    /// <summary>The application that began it.</summary>
+    /// <summary>The application that began the transaction.</summary>
     Application,
 
-    /// <summary>The manager at which it began.</summary>
+    /// <summary>The manager at which the transaction began.</summary>
     Root,
 
-    /// <summary>A manager that had a branch of it.</summary>
+    /// <summary>A manager that had a branch of the transaction.</summary>
     Subordinate,
 }
 
@@ -20,10 +20,10 @@ internal enum FeedRole
 internal readonly record struct EndedTransaction(
     AtomicActionId Action, FeedRole Role, Outcome Outcome, double Seconds, CommitSteps? Steps = null);
 
-/// <summary>Reports the transactions of this process to the console, while somebody has it open.</summary>
+/// <summary>Reports the transactions of this process to the console, while the console is open.</summary>
 internal static class TransactionFeed
 {
-    /// <summary>A handler runs on the transaction's thread. It must not wait or throw.</summary>
+    /// <summary>Raised on the transaction's thread. A handler must not block or throw.</summary>
     public static event Action<EndedTransaction>? Ended;
 
     public static bool IsWatched => Ended is not null;

@@ -4,12 +4,13 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Client.Watching;
 
-/// <summary>A transaction that did not commit, although the program did not ask for that.</summary>
+/// <summary>A transaction that did not commit, although the program did not request a rollback.</summary>
 internal sealed record FailedTransaction(
     AtomicActionId? Id, DateTimeOffset At, long Second, string? Route, string? TraceId, FailureReason Reason);
 
 /// <summary>
-/// An application's open transactions, its last failures, and whether those are a problem. Its memory is bounded.
+/// Tracks an application's open transactions and its latest failures, and reports frequent failures as a health
+/// problem. Its memory is bounded.
 /// </summary>
 internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route = null)
 {
@@ -17,10 +18,16 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
 
     private const int OpenMax = 10_000;
 
-    /// <summary>So many failures are a problem, if they are a quarter of the window's transactions.</summary>
+    /// <summary>
+    /// At least FailuresMin failures within the window are a problem, if they are at least a quarter of the window's
+    /// transactions.
+    /// </summary>
     private const int FailuresMin = 5, WindowSeconds = 20;
 
-    /// <summary>Slow traffic never fills the window. There they count if no commit came between them.</summary>
+    /// <summary>
+    /// For low traffic, which never fills the window. Consecutive failures within RunSeconds are a problem too, until
+    /// the last of them is QuietSeconds old.
+    /// </summary>
     private const int RunSeconds = 180, QuietSeconds = 45;
 
     private readonly Lock _lock = new();
@@ -33,7 +40,7 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
 
     public TimeProvider Time => time;
 
-    /// <summary>The latest first.</summary>
+    /// <summary>The recent failures, newest first.</summary>
     public FailedTransaction[] Failures
     {
         get
@@ -76,7 +83,7 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
         return watch;
     }
 
-    /// <summary>Null: the outcome is unknown.</summary>
+    /// <summary>Counts an ended transaction. A null outcome means that the outcome is unknown.</summary>
     public void Count(CcrOutcome? outcome) => Interlocked.Increment(
         ref outcome is null ? ref _unknown : ref outcome.IsCommitted ? ref _committed : ref _rolledBack);
 
@@ -94,7 +101,8 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
             }
             else if (failure is not null)
             {
-                // Violated constraints count only if nothing commits for long, as after a faulty migration.
+                // Violated constraints count only if nothing has committed for a long time, as after a faulty
+                // migration.
                 if (!failure.IsOfData || _committedAt is not { } last || now - last > RunSeconds)
                 {
                     (second.Failed, _failedInRow) = (second.Failed + 1, _failedInRow + 1);

@@ -7,14 +7,17 @@ using Ccr.Protocol.Names;
 namespace Ccr.Client.Watching;
 
 /// <summary>
-/// What the <see cref="TransactionJournal"/> knows of an open transaction. A scope that an exception leaves is rolled
-/// back as if the program had asked for it. So errors are noted where they pass through Ccr.
+/// The <see cref="TransactionJournal"/>'s record of an open transaction. A scope that is left by an exception looks
+/// like a rollback that the program requested. So errors are recorded where they pass through Ccr.
 /// </summary>
 internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionId? id, string? route)
 {
     private const string FailedSession = "FailedSession", IdleTimeout = "57P05";
 
-    /// <summary>A cancellation is the program's own rollback, unless it has given up on a slow transaction.</summary>
+    /// <summary>
+    /// A cancellation counts as a failure only if the transaction is at least this old. Otherwise it counts as the
+    /// program's own rollback.
+    /// </summary>
     private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(5);
 
     private readonly Activity? _trace = Activity.Current;
@@ -23,7 +26,7 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
     private volatile string? _failedIn;
     private int _isEnded;
 
-    /// <summary>Null if it could not be begun.</summary>
+    /// <summary>The transaction's ID. Null if the transaction could not begin.</summary>
     public AtomicActionId? Id => id;
 
     public string? Route => route;
@@ -32,16 +35,19 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
 
     public long BeganAt { get; } = journal.Time.GetTimestamp();
 
-    /// <summary>After a conflict the work is run again, so only <see cref="GiveUp"/> makes that a failure.</summary>
+    /// <summary>
+    /// True if the work is retried after a conflict. A conflict then counts as a failure only after
+    /// <see cref="GiveUp"/>.
+    /// </summary>
     public bool IsRetried { get; set; }
 
-    /// <summary>The database that it is connecting to.</summary>
+    /// <summary>The database to which the transaction is connecting.</summary>
     public string? Connecting { get; set; }
 
     /// <summary>The database in which a statement runs.</summary>
     public string? Executing { get; set; }
 
-    /// <summary>The service that it is calling.</summary>
+    /// <summary>The service that the transaction is calling.</summary>
     public string? Calling { get; set; }
 
     public bool IsCommitting { get; set; }
@@ -66,7 +72,7 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
         {
             _cancelled ??= new FailureReason(subject, "Cancelled", "The program cancelled a slow transaction.");
         }
-        else if (error is not CcrManagerLostException) // that is a problem of its own
+        else if (error is not CcrManagerLostException) // a lost manager is reported as a separate problem
         {
             string code = TransientErrors.IsConflict(error) ? nameof(RefusalCode.Deadlock)
                 : (error as DbException)?.SqlState ?? DatabaseErrors.ImpliedStateOf(error)
@@ -79,13 +85,19 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
         }
     }
 
-    /// <summary>A session is in a failed transaction at the rollback. It does not tell the error.</summary>
-    /// <param name="database">Empty if it is unknown.</param>
+    /// <summary>
+    /// Records that a session was in a failed transaction at the rollback. The session does not reveal the error.
+    /// </summary>
+    /// <param name="database">The session's database. Empty if it is unknown.</param>
     public void NoteFailedSession(string database) => _failedIn ??= database;
 
-    /// <summary>Only the first call counts. Returns the reason if the transaction has failed.</summary>
-    /// <param name="outcome">Null if it is unknown.</param>
-    /// <param name="earlier">Why it could not commit before its end was asked for.</param>
+    /// <summary>
+    /// Ends the record, and returns the reason if the transaction has failed. Later calls do nothing.
+    /// </summary>
+    /// <param name="outcome">The outcome. Null if it is unknown.</param>
+    /// <param name="earlier">
+    /// The reason why the transaction was already rollback-only when its end was requested.
+    /// </param>
     public FailureReason? End(CcrOutcome? outcome, Refusal? earlier = null)
     {
         if (Interlocked.Exchange(ref _isEnded, 1) != 0)
@@ -126,7 +138,7 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
         return failure;
     }
 
-    /// <summary>This was the last attempt.</summary>
+    /// <summary>Counts a deferred conflict as a failure, because this was the last attempt.</summary>
     public void GiveUp()
     {
         if (_conflict is { } conflict)

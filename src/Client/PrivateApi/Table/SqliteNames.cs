@@ -8,7 +8,7 @@ namespace Ccr.Client;
 [UnconditionalSuppressMessage("AOT", "IL3050", Justification = NameTable.OnlyKept)]
 internal static class SqliteNames
 {
-    /// <summary>The native functions of <see cref="WriteLock"/>. The first exists since SQLite 3.34.</summary>
+    /// <summary>The native functions of <see cref="WriteLock"/>. sqlite3_txn_state exists since SQLite 3.34.</summary>
     public const string TransactionState = "sqlite3_txn_state", FileControl = "sqlite3_file_control",
         FindVfs = "sqlite3_vfs_find";
 
