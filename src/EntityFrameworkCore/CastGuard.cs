@@ -9,7 +9,8 @@ namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
 /// Passes all events to the application's connection interceptors. If ConnectionCreated casts the joining connection to
-/// the driver's class, it is called again with the driver's. A proxy, because later versions of EF Core add events.
+/// the driver's class, the interceptor is called again with the driver's connection. This class is a proxy, because
+/// later versions of EF Core add events.
 /// </summary>
 [SuppressMessage("Performance", "CA1852", Justification = "DispatchProxy derives from it.")]
 internal class CastGuard : DispatchProxy

@@ -50,7 +50,7 @@ public static class CcrDbContextOptionsExtensions
         (DbContextOptionsBuilder<TContext>)UseCcr((DbContextOptionsBuilder)options, database);
 
     /// <summary>Makes the context use a database of AddCcr, and join its transactions.</summary>
-    /// <param name="options">Those of a context in the container, after UseNpgsql() or UseMySql(version).</param>
+    /// <param name="options">The options of a context in the container, after UseNpgsql() or UseMySql(version).</param>
     /// <param name="database">The name under which AddCcr has the database.</param>
     [OverloadResolutionPriority(-1)]
     public static DbContextOptionsBuilder UseCcr(this DbContextOptionsBuilder options, string database)

@@ -18,7 +18,10 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
 
     public XaDatabase Database => Source.Database;
 
-    /// <summary>The connection in the options. No context opens it. If it is gone, a later call has chosen.</summary>
+    /// <summary>
+    /// The connection that UseCcr puts into the options. No context opens it. If the options no longer have it, a later
+    /// call has chosen another database.
+    /// </summary>
     public DbConnection Placeholder { get; } = JoiningDataSource.Of(database).CreateConnection();
 
     public JoiningDataSource Source { get; } = JoiningDataSource.Of(database);
@@ -31,7 +34,7 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
 
     private CcrOptionsExtension Replacing => field ??= new(Database) { ReplacesAnother = true };
 
-    /// <summary>AddDbContext builds its options for each request.</summary>
+    /// <summary>Returns a cached extension, because AddDbContext builds its options for each request.</summary>
     public static CcrOptionsExtension For(
         XaDatabase database, RelationalOptionsExtension provider, IDbContextOptions options)
     {
@@ -48,13 +51,16 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
         }
         catch (ArgumentException)
         {
-            return usual; // it is no connection string of this driver, so it names no other database
+            return usual; // the driver cannot parse the string, so it names no other database
         }
     }
 
     public bool IsFirst(string warning) => _warnings.TryAdd(warning, true);
 
-    /// <summary>The services are shared by contexts of different databases, so they ask each for its options.</summary>
+    /// <summary>
+    /// Registers the wrappers. Contexts of different databases share the services, so these read the options of each
+    /// context.
+    /// </summary>
     public void ApplyServices(IServiceCollection services)
     {
         RetryTracker.AddTo(services);

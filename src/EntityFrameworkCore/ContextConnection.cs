@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Chooses the connection of one context. The last choice wins, as in EF Core. If it names a database of Ccr, the
-/// context gets a joining connection. Otherwise it keeps the provider's (docs/adr/0018).
+/// Chooses the connection of one context. The last choice wins, as in EF Core. If that choice names a database of Ccr,
+/// the context gets a joining connection. Otherwise the context keeps the provider's connection (docs/adr/0018).
 /// </summary>
 internal sealed class ContextConnection(IServiceProvider context, IDbContextOptions options)
     : DbConnectionInterceptor, IResettableService
@@ -56,7 +56,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         {
             if (_laterSource is not null && connection.DbConnection == _ccr.Placeholder)
             {
-                connection.SetDbConnection(null, contextOwnsConnection: true); // EF Core takes one from the source
+                connection.SetDbConnection(null, contextOwnsConnection: true); // EF Core then uses the data source
             }
 
             return connection;
@@ -68,11 +68,11 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
             ContextLog.ConnectionStringReplaced(Logger, connection.Context.GetType().Name, Home.Database.Name);
         }
 
-        // Interceptors are asked when EF Core first needs the connection. The tenant may not be known before that.
+        // Interceptors are called when EF Core first needs the connection. The tenant may not be known before that.
         bool isIntercepted =
             context.GetRequiredService<IInterceptors>().Aggregate<IDbConnectionInterceptor>() is not null;
         connection.SetDbConnection(isIntercepted ? null : Create(), contextOwnsConnection: true);
-        connection.ConnectionString = _withOtherUser ?? source.ConnectionString; // programs log it, so no password
+        connection.ConnectionString = _withOtherUser ?? source.ConnectionString; // may be logged: no password
         return connection;
     }
 
@@ -125,7 +125,10 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         DbConnection connection, ConnectionEventData eventData, InterceptionResult result,
         CancellationToken cancellationToken = default) => new(ConnectionOpening(connection, eventData, result));
 
-    /// <summary>An interceptor has tried to cast the joining connection to the driver's class.</summary>
+    /// <summary>
+    /// Calls an interceptor again with the driver's connection, after it has failed to cast the joining connection to
+    /// the driver's class.
+    /// </summary>
     public DbConnection CallWithDriver(JoiningConnection joining, Func<DbConnection, DbConnection> created)
     {
         DbConnection driver = joining.DriverConnection;
@@ -145,7 +148,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         return joining;
     }
 
-    /// <summary>The context returns to its pool.</summary>
+    /// <summary>Called when the context returns to its pool.</summary>
     public void ResetState() => _joining?.ForgetSettings();
 
     /// <inheritdoc/>
@@ -191,7 +194,10 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
 
     private bool IsDrivers(DbConnection connection) => connection.GetType().Assembly == Home.Driver.GetType().Assembly;
 
-    /// <summary>A driver enlists in a scope by itself, but knows nothing of Ccr's other transactions.</summary>
+    /// <summary>
+    /// Called when the context opens a connection that Ccr does not manage. A driver enlists in a scope by itself, but
+    /// cannot join Ccr's other transactions.
+    /// </summary>
     private void OpensUnmanaged()
     {
         string name = _connection!.Context.GetType().Name;

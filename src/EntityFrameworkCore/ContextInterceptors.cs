@@ -4,8 +4,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Puts <see cref="ContextConnection"/> after the application's connection interceptors. An ordinary context has none,
-/// and gets none, because EF Core then skips its connection events.
+/// Puts <see cref="ContextConnection"/> after the application's connection interceptors. An ordinary context has no
+/// such interceptor, and Ccr adds none, because EF Core then skips the connection events.
 /// </summary>
 internal sealed class ContextInterceptors(IServiceProvider context, IInterceptors application) : IInterceptors
 {
@@ -34,7 +34,7 @@ internal sealed class ContextInterceptors(IServiceProvider context, IInterceptor
         return (TInterceptor?)_ofConnections;
     }
 
-    /// <summary>An aggregator keeps its first result, so this takes a new one.</summary>
+    /// <summary>Combines interceptors with a new aggregator, because an aggregator caches its first result.</summary>
     private IInterceptor? Chain(params IInterceptor[] interceptors)
     {
         Type aggregator = context.GetServices<IInterceptorAggregator>()

@@ -9,12 +9,13 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Finds, creates and drops the database that the context queries. Providers cast the connection to the driver's class
-/// for that, so a joining connection is replaced by one. Tables are handled over the context's connection.
+/// Finds, creates and drops the database that the context queries. For these operations, providers cast the connection
+/// to the driver's class. So a driver's connection replaces the joining connection. Operations on tables use the
+/// context's own connection.
 /// </summary>
 /// <param name="context">The services of the context.</param>
 /// <param name="provider">The provider's creator, on the context's connection.</param>
-/// <param name="ccr">What UseCcr was given.</param>
+/// <param name="ccr">The options extension that UseCcr has added.</param>
 internal sealed class DriverDatabaseCreator(
     IServiceProvider context, IRelationalDatabaseCreator provider, CcrOptionsExtension ccr)
     : RelationalDatabaseCreator(context.GetRequiredService<RelationalDatabaseCreatorDependencies>())
@@ -74,7 +75,7 @@ internal sealed class DriverDatabaseCreator(
         await CreatorOn(connection).DeleteAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Ccr's own tables do not count.</summary>
+    /// <summary>True if the database has a table other than Ccr's own.</summary>
     public override bool HasTables() => provider.HasTables() && (TableQuery is not { } query
         || Dependencies.ExecutionStrategy.Execute(() => query.ExecuteScalar(OnContext)) is not null);
 
@@ -95,7 +96,9 @@ internal sealed class DriverDatabaseCreator(
     /// <inheritdoc/>
     public override string GenerateCreateScript() => provider.GenerateCreateScript();
 
-    /// <summary>Null if the provider can use the context's own connection.</summary>
+    /// <summary>
+    /// Creates a connection service around a driver's connection. Null if the provider can use the context's own.
+    /// </summary>
     private IRelationalConnection? Connect(bool isNew = false)
     {
         IRelationalConnection own = Dependencies.Connection;
@@ -115,7 +118,7 @@ internal sealed class DriverDatabaseCreator(
             _probed = (joining.CreateDriverConnection(), joining, joining.ConnectionString);
         }
 
-        // With a connection in its options, the provider clones that one, with its password, to reach the server.
+        // If the options have a connection, the provider clones it, with its password, to reach the server.
         DbConnection driver = _probed.Value.Driver;
         var dependencies = context.GetRequiredService<RelationalConnectionDependencies>();
         DbContextOptions options = (DbContextOptions)dependencies.ContextOptions;

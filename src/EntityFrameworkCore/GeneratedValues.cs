@@ -15,7 +15,10 @@ internal sealed class GeneratedValues
 
     private readonly Stack<(object Entity, MemberInfo Member, object? Value)> _before = [];
 
-    /// <summary>Called when the entity is added. EF Core keeps temporary values outside it.</summary>
+    /// <summary>
+    /// Records the values of an entity that is being added. EF Core keeps temporary values outside the entity, so these
+    /// are still the program's values.
+    /// </summary>
     public void Remember(object entity, IEntityType type)
     {
         foreach (MemberInfo member in Members.GetValue(type, MembersOf))

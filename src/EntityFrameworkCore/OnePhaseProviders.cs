@@ -9,7 +9,10 @@ namespace Ccr.EntityFrameworkCore;
 /// <summary>Adapts the providers of one-phase databases to a connection that joins transactions by itself.</summary>
 internal static class OnePhaseProviders
 {
-    /// <summary>SQLite's provider throws in a TransactionScope, and warns of a connection of another class.</summary>
+    /// <summary>
+    /// Turns off two warnings. Otherwise SQLite's provider throws in a TransactionScope, and warns of a connection of
+    /// another class.
+    /// </summary>
     public static void IgnoreWarnings(DbContextOptionsBuilder options, RelationalOptionsExtension provider)
     {
         Type? events = EfCoreNames.ConnectionWarning.TypeIn(provider.GetType().Assembly);

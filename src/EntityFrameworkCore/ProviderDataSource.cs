@@ -8,8 +8,9 @@ using Microsoft.EntityFrameworkCore.Infrastructure;
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Npgsql's ConfigureDataSource cannot apply to Ccr's data source, which is already built. Its callback is tried on a
-/// spare builder, and is rejected if statements would reach other tables or rows with it.
+/// Validates the callback of Npgsql's ConfigureDataSource, which cannot apply to Ccr's data source, because that is
+/// already built. The callback runs on a throwaway builder. It is rejected if its settings would make statements reach
+/// other tables or rows.
 /// </summary>
 internal static class ProviderDataSource
 {

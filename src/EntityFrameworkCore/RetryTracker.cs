@@ -8,8 +8,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Makes a context that outlives an attempt of RunAsync fit for the retry. If all its entities come from the attempt,
-/// clearing the change tracker restores it exactly. Otherwise the retry is rejected.
+/// Prepares a context that outlives an attempt of RunAsync for the retry. If all its entities come from the attempt,
+/// clearing the change tracker restores the context exactly. Otherwise the retry is rejected.
 /// </summary>
 [SuppressMessage("Usage", "EF1001", Justification = "The public events cannot be subscribed to from the options.")]
 internal sealed class RetryTracker(ICurrentDbContext current) : IResettableService, IDisposable
@@ -35,7 +35,9 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
         });
     }
 
-    /// <summary>The context returns to its pool, and may belong to another request by the time of the retry.</summary>
+    /// <summary>
+    /// Called when the context returns to its pool. It may belong to another request by the time of the retry.
+    /// </summary>
     public void ResetState()
     {
         (_attempt, _generated, _hasOlderEntity) = (null, null, false);
@@ -74,14 +76,18 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
         _hasOlderEntity |= !_tracked.Contains(entry.Entity);
         if (_hasOlderEntity && attempt.Previous is { } failed)
         {
-            // That attempt may have changed it without calling the context. It may have been saved just now.
+            // The failed attempt may have changed the older entity without calling the context. If this event comes
+            // from SaveChanges, that stale change has just been saved.
             StaleStateException error = OlderEntities(failed);
             attempt.Rejection ??= before == EntityState.Unchanged ? null : error;
             throw error;
         }
     }
 
-    /// <summary>An object from outside the work keeps the values that a rolled-back attempt has given it.</summary>
+    /// <summary>
+    /// Checks a newly tracked entity. An object from outside the work keeps the values that a rolled-back attempt has
+    /// given it.
+    /// </summary>
     private void OnTracked(InternalEntityEntry entry, RunAttempt attempt)
     {
         if (entry.EntityState == EntityState.Added)
@@ -99,7 +105,7 @@ internal sealed class RetryTracker(ICurrentDbContext current) : IResettableServi
             return;
         }
 
-        // Update writes all values, so it can be repeated with the same ones. Attach would see no change.
+        // Update writes all values, so a retry may repeat it with the same values. Attach would detect no change.
         object?[]? written = null;
         if (entry.EntityState == EntityState.Modified)
         {

@@ -32,7 +32,7 @@ internal static class BranchAwareConnection
         }
     }
 
-    /// <summary>The generated override passes the provider's answer.</summary>
+    /// <summary>Called by the generated override, with the value of the provider's property.</summary>
     internal static Transaction? Filter(Transaction? byProvider) =>
         TransactionContext.IsInHandlerRun ? null : byProvider;
 
@@ -54,7 +54,7 @@ internal static class BranchAwareConnection
         return type.CreateType();
     }
 
-    /// <summary>The container also goes by the default values of a constructor's parameters.</summary>
+    /// <summary>Copies a base constructor, with its parameters' default values, which the container uses too.</summary>
     private static void Repeat(TypeBuilder type, ConstructorInfo inherited)
     {
         ParameterInfo[] parameters = inherited.GetParameters();

@@ -11,7 +11,10 @@ internal static class EfCorePrivateApi
 {
     private static readonly ConditionalWeakTable<DbConnection, object?> Initialized = [];
 
-    /// <summary>The data source in a provider's options. Ccr must not overlook one, and use its own instead.</summary>
+    /// <summary>
+    /// The data source in a provider's options. Throws if the provider lacks that member, because Ccr would overlook
+    /// the data source, and use its own instead.
+    /// </summary>
     public static DbDataSource? SourceIn(object options)
     {
         Assembly provider = options.GetType().Assembly;
@@ -21,7 +24,10 @@ internal static class EfCorePrivateApi
         return EfCoreNames.OptionsSource.ValueOf(options) as DbDataSource;
     }
 
-    /// <summary>EF Core has no event for CloseConnection on a connection that its transaction has closed.</summary>
+    /// <summary>
+    /// True if the application has called OpenConnection, and not yet CloseConnection. This reads private fields,
+    /// because EF Core raises no event for CloseConnection on a connection that its transaction has closed.
+    /// </summary>
     public static bool IsKeptOpen(IRelationalConnection? connection) => connection is RelationalConnection
         && EfCoreNames.IsOpenedByContext.ValueOf(connection) is true
         && EfCoreNames.OpenedCount.ValueOf(connection) is > 0;

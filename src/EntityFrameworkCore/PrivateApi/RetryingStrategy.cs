@@ -10,9 +10,9 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Adapts the strategy of EnableRetryOnFailure. It also retries Ccr's transient errors, with its own limits and delays.
-/// In RunAsync it retries nothing itself, and RunAsync retries the errors that it would have. Programs cast the
-/// strategy to the provider's class, so the adapter is a generated subclass of that.
+/// Adapts the execution strategy of EnableRetryOnFailure. The adapter also retries Ccr's transient errors, with the
+/// strategy's limits and delays. In RunAsync the adapter retries nothing, and RunAsync retries those errors instead.
+/// Programs cast the strategy to the provider's class, so the adapter is a generated subclass of that class.
 /// </summary>
 internal static class RetryingStrategy
 {
@@ -23,7 +23,7 @@ internal static class RetryingStrategy
     private static bool IsInRun =>
         TransactionContext.IsInHandlerRun || (RunAttempt.Current is not null && TransactionContext.Scope is not null);
 
-    /// <summary>The generated override of ShouldRetryOn passes the provider's answer.</summary>
+    /// <summary>Called by the generated override of ShouldRetryOn, with the provider's result.</summary>
     internal static bool ShouldRetryOn(bool byProvider, Exception? error)
     {
         if (!IsInRun)
@@ -39,10 +39,12 @@ internal static class RetryingStrategy
         return false;
     }
 
-    /// <summary>The generated override of RetriesOnFailure passes the provider's answer.</summary>
+    /// <summary>Called by the generated override of RetriesOnFailure, with the provider's result.</summary>
     internal static bool RetriesOnFailure(bool byProvider) => byProvider && !IsInRun;
 
-    /// <summary>False if OnFirstExecution is skipped, because it would reject the transaction.</summary>
+    /// <summary>
+    /// False in RunAsync, where the adapter skips OnFirstExecution, because that method would reject the transaction.
+    /// </summary>
     internal static bool ChecksTransaction() => !IsInRun;
 
     /// <summary>
@@ -110,7 +112,9 @@ internal static class RetryingStrategy
         }
     }
 
-    /// <summary>An application's own strategy is left alone: it decides for itself what it retries.</summary>
+    /// <summary>
+    /// Adapts only the provider's strategies. An application's own strategy decides for itself what it retries.
+    /// </summary>
     internal sealed class Factory(IExecutionStrategyFactory provider) : IExecutionStrategyFactory
     {
         public IExecutionStrategy Create()

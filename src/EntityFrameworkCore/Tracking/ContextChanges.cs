@@ -16,7 +16,10 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
     private Dictionary<Savepoint, Part>? _parts;
     private bool _isRestoring;
 
-    /// <summary>Set at the disposal. A rollback of that savepoint has discarded the changes on purpose.</summary>
+    /// <summary>
+    /// The context's name if it had unsaved changes at its disposal, and the savepoint at that time. If that savepoint
+    /// is rolled back, the changes were discarded on purpose.
+    /// </summary>
     private (string? Unsaved, Savepoint? In)? _atDisposal;
 
     public UnitOfWork Unit => unit;
@@ -102,7 +105,9 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
     /// <summary>What has happened in the context since one savepoint.</summary>
     private sealed class Part
     {
-        /// <summary>Null if the transaction has first used the context in this savepoint.</summary>
+        /// <summary>
+        /// The entities at the savepoint. Null if the transaction first used the context inside this savepoint.
+        /// </summary>
         public EntrySnapshot[]? Snapshot { get; set; }
 
         public HashSet<object> Tracked { get; } = new(ReferenceEqualityComparer.Instance);

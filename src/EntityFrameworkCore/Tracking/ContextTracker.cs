@@ -56,7 +56,10 @@ internal sealed class ContextTracker : IResettableService, IDisposable
 
     public void Dispose() => ResetState();
 
-    /// <summary>The savepoint did not know this context. The change may be its work's, or an intended one.</summary>
+    /// <summary>
+    /// Warns if a context that joins after a savepoint's rollback has changes. The savepoint did not know this context.
+    /// So a change may come from the undone work, or may be intended.
+    /// </summary>
     private static void WarnOfOlderChanges(InternalEntityEntry first, EntityState before, LineLog lines)
     {
         if (UnsavedChanges.AreIn(

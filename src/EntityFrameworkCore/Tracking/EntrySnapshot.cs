@@ -27,7 +27,7 @@ internal sealed class EntrySnapshot
         _members = new(_entity, _type);
         _hasModifiedCollection = _state == EntityState.Modified && _type.GetFlattenedComplexProperties()
             .Any(one => ObjectSnapshot.IsCollection(one)
-                && (one.DeclaringType is IComplexType || open.Member(one.Name).IsModified)); // a nested one may be
+                && (one.DeclaringType is IComplexType || open.Member(one.Name).IsModified)); // assume so if nested
         _loaded = [.. ObjectSnapshot.NavigationsOf(_type).Where(((InternalEntityEntry)entry).IsLoaded)
             .Select(one => one.Name)];
         foreach (IProperty property in _type.GetFlattenedProperties())
@@ -53,10 +53,16 @@ internal sealed class EntrySnapshot
         }
     }
 
-    /// <summary>EF Core would create a second join entity if both of its ends were attached before it.</summary>
+    /// <summary>
+    /// True for the join entity of a many-to-many relationship. It is attached first, or EF Core would create a second
+    /// one for its two ends.
+    /// </summary>
     private bool IsJoin => _type.GetForeignKeys().Any(key => key.GetReferencingSkipNavigations().Any());
 
-    /// <summary>Compares with the original value. An entity that notifies of its changes may have none.</summary>
+    /// <summary>
+    /// True if a property differs from its original value. An entity with change notifications may have no original
+    /// value.
+    /// </summary>
     public static bool Differs(IUpdateEntry entry, IProperty property) =>
         (entry.EntityType.GetChangeTrackingStrategy() != ChangeTrackingStrategy.ChangingAndChangedNotifications
             || property.IsConcurrencyToken)
@@ -68,7 +74,10 @@ internal sealed class EntrySnapshot
         return [.. entries.Entries.Select(entry => new EntrySnapshot(entry))];
     }
 
-    /// <summary>The change tracker must be empty, so that EF Core cascades none of the resets.</summary>
+    /// <summary>
+    /// Restores and attaches the entities. The change tracker must be empty, so that EF Core cascades none of the
+    /// resets.
+    /// </summary>
     public static void RestoreAll(IStateManager entries, EntrySnapshot[] all)
     {
         Array.ForEach(all, one => one._members.Restore());

@@ -20,7 +20,10 @@ internal sealed class ObjectSnapshot
 
     public static bool IsInObject(IPropertyBase member) => !member.IsShadowProperty() && !member.IsIndexerProperty();
 
-    /// <summary>EF Core 10 has moved its IsCollection, so code that is built for EF Core 8 cannot call that.</summary>
+    /// <summary>
+    /// True for a collection member. EF Core 10 has moved its own IsCollection, so code that is built for EF Core 8
+    /// cannot call that.
+    /// </summary>
     public static bool IsCollection(IPropertyBase member) => member switch
     {
         INavigation navigation => !navigation.IsOnDependent && !navigation.ForeignKey.IsUnique,

@@ -8,7 +8,7 @@ namespace Ccr.EntityFrameworkCore;
 /// <summary>Finds changes without DetectChanges, which raises the program's events and changes its entities.</summary>
 internal static class UnsavedChanges
 {
-    /// <summary>It serves only a warning, so it never throws.</summary>
+    /// <summary>True if any entry has a change. The result is used only for a warning, so this never throws.</summary>
     public static bool AreIn(IEnumerable<IUpdateEntry> entries)
     {
         try
@@ -22,7 +22,7 @@ internal static class UnsavedChanges
     }
 
     /// <param name="entry">A tracked entity.</param>
-    /// <param name="isNew">Tells whether an entity that it refers to counts as a change.</param>
+    /// <param name="isNew">Returns true if a reference to the given entity counts as a change.</param>
     public static bool AreIn(IUpdateEntry entry, Func<object, bool> isNew) =>
         entry.EntityState != EntityState.Unchanged
         || entry.EntityType.GetFlattenedProperties().Any(property => EntrySnapshot.Differs(entry, property))
