@@ -5,14 +5,16 @@ using Microsoft.AspNetCore.Http;
 namespace Ccr.Http;
 
 /// <summary>
-/// Tells a caller that a request of its service may have taken effect outside the transaction. The managers pass that
-/// reason on too, but the handler's own response can arrive first, and may look transient.
+/// The header that notifies a caller that a request made by its service may have taken effect outside the transaction.
+/// The managers pass that reason on too, but the handler's own response can arrive first, and may look transient.
 /// </summary>
 internal static class EffectOutsideHeader
 {
     private const string Name = "ccr-effect-outside";
 
-    /// <summary>Makes a response a refusal, which no release retries. The body may be the handler's.</summary>
+    /// <summary>
+    /// Turns a response into a refusal, which no release of a caller retries. The body may still be the handler's.
+    /// </summary>
     public static void Write(HttpResponse response, Refusal why)
     {
         response.StatusCode = StatusCodes.Status409Conflict;

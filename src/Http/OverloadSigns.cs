@@ -5,7 +5,7 @@ using Polly.Timeout;
 
 namespace Ccr.Http;
 
-/// <summary>Tells a service's timeouts and refusals of load from its other failures.</summary>
+/// <summary>Distinguishes a service's timeouts and overload rejections from its other failures.</summary>
 internal static class OverloadSigns
 {
     /// <summary>

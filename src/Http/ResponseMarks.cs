@@ -3,17 +3,24 @@ namespace Ccr.Http;
 /// <summary>Who made a response, and whether another attempt of the same request could end differently.</summary>
 internal enum ResponseKind
 {
-    /// <summary>Not known to be the service's: a gateway may have made it after the service had worked.</summary>
+    /// <summary>
+    /// The response is not known to come from the service. A gateway may have produced it after the service had done
+    /// the work.
+    /// </summary>
     Unknown,
 
-    /// <summary>The service's, for this attempt only: a 401, a redirect, a rate limiter's 429.</summary>
+    /// <summary>
+    /// The service's response to this attempt only, such as a 401, a redirect or a rate limiter's 429.
+    /// </summary>
     Provisional,
 
-    /// <summary>The service's, for every attempt.</summary>
+    /// <summary>The service's response, which holds for every attempt.</summary>
     Final,
 }
 
-/// <summary>How a caller tells the responses of a service from those of a gateway (docs/WIRE.md).</summary>
+/// <summary>
+/// The headers by which a caller distinguishes a service's responses from a gateway's (docs/WIRE.md).
+/// </summary>
 internal static class ResponseMarks
 {
     /// <summary>The response header that only the service sets.</summary>
@@ -22,7 +29,9 @@ internal static class ResponseMarks
     /// <summary>The request header that counts the attempts of one request, from 1.</summary>
     public const string AttemptHeader = "ccr-attempt";
 
-    /// <summary>A service that marks its responses has this among its addresses, which managers pass on.</summary>
+    /// <summary>
+    /// A service that marks its responses lists this value among its addresses, which managers pass on.
+    /// </summary>
     public const string Announcement = "marks:1";
 
     private const string Final = "final", Provisional = "provisional";
@@ -42,7 +51,10 @@ internal static class ResponseMarks
         _ => ResponseKind.Unknown,
     };
 
-    /// <summary>For a service of an earlier release, which marks nothing, and rolls back at 500 or more.</summary>
+    /// <summary>
+    /// Classifies a response by its status, for a service of an earlier release. Such a service marks nothing, and
+    /// rolls back at status 500 or above.
+    /// </summary>
     public static ResponseKind KindOfUnmarked(int status) => status switch
     {
         408 or 499 or >= 500 => ResponseKind.Unknown,

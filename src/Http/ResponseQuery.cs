@@ -7,14 +7,15 @@ using Microsoft.AspNetCore.Http;
 namespace Ccr.Http;
 
 /// <summary>The last response that a service has sent for one request.</summary>
-/// <param name="Status">Its status code.</param>
-/// <param name="Kind">Its mark.</param>
-/// <param name="Attempt">The attempt that got it; 0 if the caller counts none.</param>
+/// <param name="Status">The response's status code.</param>
+/// <param name="Kind">The response's mark.</param>
+/// <param name="Attempt">The attempt that got the response. It is 0 if the caller does not count attempts.</param>
 internal readonly record struct SentResponse(int Status, ResponseKind Kind, int Attempt);
 
 /// <summary>
-/// Behind a gateway that removes response headers, the caller asks the service what it has responded (docs/WIRE.md).
-/// The query is a GET, so it changes nothing if it reaches the application. Earlier releases reject it as unreadable.
+/// Lets a caller query a service for the response that it has sent, when a gateway removes response headers
+/// (docs/WIRE.md). The query is a GET, so it changes nothing if it reaches the application. Earlier releases reject the
+/// query as unreadable.
 /// </summary>
 internal static class ResponseQuery
 {
@@ -23,7 +24,7 @@ internal static class ResponseQuery
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The request that a query is about; null for anything else.</summary>
+    /// <summary>The context of the request that a query is about. Null if the given request is no query.</summary>
     public static RequestContext? ContextOf(HttpRequest request) =>
         request.Headers[RequestContext.Header] is [{ } text] && text.EndsWith(Suffix, StringComparison.Ordinal)
         && RequestContext.TryParse(text[..^Suffix.Length], out RequestContext? context)
@@ -52,7 +53,7 @@ internal static class ResponseQuery
             using HttpResponseMessage reply = await invoker.SendAsync(query, limit.Token).ConfigureAwait(false);
             if (reply.StatusCode != HttpStatusCode.OK || reply.Headers.Contains(ResponseMarks.Header))
             {
-                return; // a gateway that passes the header on has made the unmarked response itself
+                return; // the gateway keeps the header, so it has produced the unmarked response itself
             }
 
             await reply.Content.LoadIntoBufferAsync(BodyBytesMax, limit.Token).ConfigureAwait(false);
@@ -72,13 +73,18 @@ internal static class ResponseQuery
         }
     }
 
-    /// <summary>A final response holds for every attempt. The context keeps a cached reply from matching.</summary>
+    /// <summary>
+    /// The body of the response to a query. A final response holds for every attempt, so its attempt is 0. The
+    /// request's context is included, so that a cached reply cannot match.
+    /// </summary>
     private static string TextOf(SentResponse sent, string context) => FormattableString.Invariant(
         $"ccr/1 {sent.Status} {ResponseMarks.ValueOf(sent.Kind)} {AttemptOf(sent)} {context}");
 
     private static int AttemptOf(SentResponse sent) => sent.Kind == ResponseKind.Final ? 0 : sent.Attempt;
 
-    /// <summary>It has the request's URL and credentials, so that the gateway routes it in the same way.</summary>
+    /// <summary>
+    /// Builds the query with the request's URL and credentials, so that the gateway routes both alike.
+    /// </summary>
     private static HttpRequestMessage QueryFor(HttpRequestMessage request, string context)
     {
         HttpRequestMessage query = new(HttpMethod.Get, request.RequestUri)

@@ -8,10 +8,10 @@ namespace Ccr.Http;
 /// </summary>
 internal sealed class HandlerOrder : IHttpMessageHandlerBuilderFilter
 {
-    /// <summary>False when the client has no such handler.</summary>
+    /// <summary>Reorders the handlers. Returns false if the client has no <see cref="CcrActionHandler"/>.</summary>
     public static bool TryArrange(IList<DelegatingHandler> handlers)
     {
-        // The last one counts: a client's own replaces that of the defaults.
+        // The last such handler counts, so a client's own handler replaces the one from the client defaults.
         CcrActionHandler[] ours = [.. handlers.OfType<CcrActionHandler>()];
         if (ours is not [.., var last])
         {
@@ -23,7 +23,8 @@ internal sealed class HandlerOrder : IHttpMessageHandlerBuilderFilter
             return true; // another filter has arranged them
         }
 
-        // A handler that was added earlier may send requests of its own. They still join the action where they did.
+        // A handler that was added earlier may send requests of its own. A second Ccr handler stays at the old
+        // position, so that those requests still join the action.
         if (handlers.IndexOf(last) is > 0 and int place)
         {
             handlers.Insert(place, last.Second());
@@ -35,7 +36,7 @@ internal sealed class HandlerOrder : IHttpMessageHandlerBuilderFilter
         return true;
     }
 
-    /// <summary>Adds that handler before all others, and the counter of attempts after them.</summary>
+    /// <summary>Adds the given handler before all others, and the attempt counter after them.</summary>
     public static void Surround(IList<DelegatingHandler> handlers, DelegatingHandler first)
     {
         foreach (RequestAttempts.Counter earlier in handlers.OfType<RequestAttempts.Counter>().ToArray())

@@ -6,13 +6,13 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Http;
 
 /// <summary>
-/// What became of the attempts that retry and hedging handlers made of one request. The response that reaches the
-/// caller may be that of any attempt, and another attempt may have done the work.
+/// Tracks the attempts that retry and hedging handlers make of one request. The response that reaches the caller may be
+/// that of any attempt, and another attempt may have done the work.
 /// </summary>
 /// <param name="request">The request as the caller sent it.</param>
-/// <param name="context">The value of its header ccr-action.</param>
-/// <param name="call">The request in its transaction.</param>
-/// <param name="areCounted">Each attempt passes a <see cref="Counter"/>.</param>
+/// <param name="context">The value of the request's header ccr-action.</param>
+/// <param name="call">The request's state in its transaction.</param>
+/// <param name="areCounted">True if each attempt passes through a <see cref="Counter"/>.</param>
 internal sealed class RequestAttempts(HttpRequestMessage request, string context, ServiceRequest call, bool areCounted)
 {
     private static readonly AsyncLocal<RequestAttempts?> Current = new();
@@ -31,7 +31,9 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     /// <summary>True when the message is an attempt of the request that the calling async method sends.</summary>
     public static bool IsOfCurrent(HttpRequestMessage message) => Current.Value?.IsAttempt(message) == true;
 
-    /// <summary>Attempts that the calling async method causes are counted here.</summary>
+    /// <summary>
+    /// Makes this instance current, so that it counts the attempts that the calling async method causes.
+    /// </summary>
     public void Begin()
     {
         Carry(request, attempt: null);
@@ -39,8 +41,8 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     }
 
     /// <summary>
-    /// Asks the service about a response whose mark a gateway may have removed. A success that stays unconfirmed ends
-    /// all retries, even if a hedging handler then discards that response.
+    /// Queries the service about a response whose mark a gateway may have removed. A success that stays unconfirmed
+    /// ends all retries, even if a hedging handler then discards that response.
     /// </summary>
     public async Task ConfirmAsync(
         HttpRequestMessage sent, HttpResponseMessage response, int attempt, HttpMessageHandler handler,
@@ -96,15 +98,15 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
             {
                 ResponseKind.Final => true,
                 ResponseKind.Provisional => _provisional == _sent,
-                // A handler of the caller made it up: from its cache, or in place of the service's.
+                // One of the caller's own handlers has produced the response, from its cache or as a substitute.
                 _ => areCounted && _provisional + _final == _sent,
             };
         }
     }
 
     /// <summary>
-    /// Ends the request with an exception. True when that hides nothing: no attempt was sent, or the service responded
-    /// to each with an error.
+    /// Ends a request that has failed with an exception. Returns true if the service's result is still known: no
+    /// attempt was sent, or the service responded to each attempt with an error.
     /// </summary>
     public bool IsKnownWithoutResponse()
     {
@@ -133,7 +135,10 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
             : ResponseKind.Final;
     }
 
-    /// <summary>A handler may retry with a new message that lacks the headers.</summary>
+    /// <summary>
+    /// True if the message is an attempt of this request. A handler may retry with a new message that lacks the
+    /// headers.
+    /// </summary>
     private bool IsAttempt(HttpRequestMessage message) =>
         message.Headers.NonValidated.TryGetValues(RequestContext.Header, out var values)
             ? values.ToString() == context
@@ -177,7 +182,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
         }
     }
 
-    /// <summary>The last handler of a client: it sees each attempt.</summary>
+    /// <summary>The last handler of a client, which sees each attempt.</summary>
     internal sealed class Counter : DelegatingHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(

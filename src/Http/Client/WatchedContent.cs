@@ -2,7 +2,9 @@ using System.Net;
 
 namespace Ccr.Http;
 
-/// <summary>The body of a response. If it is cut short, the caller does not know what the service did.</summary>
+/// <summary>
+/// Wraps a response body to detect truncation. If the body is cut short, the caller does not know what the service did.
+/// </summary>
 internal sealed class WatchedContent : HttpContent
 {
     private readonly HttpContent _body;
@@ -60,7 +62,7 @@ internal sealed class WatchedContent : HttpContent
         base.Dispose(disposing);
     }
 
-    /// <summary>A caller may stop reading a stream when it likes: only a broken connection counts.</summary>
+    /// <summary>Reports only a broken connection, because a caller may stop reading a stream at any time.</summary>
     private sealed class WatchedStream(Stream body, ServiceRequest request) : Stream
     {
         public override bool CanRead => true;

@@ -41,7 +41,8 @@ public static class CcrConsoleExtensions
         EndpointResponse? response = ConsoleAccess.Refuse(context);
         if (response is null && path.Length == 0 && !whole.EndsWith('/'))
         {
-            // The page's links are relative. So is this one, for a proxy that removes a prefix.
+            // The page's links are relative, so its URL needs a final slash. The redirect is relative too, because a
+            // proxy may remove a prefix.
             context.Response.Redirect($".{whole[Math.Max(0, whole.LastIndexOf('/'))..]}/");
             return;
         }

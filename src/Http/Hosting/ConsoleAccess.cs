@@ -12,12 +12,15 @@ using Microsoft.Extensions.Options;
 
 namespace Ccr.Http;
 
-/// <summary>Who may see an application's console.</summary>
+/// <summary>Decides who may see an application's console.</summary>
 internal sealed class ConsoleAccess(IServiceProvider services)
 {
     private bool _hasWarned;
 
-    /// <summary>ASP.NET Core itself fails a request whose authorization metadata no middleware has checked.</summary>
+    /// <summary>
+    /// Returns a 403 response, or null if access is allowed. Authorization metadata is enough, because ASP.NET Core
+    /// itself fails a request whose metadata no middleware has checked.
+    /// </summary>
     public static EndpointResponse? Refuse(HttpContext context)
     {
         if (IsAuthorized(context.GetEndpoint()!.Metadata))
@@ -25,7 +28,8 @@ internal sealed class ConsoleAccess(IServiceProvider services)
             return null;
         }
 
-        // Any other name may be that of a web page which resolves to this machine (DNS rebinding).
+        // Only localhost and IP addresses are accepted. Any other host name may belong to a web page whose name
+        // resolves to this machine (DNS rebinding).
         string host = context.Request.Host.Host;
         bool isLocalName = $".{host}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
             || IPAddress.TryParse(host, out _);
@@ -40,7 +44,10 @@ internal sealed class ConsoleAccess(IServiceProvider services)
                 + "is not loopback: use a policy, the host's network, or 'kubectl port-forward'.");
     }
 
-    /// <summary>Called whenever the endpoint is built. The authorization middleware does that at startup.</summary>
+    /// <summary>
+    /// Warns if every authenticated user may see the console. Called whenever the endpoint is built, which the
+    /// authorization middleware does at startup.
+    /// </summary>
     public void WarnIfOpen(EndpointBuilder endpoint)
     {
         if (!_hasWarned && IsAuthorized(endpoint.Metadata) && endpoint.Metadata.All(RequiresOnlyLogin)
@@ -55,7 +62,7 @@ internal sealed class ConsoleAccess(IServiceProvider services)
     private static bool IsAuthorized(IEnumerable<object> metadata) =>
         metadata.Any(one => one is IAuthorizeData) && !metadata.Any(one => one is IAllowAnonymous);
 
-    /// <summary>A Unix socket and an in-memory test server have no address.</summary>
+    /// <summary>True for loopback, and for no address, as with a Unix socket or an in-memory test server.</summary>
     private static bool IsLocal(IPAddress? address) =>
         address is null || IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
 

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Ccr.Http;
 
-/// <summary>The request by which a caller learns of a first replica of a service (docs/WIRE.md).</summary>
+/// <summary>The request by which a caller finds the first replica of a service (docs/WIRE.md).</summary>
 internal static class Discovery
 {
     /// <summary>The request header, the last segment of the path, and the name of the HttpClient.</summary>
@@ -15,7 +15,10 @@ internal static class Discovery
 
     private const int ResponseBytesMax = 512;
 
-    /// <summary>An address for gRPC may take nothing but HTTP/2, which a client has to know beforehand.</summary>
+    /// <summary>
+    /// Sends the request by HTTP/1.1, and then by HTTP/2 if necessary. A gRPC address may accept only HTTP/2, which a
+    /// client has to know beforehand.
+    /// </summary>
     /// <exception cref="IOException">No replica has responded.</exception>
     public static async Task<string> AskAsync(
         HttpClient client, string service, string address, bool isUrgent, CancellationToken cancellation)
@@ -64,7 +67,9 @@ internal static class Discovery
         throw new IOException($"POST {shown} {failure}.");
     }
 
-    /// <summary>Responds to a request that has the header, whatever path a gateway has made of it.</summary>
+    /// <summary>
+    /// Responds to a request that has the discovery header, even if a gateway has rewritten its path.
+    /// </summary>
     public static async Task RespondAsync(HttpContext http, string service, IServiceNetwork network)
     {
         string[] asked = http.Request.Headers[Name].ToString().Split(';');

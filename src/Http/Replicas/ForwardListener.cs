@@ -22,7 +22,10 @@ namespace Ccr.Http;
 /// </summary>
 internal sealed class ForwardListener : IHttpApplication<HttpContext>, IAsyncDisposable
 {
-    /// <summary>The first replica has applied the application's limits, and has added a header.</summary>
+    /// <summary>
+    /// The header limit is generous, because the first replica has already applied the application's limits, and has
+    /// added a header.
+    /// </summary>
     private const int HeaderBytesMax = 512 << 10;
 
     private readonly string _key = RandomNumberGenerator.GetHexString(32, lowercase: true);
@@ -44,7 +47,7 @@ internal sealed class ForwardListener : IHttpApplication<HttpContext>, IAsyncDis
         _server = _container.Services.GetRequiredService<IServer>();
     }
 
-    /// <summary>Listens, and has the address published in the store.</summary>
+    /// <summary>Starts listening, and publishes the address in the store.</summary>
     public static async Task<ForwardListener> StartAsync(
         IServiceNetwork network, IServiceProvider application, RequestDelegate pipeline)
     {
@@ -74,7 +77,7 @@ internal sealed class ForwardListener : IHttpApplication<HttpContext>, IAsyncDis
 
     public void DisposeContext(HttpContext context, Exception? exception) => _contexts.Dispose(context);
 
-    /// <summary>The service has ended its branches, so no request is waited for.</summary>
+    /// <summary>Stops without waiting for requests, because the service has already ended its branches.</summary>
     public async ValueTask DisposeAsync()
     {
         await _server.StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);

@@ -13,7 +13,7 @@ internal sealed class ForwardedBody(PipeReader body) : HttpContent
     private readonly CancellationTokenSource _ended = new(); // without a timer: nothing to dispose of
     private Task? _copying;
 
-    /// <summary>Null for a request without a body.</summary>
+    /// <summary>Wraps the request's body. Returns null for a request without a body.</summary>
     public static ForwardedBody? Of(HttpContext http)
     {
         if (HttpSupport.IsGrpc(http.Request.ContentType)
@@ -27,7 +27,10 @@ internal sealed class ForwardedBody(PipeReader body) : HttpContent
             : new ForwardedBody(http.Request.BodyReader);
     }
 
-    /// <summary>The response may end first, and the body must not be read after the request has ended.</summary>
+    /// <summary>
+    /// Stops the copying, and waits for it. The response may end first, and the body must not be read after the request
+    /// has ended.
+    /// </summary>
     public async Task EndAsync()
     {
         await _ended.CancelAsync().ConfigureAwait(false);

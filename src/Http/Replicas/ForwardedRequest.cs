@@ -55,7 +55,7 @@ internal static class ForwardedRequest
         (request.QueryString, request.RawTarget, request.Headers.Host) = (query, target, host);
         request.Headers.Remove(Header);
 
-        // New features: those of the web server belong to the connection, which many requests share.
+        // Set new feature objects, because those of the web server belong to the connection, which many requests share.
         _ = IPEndPoint.TryParse(remote, out IPEndPoint? from);
         _ = IPEndPoint.TryParse(local, out IPEndPoint? to);
         http.Features.Set<IHttpConnectionFeature>(new HttpConnectionFeature

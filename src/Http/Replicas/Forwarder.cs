@@ -15,8 +15,8 @@ using Microsoft.Extensions.Primitives;
 namespace Ccr.Http;
 
 /// <summary>
-/// Passes a request to the replica that has its branch, and streams both bodies over HTTP/2. It adds no mark to the
-/// response, so to the caller it is one more gateway.
+/// Passes a request to the replica that has its branch, and streams both bodies over HTTP/2. The forwarder adds no mark
+/// to the response, so the caller sees it as one more gateway.
 /// </summary>
 internal sealed class Forwarder : IDisposable
 {
@@ -47,7 +47,9 @@ internal sealed class Forwarder : IDisposable
         });
     }
 
-    /// <summary>Returns why the owner's response has not arrived, or null.</summary>
+    /// <summary>
+    /// Forwards the request to the replica that owns the branch. Returns why its response has not arrived, or null.
+    /// </summary>
     public async Task<string?> SendAsync(HttpContext http, NodeName owner, string address, string key)
     {
         ForwardedBody? body = ForwardedBody.Of(http);
@@ -107,7 +109,7 @@ internal sealed class Forwarder : IDisposable
         request.Headers.TryAddWithoutValidation(ForwardedRequest.Header, ForwardedRequest.Describe(http, key));
         if (http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {
-            limit.MaxRequestBodySize = null; // the owner applies it, or the one of its endpoint
+            limit.MaxRequestBodySize = null; // the owner applies this limit, or that of its endpoint
         }
 
         return request;
@@ -155,7 +157,7 @@ internal sealed class Forwarder : IDisposable
         }
     }
 
-    /// <summary>Without a certificate nothing leaves this machine (SEM-23).</summary>
+    /// <summary>Connects to a replica. Without a certificate, only loopback addresses are allowed (SEM-23).</summary>
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
         string address = FrameAddress.Tcp(context.DnsEndPoint.Host.Trim('[', ']'), context.DnsEndPoint.Port).ToString();

@@ -7,8 +7,8 @@ namespace Ccr.Http;
 
 /// <summary>
 /// The first middleware of a service with an embedded manager (ADR 0022). It responds to discovery requests, and
-/// forwards a request whose branch is at another replica. The branch's identifier names that replica, and only the
-/// store says where it is.
+/// forwards a request whose branch is at another replica. The branch's ID names that replica. The replica's address
+/// comes only from the store.
 /// </summary>
 internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network) : IAsyncDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
 
     public IServiceNetwork Network => network;
 
-    /// <summary>True when it accepts forwarded requests.</summary>
+    /// <summary>True if this replica accepts forwarded requests.</summary>
     public bool IsListening => _listener is not null;
 
     /// <summary>Starts to accept forwarded requests. They enter the pipeline behind this middleware.</summary>
@@ -83,7 +83,10 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
             ? (branch.Initiator.Node, epoch)
             : null;
 
-    /// <summary>A replica that started before its database may first have to reach the store.</summary>
+    /// <summary>
+    /// Looks up where a replica accepts forwarded requests. If this replica started before its database, it may first
+    /// have to reach the store.
+    /// </summary>
     private async ValueTask<(string Address, string Key)?> FindAsync(
         NodeName node, uint epoch, CancellationToken cancellation)
     {

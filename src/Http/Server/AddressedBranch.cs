@@ -4,8 +4,10 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Http;
 
 /// <summary>
-/// All requests of a transaction work in its first branch at a service, but each caller begins a branch of its own. A
-/// service that is above the first branch need not be above the request's own one, and may then be called from there.
+/// Remembers the branch that a request addresses. Each caller begins its own branch at a service, but all requests of a
+/// transaction work in the first branch there. A service that is an ancestor of the first branch need not be an
+/// ancestor of the request's own branch. A call to that service then starts from the request's own branch, which avoids
+/// a cycle.
 /// </summary>
 internal static class AddressedBranch
 {
@@ -13,7 +15,8 @@ internal static class AddressedBranch
 
     /// <summary>Records the request's own branch for the calling async method, unless that is the first one.</summary>
     /// <returns>
-    /// False if the branch in which this caller's requests worked has closed. Only that one could detect a duplicate.
+    /// False if the branch in which this caller's earlier requests worked has closed. Only that branch could detect a
+    /// duplicate.
     /// </returns>
     public static bool TryEnter(CcrServer server, RequestContext context, BranchContext first)
     {

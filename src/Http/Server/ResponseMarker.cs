@@ -18,7 +18,7 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
     /// <summary>Set when Ccr rejects the request.</summary>
     public Refusal? Refused { get; set; }
 
-    /// <summary>The one marker of this request.</summary>
+    /// <summary>Returns the marker of this request, and creates it at the first call.</summary>
     public static ResponseMarker Of(HttpContext http, RequestContext context, CcrService service)
     {
         if (http.Features.Get<ResponseMarker>() is not { } marker)
@@ -31,8 +31,8 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
     }
 
     /// <summary>
-    /// Middleware for the start of the pipeline. It also marks what never reaches the branch, such as the 401 of
-    /// authorization, and the 500 of an unhandled exception.
+    /// Middleware for the start of the pipeline. It also marks responses to requests that never reach the branch, such
+    /// as the 401 of authorization, and the 500 of an unhandled exception.
     /// </summary>
     public static RequestDelegate Around(RequestDelegate next, CcrService service) => http =>
     {
@@ -77,7 +77,9 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
         }
     }
 
-    /// <summary>Binary metadata is base64, with or without padding.</summary>
+    /// <summary>
+    /// Reads the context of a gRPC call from its binary metadata, which is base64 with or without padding.
+    /// </summary>
     public static RequestContext? GrpcContextOf(HttpRequest request)
     {
         if (request.Headers[ServiceRequest.GrpcHeader] is not [{ } text])
@@ -110,7 +112,7 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
 
         // This also replaces a mark that the application has copied from another service's response.
         http.Response.Headers[ResponseMarks.Header] = ResponseMarks.ValueOf(kind);
-        if (Recorder is not null) // the interceptor of gRPC sets it as a trailer, which can be among the headers
+        if (Recorder is not null) // for gRPC the interceptor sets a trailer, which can be among the headers
         {
             http.Response.Headers[OverloadSigns.Header] =
                 OverloadSigns.ValueOf(Refused?.OverloadedService) ?? OverloadSigns.ValueOf(Branch);
