@@ -15,8 +15,10 @@ public sealed partial class CcrBuilder
     /// Ccr has a pool of its own, with the settings, type mappings and password provider of this data source. The data
     /// source's own connections do not join a transaction: get those from OpenAsync or UseCcr.
     /// </remarks>
-    /// <param name="name">Its name in your code. Keep it: recovery finds the database by it.</param>
-    /// <param name="source">Ccr copies it, and never disposes of it.</param>
+    /// <param name="name">
+    /// The database's name in your code. Do not change it later, because recovery finds the database by this name.
+    /// </param>
+    /// <param name="source">The data source. Ccr copies it, and never disposes of it.</param>
     [OverloadResolutionPriority(-1)] // null still means the connection string
     public CcrBuilder AddPostgreSql(string name, NpgsqlDataSource source)
     {

@@ -21,7 +21,7 @@ public sealed partial class CcrBuilder
         return Add(new OutboxSetup(database, _ => sender, NeedsContainer: false));
     }
 
-    /// <summary>The same, with a sender from the host's container.</summary>
+    /// <summary>Enables <see cref="CcrRuntime.Outbox"/>, with a sender from the host's container.</summary>
     /// <param name="database">The name of a database that most of the sending transactions change anyway.</param>
     /// <param name="sender">Called when the first message is sent.</param>
     public CcrBuilder AddOutbox(string database, Func<IServiceProvider, IMessageSender> sender)

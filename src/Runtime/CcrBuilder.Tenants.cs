@@ -7,16 +7,18 @@ namespace Ccr;
 /// <content>Databases that a callback finds when they are needed (ADR 0032).</content>
 public sealed partial class CcrBuilder
 {
-    /// <summary>Each callback, with a nameless database that says how to connect to those that it finds.</summary>
+    /// <summary>
+    /// Each tenant callback, with a nameless template that describes how to connect to the databases that it finds.
+    /// </summary>
     internal List<(TenantFinder Finder, NamedDatabase Template)> Tenants { get; } = [];
 
     /// <summary>
     /// Adds any number of PostgreSQL databases, such as one for each tenant. <see cref="CcrRuntime.Database"/> and
-    /// recovery call <paramref name="find"/> for a name that was not added. Ccr forgets those that are not in use.
+    /// recovery call <paramref name="find"/> for a name that was not added. Ccr forgets databases that are not in use.
     /// </summary>
     /// <param name="find">
-    /// Returns the connection string for a name, or null if there is no such database. All replicas must give the same
-    /// answer. It runs outside any transaction, also while Ccr starts, so it must not use Ccr's connections.
+    /// Returns the connection string for a name, or null if there is no such database. It must return the same result
+    /// in all replicas. It runs outside any transaction, also while Ccr starts, so it must not use Ccr's connections.
     /// </param>
     /// <param name="configure">Sets up each data source, as for <see cref="AddPostgreSql"/>.</param>
     public CcrBuilder AddPostgreSqlTenants(
@@ -27,7 +29,7 @@ public sealed partial class CcrBuilder
     public CcrBuilder AddMariaDbTenants(Func<string, CancellationToken, Task<string?>> find) =>
         AddMariaDbTenants(find, configure: null);
 
-    /// <summary>The same. <paramref name="configure"/> sets up each data source.</summary>
+    /// <summary>Adds any number of MariaDB databases. <paramref name="configure"/> sets up each data source.</summary>
     public CcrBuilder AddMariaDbTenants(
         Func<string, CancellationToken, Task<string?>> find, Action<MySqlDataSourceBuilder>? configure) =>
         AddTenants(find, MySqlDatabase("", null, configure));
@@ -35,7 +37,7 @@ public sealed partial class CcrBuilder
     /// <summary>Adds any number of MySQL databases; otherwise as <see cref="AddPostgreSqlTenants"/>.</summary>
     public CcrBuilder AddMySqlTenants(Func<string, CancellationToken, Task<string?>> find) => AddMariaDbTenants(find);
 
-    /// <summary>The same. <paramref name="configure"/> sets up each data source.</summary>
+    /// <summary>Adds any number of MySQL databases. <paramref name="configure"/> sets up each data source.</summary>
     public CcrBuilder AddMySqlTenants(
         Func<string, CancellationToken, Task<string?>> find, Action<MySqlDataSourceBuilder>? configure) =>
         AddMariaDbTenants(find, configure);

@@ -2,20 +2,25 @@ using System.Runtime.CompilerServices;
 
 namespace Ccr;
 
-/// <summary>Transactions whose result says whether they commit.</summary>
+/// <summary>Transactions whose result decides whether they commit.</summary>
 public static class CcrRunnerExtensions
 {
     /// <summary>
     /// Runs the work in a transaction, and returns its result. The transaction commits only if
     /// <paramref name="commitIf"/> accepts that result. Otherwise it is rolled back, and nothing is thrown.
     /// </summary>
-    /// <remarks>Inside another transaction, a result that is not accepted makes that one fail at its commit.</remarks>
+    /// <remarks>
+    /// Inside another transaction, a result that is not accepted makes the outer transaction fail at its commit.
+    /// </remarks>
     /// <example><c>await ccr.RunAsync(SellAsync, commitIf: sold => sold)</c></example>
     public static Task<T> RunAsync<T>(
         this ICcrRunner ccr, Func<CancellationToken, Task<T>> work, Func<T, bool> commitIf,
         CancellationToken cancellationToken = default) => RunAsync(ccr, work, commitIf, null, cancellationToken);
 
-    /// <summary>The same, with other options than the defaults.</summary>
+    /// <summary>
+    /// Runs the work in a transaction with the given options. The transaction commits only if
+    /// <paramref name="commitIf"/> accepts the work's result.
+    /// </summary>
     [OverloadResolutionPriority(1)]
     public static async Task<T> RunAsync<T>(
         this ICcrRunner ccr, Func<CancellationToken, Task<T>> work, Func<T, bool> commitIf,
@@ -65,7 +70,7 @@ public static class CcrRunnerExtensions
         }
         catch (DeclinedException)
         {
-            // It was rolled back as after any other exception.
+            // The work was rolled back, as after any other exception.
         }
 
         return result;

@@ -10,7 +10,10 @@ public sealed partial class CcrRuntime
 
     private string? ManagerName => (_parts.Manager?.Identity ?? _parts.Client?.Manager)?.Node.Value;
 
-    /// <summary>The metrics and the console must tell replicas apart, which all have one program name.</summary>
+    /// <summary>
+    /// Names a report after the manager. The metrics and the console must distinguish replicas, which all have the same
+    /// program name.
+    /// </summary>
     internal NodeHealth NamedAfterManager(NodeHealth report) =>
         ManagerName is { } name ? report with { Node = name } : report;
 }

@@ -10,18 +10,19 @@ namespace Ccr;
 public sealed partial class CcrRuntime
 {
     /// <summary>
-    /// Runs read-only work on one snapshot of several databases. Each of Ccr's transactions is visible in all of them
-    /// or in none, and one that had returned before the call is visible. OpenAsync and UseCcr use the snapshot.
+    /// Runs read-only work on one snapshot of several databases. Each Ccr transaction is visible in all of the
+    /// databases or in none. A transaction that had returned before this call is visible. OpenAsync and UseCcr use the
+    /// snapshot.
     /// </summary>
     /// <remarks>
     /// Commits pause for a moment before the work begins. The work itself delays no writer. After a transient error
     /// it runs again on a new snapshot, as with RunAsync.
     /// </remarks>
     /// <param name="databases">The names of all databases that the work reads.</param>
-    /// <param name="work">It cannot write, call a service, or open another database.</param>
+    /// <param name="work">The work, which cannot write, call a service, or open another database.</param>
     /// <param name="cancellationToken">Cancels the wait for the snapshot, and the work.</param>
     /// <exception cref="CcrRefusedException">No consistent snapshot could be taken. The message says why.</exception>
-    /// <exception cref="InvalidOperationException">It was called inside a transaction.</exception>
+    /// <exception cref="InvalidOperationException">The method was called inside a transaction.</exception>
     public Task ReadAsync(
         IReadOnlyList<string> databases, Func<CancellationToken, Task> work,
         CancellationToken cancellationToken = default) =>

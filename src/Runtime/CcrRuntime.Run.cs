@@ -13,17 +13,21 @@ public sealed partial class CcrRuntime
     /// </summary>
     /// <remarks>
     /// After a serialization failure, a deadlock or another transient error, the work runs again in a new transaction.
-    /// So it should have no effect outside the transaction. Inside another transaction the work joins that one, and
-    /// runs once.
+    /// So the work should have no effect outside the transaction. Inside another transaction, the work joins the outer
+    /// transaction, and runs once.
     /// </remarks>
-    /// <param name="work">Its token is also cancelled when the transaction is rolled back, as at a timeout.</param>
+    /// <param name="work">
+    /// The work. Its token is also cancelled when the transaction is rolled back, as at a timeout.
+    /// </param>
     /// <param name="cancellationToken">Rolls the transaction back, unless its commit has begun.</param>
     /// <exception cref="CcrRolledBackException">The commit ended in a rollback.</exception>
-    /// <exception cref="CcrOutcomeUnknownException">It may have committed. The work was not repeated.</exception>
+    /// <exception cref="CcrOutcomeUnknownException">
+    /// The transaction may have committed. The work was not repeated.
+    /// </exception>
     /// <exception cref="System.Transactions.TransactionAbortedException">
     /// The transaction timed out, or an inner scope or RunAsync failed.
     /// </exception>
-    /// <exception cref="OperationCanceledException">It was cancelled. Nothing was committed.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled. Nothing was committed.</exception>
     public Task RunAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken = default) =>
         RunAsync(work, CcrRunOptions.Default, cancellationToken);
 

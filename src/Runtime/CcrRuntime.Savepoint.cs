@@ -16,7 +16,7 @@ public sealed partial class CcrRuntime
     /// The rollback covers all databases of this process, the outbox, the callbacks of AfterCommit, and the tracked
     /// changes of contexts with UseCcr. Entities that the work has loaded or added are detached.
     /// </remarks>
-    /// <param name="work">It may call this method again, and RunAsync.</param>
+    /// <param name="work">The work, which may call this method again, and RunAsync.</param>
     /// <param name="cancellationToken">Is passed to the work.</param>
     /// <exception cref="TransactionAbortedException">
     /// The work has failed and cannot be undone, as after a call to a service. The whole transaction then rolls back.

@@ -2,14 +2,16 @@ using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
-/// <summary>How many messages a call gets. It starts small, and grows while calls are quick.</summary>
+/// <summary>
+/// The number of messages for one call of the sender. It starts small, and grows while calls are fast.
+/// </summary>
 internal sealed class BatchSize
 {
     public const int Initial = 8;
 
     private const double TargetMsMin = 2_000, TargetMsMax = 20_000, GrowthMax = 4;
 
-    /// <summary>The time that a call takes whatever its size. Smaller batches would not save it.</summary>
+    /// <summary>The fixed latency of a call, whatever its size. Smaller batches cannot reduce it.</summary>
     private double _latencyMs = double.MaxValue;
 
     public int Rows { get; private set; } = Initial;

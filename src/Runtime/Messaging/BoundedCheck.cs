@@ -6,8 +6,10 @@ namespace Ccr.Messaging;
 /// <summary>Returns why a transaction's messages must wait, or null.</summary>
 internal delegate string? WhyUnfinished(OutboxAction action);
 
-/// <summary>Runs one check at a time. One that hangs must not delay the messages that do not need it.</summary>
-/// <param name="whyLate">The reason while it has no result.</param>
+/// <summary>
+/// Runs one check at a time, with a timeout. A check that hangs must not delay the messages that do not need it.
+/// </summary>
+/// <param name="whyLate">The reason to report while a check has no result.</param>
 /// <param name="time">The clock.</param>
 internal sealed class BoundedCheck(string whyLate, TimeProvider time)
 {

@@ -14,10 +14,12 @@ internal sealed class CommittedMessages
 
     public bool IsEmpty => _waiting.Reader.Count == 0 && _returned.Count == 0;
 
-    /// <summary>Any thread may call it. Null only ends a wait.</summary>
+    /// <summary>Adds a transaction's messages, from any thread. Null only wakes the waiting relay.</summary>
     public void Add(WrittenMessages? messages) => _waiting.Writer.TryWrite(messages);
 
-    /// <summary>These rows could not be sent from memory in time, and have to be read.</summary>
+    /// <summary>
+    /// Takes back rows that could not be sent from memory in time, and must be read from the database.
+    /// </summary>
     public void Return(IEnumerable<OutboxRow> rows) => _returned.AddRange(rows);
 
     public Task WaitAsync(CancellationToken cancel) => _waiting.Reader.WaitToReadAsync(cancel).AsTask();

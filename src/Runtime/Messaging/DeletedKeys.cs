@@ -3,8 +3,9 @@ using Ccr.Resources.Databases;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// The last message that this process has deleted, for each recent key. A key has no row up to that number, so a search
-/// for earlier messages can begin there. That holds for one start of the server: a restore repeats numbers.
+/// The sequence number of the last message that this process has deleted, for each recent key. A key has no row up to
+/// that number, so a search for earlier messages can begin there. This holds only until the server restarts, because a
+/// restore repeats numbers.
 /// </summary>
 /// <param name="serverStart">PostgreSQL's start time in microseconds, or 0.</param>
 internal sealed class DeletedKeys(long serverStart)
@@ -24,7 +25,7 @@ internal sealed class DeletedKeys(long serverStart)
         }
     }
 
-    /// <summary>Takes rows in the order of their numbers.</summary>
+    /// <summary>Records deleted rows, which must be sorted by sequence number.</summary>
     public void Add(IEnumerable<OutboxRow> deleted)
     {
         lock (_lock)

@@ -11,10 +11,12 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     /// <summary>After so many failed calls in a row, with any destinations, the whole broker counts as down.</summary>
     private const int FailuresOfOutage = 32;
 
-    /// <summary>It bounds the memory for destinations that hang.</summary>
+    /// <summary>The limit of calls in flight, which bounds the memory for destinations that hang.</summary>
     private const int UnderWayMax = 1_000;
 
-    /// <summary>Many messages of one key need a call each, and must not keep all other keys waiting.</summary>
+    /// <summary>
+    /// The time budget of a page. Many messages of one key need a call each, and must not keep all other keys waiting.
+    /// </summary>
     private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250), TimeOfRow = PageTime / 125;
 
     private readonly SenderCalls _calls = new(createSender, time);
@@ -24,13 +26,15 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
 
     public Destinations Destinations { get; } = new(time);
 
-    /// <summary>Is told when <see cref="TakeFinishedAsync"/> has a result.</summary>
+    /// <summary>Called when <see cref="TakeFinishedAsync"/> has a result.</summary>
     public Action? CallFinished { get; set; }
 
-    /// <summary>True while a call that is expected to succeed has not been taken.</summary>
+    /// <summary>True while the result of a call that is expected to succeed has not been collected.</summary>
     public bool IsSending => _underWay.Exists(call => !call.GoesAlone);
 
-    /// <summary>Sends rows that are in order. Those of one key go into successive calls. It never throws.</summary>
+    /// <summary>
+    /// Sends rows that are sorted by sequence number. Rows with the same key go into successive calls. Never throws.
+    /// </summary>
     public async Task<Delivered> SendAsync(List<OutboxRow> rows, CancellationToken stop)
     {
         Delivered result = new();
@@ -55,7 +59,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
         return result;
     }
 
-    /// <summary>Returns what became of a call that has outlasted its page, or null.</summary>
+    /// <summary>Returns the result of a finished call that has outlasted its page, or null.</summary>
     public async ValueTask<(OutboxRow[] Rows, Delivered Result)?> TakeFinishedAsync()
     {
         if (_underWay.FindIndex(one => one.Call.IsCompleted) is not (>= 0 and int index))
@@ -129,7 +133,9 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
         while (left.Count > 0 && result.Failure is null && time.GetElapsedTime(start) <= limit);
     }
 
-    /// <summary>Probes and suspects come last, because they may hang.</summary>
+    /// <summary>
+    /// Picks the rows of the next call. Probes and suspect rows come last, and go alone, because they may hang.
+    /// </summary>
     private OutboxRow[] NextCallOf(IEnumerable<OutboxRow> rows)
     {
         int size = !_calls.AreConcurrent ? _size.Rows : Destinations.Find(rows.First())?.Size.Rows ?? BatchSize.Initial;
@@ -139,8 +145,9 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     }
 
     /// <summary>
-    /// A call that is likely to hang blocks a sender without concurrent calls. So it gets 2, 4, 2, 8, 2, 4, 2, 16 s
-    /// and so on: mostly little time, and now and then enough for a destination that is only slow.
+    /// The timeout of a call. A call that is likely to hang blocks a sender without concurrent calls. So such calls get
+    /// 2, 4, 2, 8, 2, 4, 2, 16 s and so on. Most timeouts are short, and some are long enough for a destination that is
+    /// only slow.
     /// </summary>
     private TimeSpan TimeoutOf(OutboxRow[] rows)
     {
@@ -154,7 +161,9 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
         return TimeSpan.FromTicks(Math.Min(factor * SenderCalls.ShortTimeout.Ticks, SenderCalls.Timeout.Ticks));
     }
 
-    /// <summary>Returns the results that come in time. The other calls go on.</summary>
+    /// <summary>
+    /// Starts the calls, and returns the results that arrive in time. The other calls stay in flight.
+    /// </summary>
     private async Task<List<CallResult>> CallAsync(OutboxRow[][] calls, Delivered result, CancellationToken stop)
     {
         Task<CallResult>[] results = [.. calls.Select(rows => _calls.SendAsync(rows, TimeoutOf(rows), stop))];
@@ -176,7 +185,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
                 continue;
             }
 
-            // A suspect of a destination that works must not keep its other messages waiting.
+            // A suspect row must not block the other messages of a destination that works.
             (Destination destination, bool goesAlone) = (Destinations.Of(rows[0]), Destinations.GoesAlone(rows[0]));
             bool isOnly = !goesAlone || destination.Failures > 0;
             destination.IsBusy |= isOnly;

@@ -3,41 +3,46 @@ using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
-/// <summary>What a process remembers of a destination that is busy, slow, much used or failing.</summary>
+/// <summary>The state of a destination that is busy, slow, heavily used or failing.</summary>
 internal sealed class Destination(string route)
 {
     public string Route => route;
 
-    /// <summary>Used with a sender whose calls each have one destination.</summary>
+    /// <summary>The destination's own batch size, for a sender whose calls each have one destination.</summary>
     public BatchSize Size { get; } = new();
 
-    /// <summary>It has a call that has outlasted its page.</summary>
+    /// <summary>True while a call to this destination has outlasted its page, and is still in flight.</summary>
     public bool IsBusy { get; set; }
 
-    /// <summary>Its last call was not worth waiting for.</summary>
+    /// <summary>True if the last call took so long that a page does not wait for the next.</summary>
     public bool IsSlow { get; set; }
 
-    /// <summary>Failed calls in a row. While there are any, it gets only single messages as probes.</summary>
+    /// <summary>
+    /// The number of consecutive failed calls. While there are any, the destination gets only single messages as
+    /// probes.
+    /// </summary>
     public int Failures { get; set; }
 
     public string Why { get; set; } = "";
 
     public bool HasHung { get; set; }
 
-    /// <summary>Another destination has worked between two of its failures.</summary>
+    /// <summary>True if another destination has worked between two failures of this destination.</summary>
     public bool FailsAlone { get; set; }
 
     public long SuccessesAtFailure { get; set; }
 
     public long ResumeAtMs { get; set; }
 
-    /// <summary>The number of the row at which it goes on, or 0 if none is known.</summary>
+    /// <summary>The sequence number of the row at which sending resumes, or 0 if none is known.</summary>
     public long ResumeSeq { get; set; }
 
-    /// <summary>The number of rows from which <see cref="ResumeSeq"/> was drawn.</summary>
+    /// <summary>The number of rows from which <see cref="ResumeSeq"/> was picked at random.</summary>
     public int Candidates { get; set; }
 
-    /// <summary>Rows that may be the cause of a failure, and are sent alone. True if one has failed alone.</summary>
+    /// <summary>
+    /// The rows that may have caused a failure, and are sent alone. The value is true once that row has failed alone.
+    /// </summary>
     public Dictionary<long, bool> Suspects { get; } = [];
 
     public long SeenMs { get; set; }
@@ -46,8 +51,8 @@ internal sealed class Destination(string route)
 }
 
 /// <summary>
-/// A circuit breaker for each destination (ADR 0034). The messages of one that fails stay in the outbox, and a random
-/// one is sent as a probe from time to time. It does no I/O, and only the relay's loop uses it.
+/// A circuit breaker for each destination (ADR 0034). The messages of a failing destination stay in the outbox. From
+/// time to time, a random one of them is sent as a probe. This class does no I/O, and only the relay's loop uses it.
 /// </summary>
 internal sealed class Destinations(TimeProvider time)
 {
@@ -75,9 +80,9 @@ internal sealed class Destinations(TimeProvider time)
     public bool GoesAlone(OutboxRow row) =>
         Find(row) is { } one && (one.Failures > 0 || one.Suspects.ContainsKey(row.Seq));
 
-    /// <summary>Returns true if a row that could be sent may be sent now.</summary>
-    /// <param name="row">It is the first of its key.</param>
-    /// <param name="isSwept">True if a later sweep could send it too.</param>
+    /// <summary>Returns true if a row that is otherwise ready may be sent to its destination now.</summary>
+    /// <param name="row">A row that no earlier row of its key blocks.</param>
+    /// <param name="isSwept">True if a later sweep could send the row too.</param>
     public bool Admit(OutboxRow row, bool isSwept)
     {
         if (Find(row) is not { IsWaiting: true } destination)
@@ -101,10 +106,12 @@ internal sealed class Destinations(TimeProvider time)
         return false;
     }
 
-    /// <summary>The probes that were admitted have been sent, or will not be.</summary>
+    /// <summary>Forgets the probes that were admitted for a page. They have been sent, or will not be.</summary>
     public void EndPage() => _probes.Clear();
 
-    /// <summary>Returns the number at which the destination that has waited longest goes on, or null.</summary>
+    /// <summary>
+    /// Returns the sequence number at which to resume the destination that has waited longest, or null.
+    /// </summary>
     public long? TakeResume()
     {
         long nowMs = time.NowMs();
@@ -130,7 +137,9 @@ internal sealed class Destinations(TimeProvider time)
         return destination;
     }
 
-    /// <summary>Takes a call that has no failure. Returns true if that ends the failure of its destination.</summary>
+    /// <summary>
+    /// Records a call that did not fail. Returns true if a failing destination has thereby recovered.
+    /// </summary>
     public bool Answered(CallResult call)
     {
         bool hasRecovered = false;
@@ -147,7 +156,7 @@ internal sealed class Destinations(TimeProvider time)
             destination.Suspects.Remove(row.Seq);
             if (call.Took >= SenderCalls.ShortTimeout)
             {
-                destination.Suspects.Clear(); // it is only slow
+                destination.Suspects.Clear(); // the destination is only slow
             }
 
             if (destination is { IsBusy: false, IsSlow: false, Suspects.Count: 0, Size.Rows: BatchSize.Initial })
@@ -167,7 +176,9 @@ internal sealed class Destinations(TimeProvider time)
         return hasRecovered;
     }
 
-    /// <summary>One of these rows has made a call hang, or there were too many.</summary>
+    /// <summary>
+    /// Marks the rows of a call that has hung as suspects. One of them is the cause, or the batch was too large.
+    /// </summary>
     public void Suspect(OutboxRow[] rows)
     {
         foreach (OutboxRow row in rows)
@@ -181,7 +192,7 @@ internal sealed class Destinations(TimeProvider time)
     /// <summary>True if a row has now failed alone both before and after its destination has worked.</summary>
     public bool IsGuilty(OutboxRow row) => Find(row) is { Failures: 0 } one && one.Suspects.GetValueOrDefault(row.Seq);
 
-    /// <summary>Takes a failed call with one destination.</summary>
+    /// <summary>Records a failed call whose rows have one destination.</summary>
     /// <param name="call">The call.</param>
     /// <param name="hasBlocked">True if no other call could be made meanwhile.</param>
     public Destination Failed(CallResult call, bool hasBlocked)

@@ -25,9 +25,9 @@ public interface IMessageSender
         IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken);
 }
 
-/// <summary>A message that a working broker did not take. It is retried, and then becomes a dead letter.</summary>
+/// <summary>A message that a working broker did not accept. It is retried, and then becomes a dead letter.</summary>
 /// <param name="Message">One of the batch's messages.</param>
-/// <param name="Reason">What the broker said. Operators see it.</param>
+/// <param name="Reason">The broker's reason. Operators see it.</param>
 public sealed record RejectedMessage(OutboxMessage Message, string Reason)
 {
     /// <summary>

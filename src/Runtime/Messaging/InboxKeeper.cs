@@ -24,10 +24,13 @@ internal sealed class InboxKeeper(MessageDatabase database, TimeSpan retention, 
     public Task ProvideAsync(CancellationToken cancel) => _isReady ? Task.CompletedTask
         : database.UseApartAsync(connection => TryProvideAsync(connection, isNeeded: true, cancel), cancel);
 
-    /// <summary>The tables were dropped.</summary>
+    /// <summary>Makes the next use check the tables again, because they may have been dropped.</summary>
     public void Forget() => _isReady = false;
 
-    /// <summary>Throws if the tables cannot be used.</summary>
+    /// <summary>
+    /// Checks the tables, and creates them if they are needed. Returns false if they do not exist. Throws if they
+    /// cannot be used.
+    /// </summary>
     public async Task<bool> TryProvideAsync(DbConnection connection, bool isNeeded, CancellationToken cancel) =>
         _isReady || (_isReady =
             await database.Statements.InboxTables.ProvideAsync(connection, isNeeded, cancel).ConfigureAwait(false));

@@ -7,8 +7,8 @@ using Ccr.Resources.Xa;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Connections of the inbox or the outbox to one database. They are not from the application's pool, which its
-/// transactions can fill.
+/// The connections of the inbox or the outbox to one database. They do not come from the application's pool, which the
+/// application's transactions can exhaust.
 /// </summary>
 internal sealed class MessageDatabase : IAsyncDisposable
 {
@@ -31,12 +31,12 @@ internal sealed class MessageDatabase : IAsyncDisposable
 
     public string Name => Application.Name;
 
-    /// <summary>Its name on the server, once a connection was opened.</summary>
+    /// <summary>The database's name on the server. Empty until a connection was opened.</summary>
     public string NameOnServer { get; private set; } = "";
 
     public TimeProvider Time { get; }
 
-    /// <summary>The same database, for scans.</summary>
+    /// <summary>The same database as recovery scans it.</summary>
     public SqlDatabase Recovery { get; }
 
     public DatabaseKind Kind => Recovery.Kind;
@@ -46,17 +46,25 @@ internal sealed class MessageDatabase : IAsyncDisposable
     /// <summary>The host, port and database of the connection string.</summary>
     public string[] Address { get; }
 
-    /// <summary>Stands for it in an <see cref="OutboxAction"/>. Another version may give it another name.</summary>
+    /// <summary>
+    /// Identifies the database in an <see cref="OutboxAction"/>. The name cannot do that, because another version of
+    /// the program may use another name.
+    /// </summary>
     public string AddressHash => $"{StableHash.Of64(Encoding.UTF8.GetBytes(string.Join('/', Address))):x16}";
 
     /// <summary>Counts the connections that were opened. Each may lead to another server.</summary>
     public int Opened => Volatile.Read(ref _opened);
 
-    /// <summary>An exception closes the connection, and so ends its transaction.</summary>
+    /// <summary>
+    /// Runs work on a pooled connection. An exception closes the connection, and so ends its transaction.
+    /// </summary>
     public Task<T> UseAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel) =>
         _pool.UseAsync(use, null, cancel);
 
-    /// <summary>The same for a caller whose transaction must not be joined. It survives a broken connection.</summary>
+    /// <summary>
+    /// Like <see cref="UseAsync"/>, but outside the caller's ambient transaction. The work is repeated if its
+    /// connection was broken.
+    /// </summary>
     public Task<T> UseApartAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel) =>
         DetachedTask.Run(() => _pool.RepeatAsync(use, cancel));
 

@@ -48,7 +48,10 @@ internal static class MessageHeaders
         return $"[{OptionsVersion},{headers},{options.ToJsonString()}]";
     }
 
-    /// <summary>Null if somebody has changed the text into something else, or a later version has written it.</summary>
+    /// <summary>
+    /// Decodes a stored message. Null if its headers were edited into an invalid form, or a later version has written
+    /// them.
+    /// </summary>
     public static OutboxMessage? Decode(OutboxRow row)
     {
         try
@@ -77,7 +80,9 @@ internal static class MessageHeaders
         }
     }
 
-    /// <summary>Messages with the same result share the fate of their destination.</summary>
+    /// <summary>
+    /// The route of a message: its destination and exchange. Messages with the same route share one circuit breaker.
+    /// </summary>
     public static string RouteOf(OutboxRow row) => row.Route ??=
         row.HasOptions && Decode(row)?.Exchange is { } exchange ? $"{row.Destination} at {exchange}" : row.Destination;
 

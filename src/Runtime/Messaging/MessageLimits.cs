@@ -32,7 +32,10 @@ internal static class MessageLimits
         }
     }
 
-    /// <summary>Two invalid texts could otherwise be stored as the same bytes.</summary>
+    /// <summary>
+    /// Counts the UTF-8 bytes of a text. Invalid Unicode is rejected, because two invalid texts could be stored as the
+    /// same bytes.
+    /// </summary>
     public static int BytesOf(string text, string what, string parameter)
     {
         try

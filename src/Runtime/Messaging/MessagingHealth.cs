@@ -30,7 +30,10 @@ internal sealed class MessagingHealth(
         .Select(one => CheckAsync(findings, "outbox", one.Database, () => one.CheckAsync(findings, cancellation)))
         .Append(CheckOwnAsync(findings, cancellation)).Append(consumers.CheckAsync(findings, cancellation)));
 
-    /// <summary>The program's report and its manager's share one check. One of a large backlog lasts longer.</summary>
+    /// <summary>
+    /// Checks the inbox and the outbox. The reports of the program and of its manager share one cached result. A slow
+    /// check, as of a large backlog, is cached longer.
+    /// </summary>
     private async Task CheckOwnAsync(HealthFindings findings, CancellationToken cancellation)
     {
         Task<NodeHealth> check;

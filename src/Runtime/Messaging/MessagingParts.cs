@@ -3,7 +3,7 @@ using Ccr.Protocol;
 
 namespace Ccr.Messaging;
 
-/// <summary>The running inbox and outbox. A program that has added neither has none of this.</summary>
+/// <summary>The running inbox and outbox. A program that has added neither has no instance.</summary>
 internal sealed class MessagingParts : IAsyncDisposable
 {
     /// <summary>How long a program that stops may still send its last messages.</summary>
@@ -17,7 +17,7 @@ internal sealed class MessagingParts : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly Task _running;
 
-    /// <summary>Starts them. The caller has no ambient transaction.</summary>
+    /// <summary>Starts the inbox and the outbox. The caller must have no ambient transaction.</summary>
     public MessagingParts(CcrSetup setup, RunningParts parts)
     {
         (_time, _stopping) = (setup.Time, new Deadline(Timeout.InfiniteTimeSpan, setup.Time));
@@ -54,7 +54,9 @@ internal sealed class MessagingParts : IAsyncDisposable
 
     public MessagingHealth Health { get; }
 
-    /// <exception cref="Microsoft.Extensions.Options.OptionsValidationException">A call is wrong.</exception>
+    /// <exception cref="Microsoft.Extensions.Options.OptionsValidationException">
+    /// AddInbox or AddOutbox was called wrongly.
+    /// </exception>
     public static void Check(CcrSetup setup)
     {
         Require("AddOutbox", setup.Code.Outbox?.Database);
@@ -75,7 +77,10 @@ internal sealed class MessagingParts : IAsyncDisposable
         }
     }
 
-    /// <summary>Until then a message needs a second connection, and a burst of transactions may leave none.</summary>
+    /// <summary>
+    /// Waits until the relay has started. Until then a message needs a second connection, and a burst of transactions
+    /// may leave none free.
+    /// </summary>
     public async Task WaitForOutboxAsync(CancellationToken cancel) => await (Outbox?.Started ?? Task.CompletedTask)
         .WaitAsync(StartTimeout, _time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 

@@ -11,7 +11,9 @@ namespace Ccr.Messaging;
 /// </summary>
 internal sealed class OtherOutbox(MessageDatabase database, string application)
 {
-    /// <summary>Most databases never have an outbox, and are not asked for each report.</summary>
+    /// <summary>
+    /// How long a missing outbox is cached. Most databases never have one, and need no query for each report.
+    /// </summary>
     private const int AbsentLastsMs = 60_000;
 
     private readonly OutboxTable _table = new(database.Statements, application);

@@ -23,9 +23,11 @@ public sealed class Outbox : ICcrOutbox
     internal Outbox(CcrRuntime runtime) => _runtime = runtime;
 
     /// <summary>Adds a message with a new ID to the current transaction, and returns that ID.</summary>
-    /// <param name="destination">Where it goes, such as a queue's name.</param>
+    /// <param name="destination">Where the message goes, such as a queue's name.</param>
     /// <param name="body">Up to 1 MiB.</param>
-    /// <param name="key">Messages with one key first arrive in commit order. It is locked until the commit.</param>
+    /// <param name="key">
+    /// Messages with the same key first arrive in commit order. The key is locked until the commit.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ArgumentException">A value is empty or too large. Nothing was written.</exception>
     /// <exception cref="InvalidOperationException">There is no transaction, or the tables cannot be used.</exception>
@@ -98,7 +100,10 @@ public sealed class Outbox : ICcrOutbox
         }
     }
 
-    /// <summary>Null unless the transaction has used more than its rows name.</summary>
+    /// <summary>
+    /// The statement that updates the transaction's description in its rows. Null unless the transaction has used more
+    /// resources than those rows name.
+    /// </summary>
     private static string? UpdateOf(WrittenMessages written, OutboxRelay relay, AtomicAction root) =>
         !written.TryChangeAction($"{relay.Actions.Of(root)}") ? null
         : $"UPDATE {relay.Database.Statements.OutboxByNumberIn(relay.Database.NameOnServer)} "

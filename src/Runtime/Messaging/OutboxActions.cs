@@ -4,11 +4,12 @@ using Ccr.Resources.Databases;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Describes this process's transactions for their rows. A row is written before its transaction ends, so it names all
-/// that the program is set up to use, or has used with a message before. That saves most updates at the commit.
+/// Describes this process's transactions for their outbox rows. A row is written before its transaction ends. So the
+/// description names all resources that the program is set up to use, or has used with a message before. That saves
+/// most updates at the commit.
 /// </summary>
-/// <param name="setup">The program.</param>
-/// <param name="others">Its databases beside the outbox's.</param>
+/// <param name="setup">The program's setup.</param>
+/// <param name="others">The program's databases other than that of the outbox.</param>
 internal sealed class OutboxActions(CcrSetup setup, MessageDatabase[] others)
 {
     private readonly string[] _databases = [.. others.Select(one => one.AddressHash)];

@@ -3,20 +3,28 @@ using System.Collections.ObjectModel;
 namespace Ccr.Messaging;
 
 /// <summary>A message for a broker.</summary>
-/// <param name="Destination">Where it goes, such as a queue's name. Only the sender interprets it.</param>
-/// <param name="Body">Its content.</param>
+/// <param name="Destination">Where the message goes, such as a queue's name. Only the sender interprets it.</param>
+/// <param name="Body">The message's content.</param>
 public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body)
 {
-    /// <summary>The same in every delivery, so that consumers can drop duplicates. By default a new GUID.</summary>
+    /// <summary>
+    /// The message's ID, by default a new GUID. It is the same in every delivery, so that consumers can drop
+    /// duplicates.
+    /// </summary>
     public string Id { get; init; } = Guid.CreateVersion7().ToString();
 
-    /// <summary>Messages with the same key first arrive in commit order. Null: no order.</summary>
+    /// <summary>
+    /// Messages with the same key first arrive in commit order. A message without a key is not ordered.
+    /// </summary>
     public string? Key { get; init; }
 
-    /// <summary>Ccr adds "traceparent" and "tracestate" of the current activity, unless the first is there.</summary>
+    /// <summary>
+    /// The message's headers. Ccr adds "traceparent" and "tracestate" of the current activity, unless "traceparent" is
+    /// already set.
+    /// </summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
-    /// <summary>The exchange or topic that gets it. Null: that of the sender.</summary>
+    /// <summary>The exchange or topic that gets the message. If null, the sender's default is used.</summary>
     public string? Exchange { get; init; }
 
     /// <summary>False for an event that the broker may drop if it has no subscriber. The default is true.</summary>
@@ -28,9 +36,11 @@ public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body
     /// <summary>In a request, the destination of its reply.</summary>
     public string? ReplyTo { get; init; }
 
-    /// <summary>The name of its type, for the receiver.</summary>
+    /// <summary>The name of the message's type, for the receiver.</summary>
     public string? Type { get; init; }
 
-    /// <summary>The broker may drop it this long after it has got it. The time in the outbox does not count.</summary>
+    /// <summary>
+    /// How long after receiving the message the broker may drop it. The time in the outbox does not count.
+    /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 }

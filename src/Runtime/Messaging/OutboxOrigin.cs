@@ -9,13 +9,14 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Knows which copy of the database this process uses, and whose messages it may send (ADR 0034). A new server that has
-/// this process's last heartbeat has continued the old one. It is neither a clone nor an old backup.
+/// Tracks which copy of the database this process uses, and whose messages it may send (ADR 0034). A new server that
+/// has this process's last heartbeat is the successor of the old server. Such a server is neither a clone nor an old
+/// backup.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, ILogger logger)
 {
-    /// <summary>Behind a pooler the server can change without a new connection.</summary>
+    /// <summary>How long an origin is cached. Behind a pooler the server can change without a new connection.</summary>
     private static readonly TimeSpan Lasts = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan BeatInterval = TimeSpan.FromSeconds(6);
@@ -32,7 +33,9 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
 
     public bool IsBeatDue => _current is not null && database.Time.GetElapsedTime(_beatAt) >= BeatInterval;
 
-    /// <summary>What is known of the current origin. It is empty while a new connection may lead to another.</summary>
+    /// <summary>
+    /// The deleted keys of the current origin. Empty while a new connection may lead to another origin.
+    /// </summary>
     public DeletedKeys Deleted => _current is not null && _opened == database.Opened ? _deleted : new(0);
 
     /// <summary>The origin for a new message. The first call may create the tables.</summary>
@@ -40,15 +43,20 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
         ?? (await database.UseApartAsync(connection => ReadAsync(connection, isNeeded: true, cancel), cancel)
             .ConfigureAwait(false))!;
 
-    /// <summary>The tables have to be checked again.</summary>
+    /// <summary>Makes the next use check the tables and read the origin again.</summary>
     public void Forget() => _current = null;
 
-    /// <summary>Returns false while there are no tables. It asks only after a new connection.</summary>
+    /// <summary>
+    /// Returns false while there are no tables. Once they are found, it queries again only after a new connection.
+    /// </summary>
     public async Task<bool> ExistsAsync(DbConnection connection, CancellationToken cancel) =>
         (_current is not null && _opened == database.Opened)
         || await ReadAsync(connection, isNeeded: false, cancel).ConfigureAwait(false) is not null;
 
-    /// <summary>Reads the origin again if that was long ago. The connection has no transaction.</summary>
+    /// <summary>
+    /// Reads the origin again if the cached value has expired, or after a new connection. The connection must have no
+    /// transaction.
+    /// </summary>
     public Task RenewAsync(DbConnection connection, CancellationToken cancel) =>
         _opened == database.Opened && database.Time.GetElapsedTime(_readAt) < Lasts
             ? Task.CompletedTask

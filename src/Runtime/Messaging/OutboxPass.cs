@@ -3,19 +3,20 @@ using Ccr.Resources.Databases;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// One walk over a range of the outbox, a page at a time. It decides which rows of a page may be sent, and does no I/O.
+/// One scan over a range of the outbox, a page at a time. It decides which rows of a page may be sent, and does no I/O.
 /// </summary>
-/// <param name="after">The range begins after this number.</param>
-/// <param name="last">It ends with this one, which was committed before the walk began.</param>
+/// <param name="after">The range begins after this sequence number.</param>
+/// <param name="last">The last sequence number of the range. That row was committed before the scan began.</param>
 /// <param name="committed">
-/// The transactions that this process has just seen commit, whose messages alone are sent. Null for a sweep.
+/// The transactions that this process has just seen commit. Only their messages are sent. Null for a sweep, which
+/// considers all messages.
 /// </param>
 internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? committed)
 {
     private const long PageBytes = 8 * 1024 * 1024;
     private const int PageRowsMin = 16;
 
-    /// <summary>The first row with a key that this walk has passed without deleting it.</summary>
+    /// <summary>The first row with a key that this scan has passed without deleting it.</summary>
     private long _firstLeft = long.MaxValue;
 
     public long After { get; private set; } = after;
@@ -24,39 +25,47 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
 
     public bool IsSweep => committed is null;
 
-    /// <summary>A sweep that begins in the middle, where a destination that had to wait has its messages.</summary>
+    /// <summary>
+    /// True for a sweep that begins in the middle, at the messages of a destination that had to wait.
+    /// </summary>
     public bool IsResumed { get; init; }
 
-    /// <summary>A sweep for messages of this process, which it finishes before it stops.</summary>
+    /// <summary>
+    /// True for a sweep for messages of this process. The relay finishes such a sweep before it stops.
+    /// </summary>
     public bool IsOwed { get; init; }
 
     public bool HasSent { get; private set; }
 
-    /// <summary>MariaDB reads the bodies of all rows of a page, so few more are read than can be sent.</summary>
+    /// <summary>
+    /// The size of the next page. It stays close to what can be sent, because MariaDB reads the bodies of all rows of a
+    /// page.
+    /// </summary>
     public int PageRows { get; private set; } = OutboxTable.PageRows;
 
-    /// <summary>Why the first row without a proof has to wait.</summary>
+    /// <summary>Why the first row whose transaction is not known to have finished has to wait.</summary>
     public string? WhyUnproven { get; set; }
 
     public bool IsOver => After >= last;
 
-    /// <summary>A message could have been sent, but an earlier one of its key could not.</summary>
+    /// <summary>True if a ready message was skipped only because an earlier message of its key was not sent.</summary>
     public bool HasLeftReady { get; set; }
 
     public bool IsOfCommitted(OutboxRow row) => committed!.Contains(row.Action);
 
     /// <summary>
-    /// The lowest number, before this page, that an earlier message of one of its keys can have. A sweep has seen all
-    /// such messages of other transactions: they had committed when the row got its number, which is not above
-    /// <see cref="Last"/>. The bound keeps a long backlog from searching the index entries of all deleted rows.
+    /// The lowest sequence number, before this page, that an earlier message with one of the page's keys can have. A
+    /// sweep has already seen all such messages of other transactions. They had committed when the page's row got its
+    /// number, which is not above <see cref="Last"/>. With a long backlog, this bound avoids searching the index
+    /// entries of all deleted rows.
     /// </summary>
     public long FirstPredecessorOf(IEnumerable<OutboxRow> page) => !IsSweep || IsResumed ? 1
         : page.Where(row => row.KeyHash is not null).Select(row => row.FirstSeq).Append(_firstLeft).Min();
 
-    /// <summary>Returns the rows to send, in order. A row that stays keeps the later ones of its key.</summary>
+    /// <summary>Returns the rows to send, in order. A row that is not sent blocks the later rows of its key.</summary>
     /// <param name="page">All rows of a range.</param>
     /// <param name="blocked">The keys that have a row before that range. More are added.</param>
-    /// <param name="isReady">True if only its key or its destination can keep a row.</param>
+    /// <param name="isReady">Returns true if only its key or its destination can still block a row.</param>
     /// <param name="destinations">Knows which destinations have to wait.</param>
     public List<OutboxRow> Choose(
         List<OutboxRow> page, HashSet<long> blocked, Func<OutboxRow, bool> isReady, Destinations destinations)
@@ -85,7 +94,7 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
         return chosen;
     }
 
-    /// <summary>The first of the chosen rows, as many as may be in memory at a time.</summary>
+    /// <summary>The first of the chosen rows, up to the limit of bytes in memory.</summary>
     public static List<OutboxRow> Fitting(List<OutboxRow> chosen)
     {
         long bytes = 0;

@@ -6,17 +6,19 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Sends the outbox's messages (ADR 0034). Those of this process go right after their commit. A sweep finds all others:
-/// those of dead replicas, and those that had to wait.
+/// Sends the outbox's messages (ADR 0034). The messages of this process are sent right after their commit. A periodic
+/// sweep finds all other messages: those of dead replicas, and those that had to wait.
 /// </summary>
 internal sealed class OutboxRelay
 {
-    /// <summary>An idle outbox makes one statement in this time.</summary>
+    /// <summary>The interval of sweeps. An idle outbox executes one statement in each interval.</summary>
     public const int SweepMs = 1_200;
 
     private const int SoonMs = 50, PauseMsMin = 100, PauseMsMax = 1_500, SweepMsMax = 30_000;
 
-    /// <summary>Other replicas leave the rows of a call that goes on alone, until after its timeout.</summary>
+    /// <summary>
+    /// Other replicas skip rows while their send is in flight. This time is a little longer than the send's timeout.
+    /// </summary>
     private const int UnderWaySeconds = 35;
 
     private readonly Delivery _delivery;
@@ -58,23 +60,26 @@ internal sealed class OutboxRelay
     /// <summary>Completes after the first attempt to read the origin.</summary>
     public Task Started => _started.Task;
 
-    /// <summary>What has last kept this process from sending, or null.</summary>
+    /// <summary>The latest reason why this process could not send, or null.</summary>
     public string? WhyWaiting => _report.WhyWaiting ?? _whyUnproven;
 
-    /// <summary>A message of this process is not sent yet.</summary>
+    /// <summary>True while a message of this process is not sent yet.</summary>
     public bool HasOwnWork => _own is not null || !_committed.IsEmpty || OwesSweep || _delivery.IsSending;
 
     private long NowMs => Database.Time.NowMs();
 
     private Destinations Destinations => _delivery.Destinations;
 
-    /// <summary>A message of this process has had to wait, and only a sweep can send it.</summary>
+    /// <summary>True if a message of this process has had to wait, and only a sweep can send it.</summary>
     private bool OwesSweep => _owesSweep || _sweep is { IsOwed: true };
 
-    /// <summary>A transaction has committed in all databases. If too many wait, a sweep finds it.</summary>
+    /// <summary>
+    /// Queues the messages of a transaction that has committed in all databases. If the queue is full, a sweep finds
+    /// them.
+    /// </summary>
     public void Committed(WrittenMessages messages) => _committed.Add(messages);
 
-    /// <summary>Runs until the first token is cancelled, and this process's own messages are sent.</summary>
+    /// <summary>Runs until <paramref name="closing"/> is cancelled, and this process's own messages are sent.</summary>
     public async Task RunAsync(CancellationToken closing, CancellationToken stop)
     {
         while (!closing.IsCancellationRequested || (HasOwnWork && !stop.IsCancellationRequested))
@@ -114,7 +119,7 @@ internal sealed class OutboxRelay
         }
     }
 
-    /// <summary>Sends a page of the sweep, and one of this process's commits, so that neither starves.</summary>
+    /// <summary>Sends one page of the sweep, and one page of this process's commits, so that neither starves.</summary>
     private async Task<bool> TryStepAsync(bool sweeps, CancellationToken stop)
     {
         try
@@ -130,7 +135,8 @@ internal sealed class OutboxRelay
                 Origin.Forget();
             }
 
-            // One failure may be only a broken connection. A migration may be yet to create the database.
+            // The first failure is not logged, because it may be only a broken connection. Nor is a missing database,
+            // which a migration may still create.
             if (_failures == 1 && !stop.IsCancellationRequested && !Database.Kind.Store!.IsMissing(e))
             {
                 MessagingLog.TablesFailing(_logger, "outbox", Database.Name, e.Message);
@@ -142,17 +148,18 @@ internal sealed class OutboxRelay
 
     private async Task<bool> StepAsync(DbConnection connection, bool sweeps, CancellationToken stop)
     {
-        Destinations.EndPage(); // the last one may have failed
+        Destinations.EndPage(); // the previous page may have failed
         await EndCallsAsync(connection, stop).ConfigureAwait(false);
         bool works = !sweeps || (await ResumeAsync(connection, stop).ConfigureAwait(false)
             && await SweepAsync(connection, stop).ConfigureAwait(false));
         if (works && await SendOwnAsync(connection, stop).ConfigureAwait(false))
         {
-            await EndCallsAsync(connection, stop).ConfigureAwait(false); // their notices may have been taken since
+            await EndCallsAsync(connection, stop).ConfigureAwait(false); // a wake-up may have been consumed since
             return true;
         }
 
-        // The broker is down. When it is back, nobody may be left who can prove that these have finished.
+        // The broker is down. Mark this process's rows as finished now. When the broker is back, no process may be left
+        // that can prove that their transactions have finished.
         OutboxPass? pass = _own ?? _committed.Take(kept: null);
         while (pass is { IsOver: false } && await ReadAsync(connection, pass, stop).ConfigureAwait(false) is { } page)
         {
@@ -164,14 +171,14 @@ internal sealed class OutboxRelay
         return false;
     }
 
-    /// <summary>Records the proof, so that any replica can send these rows.</summary>
+    /// <summary>Marks the rows' transactions as finished, so that any replica can send these rows.</summary>
     private Task MarkAsync(DbConnection connection, IEnumerable<OutboxRow> finished, CancellationToken stop) =>
         Table.MarkFinishedAsync(connection, [.. finished.Where(row => row.Action.Length > 0)], stop);
 
     private Task<List<OutboxRow>?> ReadAsync(DbConnection connection, OutboxPass pass, CancellationToken stop) =>
         Table.BeginPageAsync(connection, pass.After, pass.Last, pass.PageRows, stop);
 
-    /// <summary>Stores what became of some rows, and commits.</summary>
+    /// <summary>Stores the result of sending some rows, and commits.</summary>
     private async Task EndAsync(
         DbConnection connection, IEnumerable<OutboxRow> rows, Delivered result, bool wasRead, CancellationToken stop)
     {
@@ -240,7 +247,7 @@ internal sealed class OutboxRelay
         return result.Failure is null;
     }
 
-    /// <summary>A destination whose wait has ended goes on at once, however long a sweep takes.</summary>
+    /// <summary>Resumes a destination whose wait has ended at once, without waiting for a sweep.</summary>
     private async Task<bool> ResumeAsync(DbConnection connection, CancellationToken stop)
     {
         if (Destinations.TakeResume() is { } seq)
@@ -286,7 +293,7 @@ internal sealed class OutboxRelay
         {
             _owesSweep |= pass.IsOwed && (result is null || (pass.HasLeftReady && pass.HasSent));
 
-            // Walking over a great many blocked or held rows takes at most a fifth of the time.
+            // Scanning many blocked or held rows takes at most a fifth of the time.
             (_sweep, _sweepEarliestMs) = (null, NowMs + Math.Clamp(4 * _wastedMs, SoonMs, SweepMsMax));
             _sweepDueMs = pass.HasLeftReady ? _sweepEarliestMs : Math.Max(_sweepDueMs, _sweepEarliestMs);
         }
@@ -294,7 +301,9 @@ internal sealed class OutboxRelay
         return result?.Failure is null;
     }
 
-    /// <summary>Null if there is nothing to sweep. In an empty outbox the heartbeat replaces a poll.</summary>
+    /// <summary>
+    /// Begins a sweep. Returns null if there is nothing to sweep. In an empty outbox the heartbeat replaces a poll.
+    /// </summary>
     private async Task<OutboxPass?> BeginSweepAsync(DbConnection connection, CancellationToken stop)
     {
         bool exists = await Origin.ExistsAsync(connection, stop).ConfigureAwait(false);
@@ -323,7 +332,7 @@ internal sealed class OutboxRelay
         return new OutboxPass(0, last, null) { IsOwed = _owesSweep };
     }
 
-    /// <summary>Null if another process keeps the sender's lock.</summary>
+    /// <summary>Reads and sends one page. Returns null if another process holds the sender's lock.</summary>
     private async Task<Delivered?> SendPageAsync(DbConnection connection, OutboxPass pass, CancellationToken stop)
     {
         if (await ReadAsync(connection, pass, stop).ConfigureAwait(false) is not { } page)
@@ -354,7 +363,8 @@ internal sealed class OutboxRelay
         fitting.RemoveAll(row => row.Body is null); // discarded or sent since the page was read
         Delivered result = await _delivery.SendAsync(fitting, stop).ConfigureAwait(false);
 
-        // A new row that only waits for its key is not worth a statement, if a scan can prove it.
+        // Marking costs a statement. So a new row that only waits for its key is not marked, if a scan of the databases
+        // can prove that its transaction has finished.
         List<OutboxRow> marked = page.FindAll(row => isReady(row) && !result.Confirmed.Contains(row.Seq)
             && (result.Failure is not null || Destinations.IsWaiting(row) || row.AgeMs >= SweepMs
                 || OutboxAction.Parse(row.Action)?.Has(OutboxAction.InLog) == true));

@@ -5,16 +5,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.Messaging;
 
-/// <summary>Logs what the sender has answered, and tells the health check why messages wait.</summary>
+/// <summary>Logs the sender's results, and gives the health check the reason why messages wait.</summary>
 internal sealed class RelayReport(Destinations destinations, TimeProvider time, ILogger logger)
 {
-    /// <summary>A message that is to be tried later is tried again well within this time.</summary>
+    /// <summary>How long a TryLater rejection is reported. Such a message is retried well within this time.</summary>
     private const int DelayLastsMs = 70_000;
 
     private volatile string? _senderFailure, _failing, _delay;
     private long _delayedAtMs;
 
-    /// <summary>What has last kept this process from sending, or null.</summary>
+    /// <summary>The latest reason why this process could not send, or null.</summary>
     public string? WhyWaiting => _senderFailure is { } failure ? $"The sender fails: {failure}"
         : _failing ?? (time.NowMs() - Volatile.Read(ref _delayedAtMs) < DelayLastsMs ? _delay : null);
 

@@ -4,7 +4,7 @@ using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
-/// <summary>What became of the rows of one call, and of the calls that traced its error.</summary>
+/// <summary>The result of one call of the sender, including the single-message calls that traced its error.</summary>
 internal sealed class CallResult(OutboxRow[] rows)
 {
     public OutboxRow[] Rows => rows;
@@ -18,28 +18,28 @@ internal sealed class CallResult(OutboxRow[] rows)
 
     public TimeSpan Took { get; set; }
 
-    /// <summary>The call failed, and its rows were sent one by one.</summary>
+    /// <summary>True if the call failed, and its rows were then sent one by one.</summary>
     public bool WasTraced { get; set; }
 
-    /// <summary>The failure took so long that it must not be repeated with many messages.</summary>
+    /// <summary>True if the call failed so slowly that it must not be repeated with many messages.</summary>
     public bool HasHung { get; set; }
 
     public OutboxRow[] Unanswered =>
         [.. rows.Except(Rejected.Select(one => one.Row)).Where(row => !Confirmed.Contains(row.Seq))];
 }
 
-/// <summary>Calls the program's sender, and tells a rejected message from a destination that is down.</summary>
+/// <summary>Calls the program's sender, and distinguishes a rejected message from a destination that is down.</summary>
 internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvider time)
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30), ShortTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>So many single messages in a row have to fail before their destination counts as down.</summary>
+    /// <summary>A destination counts as down after this many single messages have failed in a row.</summary>
     private const int FailuresOfOutage = 3;
 
     private IMessageSender? _sender;
     private Task _last = Task.CompletedTask;
 
-    /// <summary>Known after <see cref="PrepareAsync"/>.</summary>
+    /// <summary>True if the sender accepts concurrent calls. Valid after <see cref="PrepareAsync"/>.</summary>
     public bool AreConcurrent { get; private set; }
 
     /// <summary>Returns when the sender can take a call.</summary>
@@ -56,7 +56,10 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
         }
     }
 
-    /// <summary>It never throws. If the rows have one destination, an error is traced to its messages.</summary>
+    /// <summary>
+    /// Sends the rows, and never throws. If the rows have one destination, an error is traced to the messages that
+    /// cause it.
+    /// </summary>
     public async Task<CallResult> SendAsync(OutboxRow[] rows, TimeSpan timeout, CancellationToken stop)
     {
         (CallResult result, long start) = (new(rows), time.GetTimestamp());
@@ -93,7 +96,10 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
         _ => IsOutage(error.InnerException),
     };
 
-    /// <summary>A sender may return a copy of a message. Two messages may have one ID.</summary>
+    /// <summary>
+    /// Finds the messages that a rejection refers to. A sender may return a copy of a message, and two messages may
+    /// have the same ID.
+    /// </summary>
     private static IEnumerable<OutboxMessage> Originals(OutboxMessage named, ILookup<string, OutboxMessage> byId)
     {
         OutboxMessage[] all = [.. byId[named.Id]];
@@ -107,8 +113,9 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
         error is TimeoutException || (IsOutage(error) && time.GetElapsedTime(start) >= ShortTimeout);
 
     /// <summary>
-    /// Even a connection error may be due to one message. If the sender takes others, that one counts as rejected. The
-    /// order is random, so that a few such messages at the front cannot look like an outage for ever.
+    /// Sends the rows one by one, because even a connection error may be due to one message. If the sender accepts
+    /// other messages, the failing message counts as rejected. The order is random, so that a few such messages at the
+    /// front cannot look like an outage forever.
     /// </summary>
     private async Task SendSinglyAsync(CallResult result, CancellationToken stop)
     {

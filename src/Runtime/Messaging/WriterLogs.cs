@@ -8,10 +8,11 @@ using Ccr.Resources.Databases;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Learns from a writer's log that its transaction has finished: its slot was freed, or its manager says so. That
-/// manager is the program's own, a node's, or one that recovers a slot in this process.
+/// Checks in the log of a message's writer whether the transaction has finished. It has if the log's slot was freed, or
+/// if the log's manager confirms it. That manager is the program's own, a node's, or one that recovers a slot in this
+/// process.
 /// </summary>
-/// <param name="parts">Has the managers.</param>
+/// <param name="parts">Provides the managers.</param>
 /// <param name="isScanned">True if the caller scans all of a transaction's databases itself.</param>
 internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> isScanned)
 {
@@ -49,7 +50,10 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
             == true && !DirectorySlot.IsUnsettled(layout);
     }
 
-    /// <summary>The next owner may take a free slot, and replace its log, before any sweep has seen it.</summary>
+    /// <summary>
+    /// True if the slot was freed earlier. The next owner may take a free slot, and replace its log, before any sweep
+    /// has seen it free.
+    /// </summary>
     private async Task<bool> WasSlotFreeAsync(OutboxAction action, CancellationToken stop)
     {
         ManagerIdentity writer = action.Writer;
@@ -81,14 +85,14 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
 
     private async Task<WhyUnfinished> AskAsync(ManagerQueries questions, OutboxAction[] actions, CancellationToken stop)
     {
-        // All answers come from one session, because the next manager may have another log.
+        // All responses must come from one session, because the next manager may have another log.
         ManagerSession session = await questions.SessionAsync(stop).ConfigureAwait(false);
         if (!actions[0].IsKnownTo(session.Identity))
         {
             return Unknown;
         }
 
-        // The log has nothing of a transaction that a database decides. But the manager can scan all its databases.
+        // The log has no record of a transaction that a database decides. But the manager can scan all its databases.
         Orphans? prepared = actions.All(isScanned) ? null
             : await session.RequestAsync(new AskOrphans(session.NextReference(), null), stop).ConfigureAwait(false)
                 as Orphans;

@@ -2,7 +2,9 @@ using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
 
-/// <summary>The numbers that one transaction's messages have. A savepoint may have undone some.</summary>
+/// <summary>
+/// The outbox messages that one transaction has written, by sequence number. A savepoint may have undone some of them.
+/// </summary>
 internal sealed class WrittenMessages(string action, TimeProvider time)
 {
     private const int ReservedMs = MessageSql.ReservedSeconds * 1_000;
@@ -24,13 +26,21 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
 
     public long Last => Numbers[^1];
 
-    /// <summary>All its messages, if they may now be sent without a read and without the sender's lock.</summary>
+    /// <summary>
+    /// The in-memory copies of all the messages, if they may now be sent without a read and without the sender's lock.
+    /// Otherwise null.
+    /// </summary>
     public List<OutboxRow>? Kept => time.GetElapsedTime(_began).TotalMilliseconds < ReservedMs / 2 ? _kept : null;
 
-    /// <summary>A message with a key is reserved by its time of retry instead.</summary>
+    /// <summary>
+    /// True while a new row without a key is reserved for its writer. A row with a key is reserved by its retry time
+    /// instead.
+    /// </summary>
     public static bool IsReserved(OutboxRow row) => row is { KeyHash: null, AgeMs: >= 0 and < ReservedMs };
 
-    /// <summary>Returns the number of different keys with this one, or 0 for a message without a key.</summary>
+    /// <summary>
+    /// Adds a key, and returns the number of distinct keys so far. Returns 0 for a message without a key.
+    /// </summary>
     public int CountKeys(long? keyHash)
     {
         if (keyHash is not { } hash)
@@ -42,7 +52,9 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
         return _keys.Count;
     }
 
-    /// <summary>False if the rows have this action already.</summary>
+    /// <summary>
+    /// Replaces the transaction's description. Returns false if the rows already have this description.
+    /// </summary>
     public bool TryChangeAction(string now)
     {
         if (now == Action)
@@ -54,14 +66,20 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
         return true;
     }
 
-    /// <summary>Takes the connection's count of statements. One after a message may have undone that.</summary>
+    /// <summary>
+    /// Drops the in-memory copies if the connection has executed another statement since the last message. That
+    /// statement may have undone the message.
+    /// </summary>
     public void CheckStatements(int count)
     {
         _kept = First is null || count == _statements ? _kept : null;
         _statements = count + 1;
     }
 
-    /// <summary>A message is final if no savepoint can undo it, and it waits for no other of its key.</summary>
+    /// <summary>
+    /// Records a written message. It is final if no savepoint can undo it, and it waits for no other message of its
+    /// key.
+    /// </summary>
     public void Add(long number, bool isFinal, OutboxMessage message, long? keyHash, string headers, byte[] body)
     {
         Numbers.Add(number);

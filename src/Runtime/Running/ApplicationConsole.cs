@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr;
 
-/// <summary>What MapCcrConsole shows. Nothing of it is loaded before the first request.</summary>
+/// <summary>The data that MapCcrConsole shows. None of it is loaded before the first request.</summary>
 internal sealed class ApplicationConsole(CcrRuntime runtime) : IConsoleSource
 {
     public bool IsApplication => true;

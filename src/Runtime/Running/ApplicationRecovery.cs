@@ -7,14 +7,19 @@ namespace Ccr;
 /// <summary>Gives each embedded manager the program's databases, and waits for their recovery.</summary>
 internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : IManagerCompanionFactory
 {
-    /// <summary>A caller that has moved can finish a branch only when the service answers at its address.</summary>
+    /// <summary>
+    /// Limits a service's wait for recovery at the start. A caller that has moved can finish a branch only when the
+    /// service responds at its address.
+    /// </summary>
     private const int ServiceStartMs = 2_000;
 
     private volatile Tuple<SlotManager, NodeDatabases>? _own;
     private int _startMs;
     private string _left = "";
 
-    /// <summary>The stop has met a commit, which may have left a branch that no manager knows.</summary>
+    /// <summary>
+    /// True if the stop has interrupted a commit, which may have left a branch that no manager knows.
+    /// </summary>
     public bool HasCutCommits { get; set; }
 
     public IEnumerable<SlotManager?> Managers => [runner.Own, .. runner.Adoption?.Adopted ?? []];
@@ -31,7 +36,10 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
         _left = await FinishAsync(Managers, isLast: false, _startMs, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>The databases are registered: what could not be reached before may be at a new address.</summary>
+    /// <summary>
+    /// Called when the databases are registered. Retries the recovery, because an unreachable database may now have a
+    /// new address.
+    /// </summary>
     public async Task EndStartAsync(CancellationToken cancellation)
     {
         if (_left.Length > 0 && _own!.Item2.HasReplacements)
@@ -84,7 +92,7 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
                 HostingLog.LeftBehind(setup.Logger, left);
             }
 
-            hurry = new CancellationToken(canceled: true); // it was waited for already
+            hurry = new CancellationToken(canceled: true); // the timeout is already used up
         }
 
         await stop(hurry).ConfigureAwait(false);

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Ccr;
 
 /// <summary>
-/// Unhealthy only for what another replica would do better. All replicas share the databases and the log store, so an
-/// outage there would take them all out of the load balancer, with every page that still works.
+/// Reports unhealthy only for a fault that another replica would not have. All replicas share the databases and the log
+/// store. Reporting an outage there would take all replicas out of the load balancer, with every page that still works.
 /// </summary>
 internal sealed class CcrReadinessCheck(CcrRuntime runtime) : IHealthCheck
 {

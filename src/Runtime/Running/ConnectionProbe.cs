@@ -7,16 +7,18 @@ using Ccr.Resources.Xa;
 
 namespace Ccr;
 
-/// <summary>Asks whether the application can connect to a database. A full pool is not the database's fault.</summary>
+/// <summary>
+/// Checks whether the application can connect to a database. A full pool does not count as a failure of the database.
+/// </summary>
 internal static class ConnectionProbe
 {
     private static readonly TimeSpan PoolWait = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Null when it can; otherwise the reason.</summary>
+    /// <summary>Returns null if a connection works, and otherwise the reason.</summary>
     public static Task<string?> WhyNotAsync(XaDatabase database, CancellationToken cancellation) =>
         WhyNotAsync(database, database.Engine.RequirePrimaryAsync, cancellation);
 
-    /// <summary>The same with another check of the connection, which fails by throwing.</summary>
+    /// <summary>The overload with a custom check of the connection. The check fails by throwing.</summary>
     public static async Task<string?> WhyNotAsync(
         XaDatabase database, Func<DbConnection, CancellationToken, Task> check, CancellationToken cancellation)
     {
@@ -74,7 +76,7 @@ internal static class ConnectionProbe
                 }
                 catch (DbException) when (mayRetry && connection.State != ConnectionState.Open)
                 {
-                    // The server or a firewall has closed it while it was idle in the pool.
+                    // The server or a firewall has closed the connection while it was idle in the pool.
                     await ConnectAsync(database.Pool.Driver.OpenUnpooledAsync, mayRetry: false).ConfigureAwait(false);
                 }
             }

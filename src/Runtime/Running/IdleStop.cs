@@ -3,20 +3,23 @@ using Ccr.Client;
 namespace Ccr;
 
 /// <summary>
-/// Limits a stop that has nothing to finish. Such a stop only confirms that, releases its slot and closes connections.
-/// A silent server can hold up each of these steps. Leaving them out is as safe as a kill: the next owner of the slot
-/// scans the databases.
+/// Limits the duration of a stop that has nothing to finish. Such a stop only confirms that nothing is left, releases
+/// its slot and closes connections. An unresponsive server can block each of these steps. Skipping them is as safe as a
+/// kill, because the next owner of the slot scans the databases.
 /// </summary>
 internal static class IdleStop
 {
-    /// <summary>The timeout cancels the waits. After the grace time, the stop goes on without its caller.</summary>
+    /// <summary>
+    /// The timeout cancels the waits. After the grace time, the caller returns, and the stop continues in the
+    /// background.
+    /// </summary>
     private const int TimeoutMs = 3_000, GraceMs = 1_250;
     private const int PollMs = 250;
 
-    /// <param name="stop">The steps. Its token ends their waits.</param>
+    /// <param name="stop">Runs the steps of the stop. Its token ends their waits.</param>
     /// <param name="hasWork">True while a transaction, a branch or a message of this process is unfinished.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="hurry">The caller's token.</param>
+    /// <param name="hurry">The caller's token, which ends the waits early.</param>
     public static async Task RunAsync(
         Func<CancellationToken, Task> stop, Func<Task<bool>> hasWork, TimeProvider time, CancellationToken hurry)
     {
@@ -24,7 +27,7 @@ internal static class IdleStop
         Task stopping = Task.Run(() => stop(late.Token), CancellationToken.None);
         for (int waitMs = TimeoutMs; !await EndsInAsync(waitMs).ConfigureAwait(false); waitMs = PollMs)
         {
-            // A manager that is being closed may never answer.
+            // A manager that is being closed may never respond.
             Task<bool> asking = hasWork();
             if (await Task.WhenAny(asking, stopping).ConfigureAwait(false) == asking
                 && !await asking.ConfigureAwait(false))

@@ -16,10 +16,13 @@ internal sealed partial class ManagerHost
     /// <summary>Null unless the log may be in a shared store.</summary>
     public StandaloneRecovery? StandaloneRecovery { get; private set; }
 
-    /// <summary>The database that may hold the store, if it has not answered two attempts at the start.</summary>
+    /// <summary>The database that may hold the store, if it has not responded to two attempts at the start.</summary>
     public string? SilentDatabase { get; private set; }
 
-    /// <summary>A store that has never answered is asked first, but not by every transaction.</summary>
+    /// <summary>
+    /// Returns why the store is down, or null. A store that has never responded is tried first, but not by every
+    /// transaction.
+    /// </summary>
     public async ValueTask<string?> PrepareTransactionAsync(CancellationToken cancellation)
     {
         if (!_isOutageChecked || !HasOutage)
@@ -40,7 +43,10 @@ internal sealed partial class ManagerHost
 
     public IStandaloneIdentity Standalone() => StandaloneRecovery!.CurrentIdentity();
 
-    /// <summary>The retry asks the store first, unless that would hold up the transactions that need no log.</summary>
+    /// <summary>
+    /// Makes the retry try the store first, unless that check is so slow that it would delay the transactions that need
+    /// no log.
+    /// </summary>
     public void MissedLog() => _isOutageChecked = _wasCheckSlow;
 
     /// <summary>Finishes the branches that earlier runs have left during an outage.</summary>

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Hosting;
 namespace Ccr;
 
 /// <summary>
-/// The manager inside a program. It opens the store that <see cref="StoreChoice"/> names, starts a
-/// <see cref="SlotRunner"/> on it, and passes the questions of transactions to the <see cref="SlotOwner"/>.
+/// Hosts the manager inside a program. It opens the store that <see cref="StoreChoice"/> names, and starts a
+/// <see cref="SlotRunner"/> on that store. It passes the queries of transactions to the <see cref="SlotOwner"/>.
 /// </summary>
 internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 {
@@ -28,7 +28,9 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     public SlotRunner Runner { get; }
 
-    /// <summary>The program also runs while it has no manager, and the next one may have another log.</summary>
+    /// <summary>
+    /// True if the program also runs while it has no manager. The next manager may then have another log.
+    /// </summary>
     public bool MayBeAbsent => _sockets is not null;
 
     public bool IsChosen => _choice.Kind != StoreKind.Unknown;
@@ -36,7 +38,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     /// <summary>Recovers the logs that earlier runs have left in the default directory.</summary>
     public Adoption? OldLogs { get; private set; }
 
-    /// <summary>Null unless the log is in a database.</summary>
+    /// <summary>Recovers slots in the program's other databases. Null unless the log is in a database.</summary>
     public OtherStores? OtherStores { get; private set; }
 
     public NodeLayout Layout { get; private set; } = null!;
@@ -58,7 +60,9 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     public string? WhyUnavailable => Runner.Ask(static owner => owner.WhyUnavailable)?.ToString();
 
-    /// <summary>Null while the store works, or is not needed yet. A manager reports its own failure.</summary>
+    /// <summary>
+    /// The store's health problem. Null while the store works, or is not needed yet. A manager reports its own failure.
+    /// </summary>
     public HealthProblem? StoreProblem => !_choice.IsPostponed
         && Runner.Ask(static owner => owner.WhyUnhealthy) is { Kind: not SlotReasonKind.ManagerFailed } why
             ? (Runner.Store?.Info ?? new("", "")).Unreachable(why)
@@ -114,7 +118,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
         }
     }
 
-    /// <summary><see cref="StopAsync"/> has to come first.</summary>
+    /// <summary>Call <see cref="StopAsync"/> first.</summary>
     public async ValueTask DisposeAsync()
     {
         await (OtherStores?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);

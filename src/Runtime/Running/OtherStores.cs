@@ -8,15 +8,18 @@ using Ccr.Resources.Xa;
 namespace Ccr;
 
 /// <summary>
-/// Recovers the slots that another version of the program has in another of this program's databases (ADR 0030). It
-/// opens such a store if it was in use at the start, or a prepared branch has no log in the replica's own store. It
-/// closes the store when all its slots are free.
+/// Recovers the slots that another version of the program has in another of this program's databases (ADR 0030). Such a
+/// store is opened if it was in use at the start, or if a prepared branch has no log in the replica's own store. The
+/// store is closed when all its slots are free.
 /// </summary>
 internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan plan) : IAsyncDisposable
 {
     private const int PollMs = 1_000, RetryMs = 10_000;
 
-    /// <summary>A service has one link for each slot name, and a living replica of the same name may need it.</summary>
+    /// <summary>
+    /// Limits how long an adopted slot is held. A service has one link for each slot name, and a live replica of the
+    /// same name may need that link.
+    /// </summary>
     private const int PollsWithSlotMax = 60;
 
     private readonly ConcurrentDictionary<SqlSlotStore, Adoption> _open = [];
@@ -35,7 +38,7 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
         return Task.WhenAll(_open.Values.Select(one => new AdoptionHealth(one).CheckAsync(findings, cancellation)));
     }
 
-    /// <summary>Releases the slots that it holds as unfinished.</summary>
+    /// <summary>Releases the adopted slots, and leaves them marked as unfinished.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -63,7 +66,8 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
 
     private async Task<bool> TryFinishAsync(string database, CancellationToken stop)
     {
-        // Whoever takes a slot from this process ends the sessions with its tag, and cannot see that it is alive.
+        // Use a new tag. A replica that takes a slot from this process ends the sessions with the slot's tag, and
+        // cannot see that this process is alive.
         StoreDatabases databases = new(setup.Recovery, database) { IsNamed = false, Tag = DatabaseStore.NewTag() };
         SqlSlotStore store = new(databases, plan.Options.Application, setup.Logger, plan.Time)
         {
@@ -110,7 +114,10 @@ internal sealed class OtherStores(CcrSetup setup, SqlSlotStore own, SlotPlan pla
         return false;
     }
 
-    /// <summary>A copied slot is reported only while a branch waits for it, and no store has the original.</summary>
+    /// <summary>
+    /// True if a slot must be recovered or reported. A copied slot is reported only while a branch waits for it, and no
+    /// store has the original.
+    /// </summary>
     private bool IsNeeded(SqlSlotStore store, SlotRow row) => store.WasWrittenHere(row)
         ? row.Status != SlotRow.Free || HasUnknownBranch(row)
         : HasUnknownBranch(row)

@@ -8,7 +8,7 @@ namespace Ccr;
 
 /// <summary>
 /// Warns once if a probe selects the check "ccr" by its tag "ready". That check fails on all replicas while a database
-/// is down. It keeps the tag because released programs may rely on it.
+/// is down. The check keeps the tag because released programs may rely on it.
 /// </summary>
 internal sealed partial class ProbeWatch(HealthCheckService inner, IServiceProvider provider) : HealthCheckService
 {
@@ -20,7 +20,7 @@ internal sealed partial class ProbeWatch(HealthCheckService inner, IServiceProvi
 
     private int _hasWarned;
 
-    /// <summary>Wraps the framework's service. One that the program has made itself is left alone.</summary>
+    /// <summary>Wraps the framework's HealthCheckService. A program's own implementation is not wrapped.</summary>
     public static void AddTo(IServiceCollection services)
     {
         if (services.Last(one => one.ServiceType == typeof(HealthCheckService)).ImplementationType is { } type

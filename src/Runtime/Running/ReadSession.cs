@@ -10,7 +10,7 @@ namespace Ccr;
 /// <summary>The connection of one attempt of ReadAsync to one database, and its snapshot.</summary>
 internal sealed class ReadSession(CcrRuntime ccr, XaDatabase database, DatabaseDefinition definition, SnapshotSql sql)
 {
-    /// <summary>PostgreSQL's highest timeout is a little longer.</summary>
+    /// <summary>Stays a little below the highest timeout that PostgreSQL accepts.</summary>
     private const int IdleSecondsMax = 2_000_000;
 
     private XaConnection? _connection;
@@ -20,7 +20,7 @@ internal sealed class ReadSession(CcrRuntime ccr, XaDatabase database, DatabaseD
 
     public DatabaseDefinition Definition => definition;
 
-    /// <summary>True if it can get its snapshot after the pause.</summary>
+    /// <summary>True if the session can import its snapshot after the pause of commits.</summary>
     public bool Imports => sql.Export is not null;
 
     public bool IsOpen => _connection is not null;
@@ -28,7 +28,7 @@ internal sealed class ReadSession(CcrRuntime ccr, XaDatabase database, DatabaseD
     public async Task OpenAsync(CancellationToken cancel) =>
         _connection ??= await ccr.OpenAsync(database.Name, BranchMode.ReadOnly, cancel).ConfigureAwait(false);
 
-    /// <param name="exported">The ID of the snapshot, if it <see cref="Imports"/>.</param>
+    /// <param name="exported">The ID of the exported snapshot, if the session <see cref="Imports"/>.</param>
     /// <param name="cancel">Ends the wait.</param>
     public async Task TakeAsync(string? exported, CancellationToken cancel)
     {
@@ -102,7 +102,10 @@ internal sealed class ReadSession(CcrRuntime ccr, XaDatabase database, DatabaseD
         }
     }
 
-    /// <summary>Takes a turn on the session. Its timeouts do not count as the application's settings.</summary>
+    /// <summary>
+    /// Runs Ccr's own SQL in turn with the session's other statements. Timeouts that this SQL sets do not count as the
+    /// application's settings.
+    /// </summary>
     private Task<T> UseAsync<T>(Func<DbConnection, CancellationToken, Task<T>> use, CancellationToken cancel) =>
         _connection!.Statements.RunAsync(_connection.Inner, use, _connection, by: null, cancel);
 }

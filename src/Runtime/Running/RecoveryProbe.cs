@@ -4,15 +4,18 @@ using Ccr.Resources.Databases;
 
 namespace Ccr;
 
-/// <summary>Asks whether the manager can reach a database. It has its own connections, and may fail alone.</summary>
+/// <summary>
+/// Checks whether the manager can reach a database. The manager has its own connections, and may fail where the
+/// application does not.
+/// </summary>
 internal static class RecoveryProbe
 {
-    /// <summary>Null when it can; otherwise the reason.</summary>
-    /// <exception cref="Client.CcrRefusedException">This user may not ask.</exception>
-    /// <exception cref="IOException">The manager cannot be asked.</exception>
+    /// <summary>Returns null if the manager can reach the database, and otherwise the reason.</summary>
+    /// <exception cref="Client.CcrRefusedException">This user may not send the request.</exception>
+    /// <exception cref="IOException">The manager is unreachable.</exception>
     public static async Task<string?> WhyNotAsync(RunningParts parts, string database, CancellationToken cancellation)
     {
-        // An older manager ignores the name, and answers with a line for each of its databases.
+        // An older manager ignores the name, and responds with a line for each of its databases.
         Accomplished answer = await parts.Questions.AskAsync<Accomplished, ScanDatabases>(
             reference => new ScanDatabases(reference) { Database = database }, cancellation).ConfigureAwait(false);
         string name = WirePhrases.About(database), head = $"{name}{NodeDatabases.NotScanned} ";
@@ -21,7 +24,7 @@ internal static class RecoveryProbe
         return line.StartsWith(head, StringComparison.Ordinal) ? line[head.Length..] : null;
     }
 
-    /// <summary>The reason with its consequence, and what to do.</summary>
+    /// <summary>Builds the message with the reason, its consequence, and advice.</summary>
     public static string Explain(RunningParts parts, string database, string why) =>
         $"The application can reach the database {database}, but recovery cannot, so a crash would leave rows "
             + $"locked there. {Printable.Clause(why)}. " + (!parts.IsEmbedded

@@ -6,15 +6,17 @@ namespace Ccr;
 
 /// <summary>Sets a savepoint in all branches and trackers, runs the work, and then releases or rolls back.</summary>
 /// <param name="savepoint">A new savepoint.</param>
-/// <param name="transaction">Its transaction.</param>
-/// <param name="hasDrivers">Tells whether a driver's own connection has enlisted.</param>
+/// <param name="transaction">The savepoint's transaction.</param>
+/// <param name="hasDrivers">Returns true if a driver's own connection has enlisted.</param>
 internal sealed class SavepointRun(Savepoint savepoint, TransactionContext transaction, Func<bool> hasDrivers)
 {
     private UnitOfWork Unit => savepoint.Unit;
 
     private IApplicationBranch[] Branches => transaction.ListBranches();
 
-    /// <summary>Returns the error of a work that was undone. If it throws, the caller must not commit.</summary>
+    /// <summary>
+    /// Returns the work's error if the work was undone, or null. If this method throws, the caller must not commit.
+    /// </summary>
     public async Task<Exception?> RunAsync(Func<CancellationToken, Task> work, CancellationToken cancellation)
     {
         using SemaphoreLease turn = await (savepoint.Parent?.InnerTurn ?? Unit.Turn).EnterAsync(CancellationToken.None)

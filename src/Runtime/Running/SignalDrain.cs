@@ -4,8 +4,9 @@ using Ccr.Client;
 namespace Ccr;
 
 /// <summary>
-/// In a program without a host, SIGTERM and Ctrl-C end the process at once. This delays them until the commits under
-/// way have ended, so that no branch stays prepared. It cancels no signal: a program that handles one keeps running.
+/// In a program without a host, SIGTERM and Ctrl-C end the process at once. This class delays them until the commits in
+/// progress have ended, so that no branch stays prepared. It cancels no signal, and a program that handles the signal
+/// keeps running.
 /// </summary>
 internal sealed class SignalDrain : IAsyncDisposable
 {

@@ -8,7 +8,10 @@ namespace Ccr;
 /// <summary>Runs the attempts of ReadAsync on the program's databases.</summary>
 internal sealed class SnapshotReads : IAsyncDisposable
 {
-    /// <summary>A pause releases many readers at once. Only so many may queue for a pool, ahead of writers.</summary>
+    /// <summary>
+    /// Limits the readers that may queue for a pool ahead of writers. The end of a commit pause releases many readers
+    /// at once.
+    /// </summary>
     private const int OpeningMax = 4;
 
     private static readonly TimeSpan OpeningWait = TimeSpan.FromSeconds(5);
@@ -36,7 +39,7 @@ internal sealed class SnapshotReads : IAsyncDisposable
 
     public SnapshotQueue Queue { get; }
 
-    /// <summary>Is the work of a RunAsync at RepeatableRead.</summary>
+    /// <summary>Runs one attempt. The caller runs this method as the work of a RunAsync at RepeatableRead.</summary>
     public async Task RunAsync(
         CcrRuntime ccr, XaDatabase[] databases, Func<CancellationToken, Task> work, bool needsQuiet,
         CancellationToken cancel)
@@ -94,7 +97,10 @@ internal sealed class SnapshotReads : IAsyncDisposable
         };
     }
 
-    /// <summary>A reader waits here only without a connection, because the pools could not see that deadlock.</summary>
+    /// <summary>
+    /// Opens connections within the limit of queued readers. Only a reader that holds no connection waits here, because
+    /// the pools could not detect that deadlock.
+    /// </summary>
     private async Task OpenInTurnAsync(List<ReadSession> sessions, CancellationToken cancel)
     {
         SemaphoreSlim turns = _opening.GetValue(sessions[0].Database, static _ => new(OpeningMax));

@@ -12,9 +12,9 @@ using Ccr.Transport;
 namespace Ccr;
 
 /// <summary>
-/// Most of a start is JIT compilation on one thread. Another CPU compiles Ccr's part while the host is built and the
-/// driver connects. These are the largest classes of the default path, in the order of their first use, as
-/// DOTNET_JitDisasmSummary=1 lists them.
+/// Most of a start is JIT compilation on one thread. This class compiles Ccr's part on another CPU, while the host is
+/// built and the driver connects. It lists the largest classes of the default path in the order of their first use, as
+/// DOTNET_JitDisasmSummary=1 shows it.
 /// </summary>
 internal static class StartupWarmup
 {

@@ -7,8 +7,9 @@ using Ccr.Resources.Xa;
 namespace Ccr;
 
 /// <summary>
-/// The program's objects for its tenants' databases (ADR 0032). It closes the connections of unused tenants, because
-/// the drivers would keep them for minutes. It disposes of no object before the end: the program may still hold it.
+/// The XaDatabase objects of the program's tenants (ADR 0032). The connections of unused tenants are closed, because
+/// the drivers would keep them for minutes. No XaDatabase is disposed of before the runtime stops, because the program
+/// may still hold it.
 /// </summary>
 internal sealed class TenantPools : IAsyncDisposable
 {
@@ -35,7 +36,7 @@ internal sealed class TenantPools : IAsyncDisposable
 
     public TenantDirectory Directory { get; }
 
-    /// <param name="manager">Null where a node's manager is used.</param>
+    /// <param name="manager">The embedded manager. Null if a node's manager is used.</param>
     public void Start(ManagerHost? manager)
     {
         lock (_lock)
@@ -49,7 +50,10 @@ internal sealed class TenantPools : IAsyncDisposable
             .RunAsync(CloseUnusedAsync, _stopping.Token);
     }
 
-    /// <summary>Null when no callback knows the name. It completes at once after a recent answer.</summary>
+    /// <summary>
+    /// Finds a tenant's database. Returns null if no callback knows the name. Completes at once if a recent result is
+    /// cached.
+    /// </summary>
     public async ValueTask<XaDatabase?> FindAsync(string name, CancellationToken cancellation)
     {
         if ((Directory.Recent(name) ?? await Directory.FindAsync(name, cancellation).ConfigureAwait(false))

@@ -36,7 +36,7 @@ internal static class DatabaseStore
         }
     }
 
-    /// <summary>The options of the embedded manager; the root is only where its socket is.</summary>
+    /// <summary>The options of the embedded manager. Their root directory holds only the manager's socket.</summary>
     public static EmbeddedCcrManagerOptions OptionsOf(CcrSetup setup)
     {
         // Looking for abandoned slots costs no statement: it uses the result of the last heartbeat.
@@ -47,7 +47,7 @@ internal static class DatabaseStore
         options.ConfigureManager = setup.Code.Manager + (manager =>
         {
             (manager.TakesOwnProcess, manager.ExitOnFailure) = (true, false);
-            manager.OnePhaseLocally = false; // only the log may decide what the manager is asked to commit
+            manager.OnePhaseLocally = false; // only the log may decide a commit that is sent to the manager
         });
         return new EmbeddedCcrManagerOptionsValidator().Validate(null, options).Failures is { } complaints
             ? throw CcrSetup.Wrong(complaints)

@@ -6,14 +6,14 @@ namespace Ccr;
 
 /// <summary>
 /// The program's one-phase databases (ADR 0035). Those with a <see cref="DecisionDialect"/> are not registered with the
-/// manager, because they never have a prepared branch. It only asks them for decisions.
+/// manager, because they never have a prepared branch. The manager only queries them for decisions.
 /// </summary>
 internal sealed partial class OnePhaseSetup
 {
     private readonly CcrSetup _setup;
     private readonly List<NamedDatabase> _local = [];
 
-    /// <summary>Takes them out of the manager's databases.</summary>
+    /// <summary>Removes the databases with a <see cref="DecisionDialect"/> from the manager's databases.</summary>
     public OnePhaseSetup(CcrSetup setup)
     {
         _setup = setup;

@@ -20,7 +20,9 @@ internal static class ServiceNetwork
 
     public static bool HasPeers(CcrSetup setup) => ManagerOptionsOf(setup).Peers.Count > 0;
 
-    /// <summary>Null for a program that uses a node, and for one that has nobody to link to.</summary>
+    /// <summary>
+    /// Creates the network. Null for a program that uses a node, or that has no other application to link to.
+    /// </summary>
     /// <exception cref="Microsoft.Extensions.Options.OptionsValidationException">No usable certificate.</exception>
     public static ReplicaNetwork? Of(CcrSetup setup)
     {
@@ -51,7 +53,7 @@ internal static class ServiceNetwork
         }
     }
 
-    /// <summary>Tells the network where the log is, and when the program can take requests.</summary>
+    /// <summary>Connects the network to the program's log, and to its state of readiness for requests.</summary>
     public static void Attach(CcrSetup setup, RunningParts parts, IHostApplicationLifetime? lifetime)
     {
         if (setup.Network is { } network)

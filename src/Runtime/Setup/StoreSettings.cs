@@ -5,12 +5,14 @@ namespace Ccr;
 
 /// <summary>What <see cref="StoreChoice"/> needs to know of a program.</summary>
 /// <param name="Settings">From the code and the configuration.</param>
-/// <param name="Databases">In the order of preference: as the code adds them, then the others by name.</param>
+/// <param name="Databases">
+/// The databases in order of preference: first as the code adds them, then the others by name.
+/// </param>
 internal sealed record StoreSettings(CcrSettings Settings, string[] Databases)
 {
     public bool UsesCluster { get; init; }
 
-    /// <summary>Every transaction is the local transaction of one session.</summary>
+    /// <summary>True if every transaction is the local transaction of one session.</summary>
     public bool NeedsNoLog { get; init; }
 
     public bool NamesDatabaseInCode { get; init; }
@@ -23,10 +25,12 @@ internal sealed record StoreSettings(CcrSettings Settings, string[] Databases)
     /// <summary>A directory node of this application that Peers names, or null.</summary>
     public string? OwnPeer { get; init; }
 
-    /// <summary>A log in the default directory that must stay there, and what it has; or null.</summary>
+    /// <summary>
+    /// A log that must stay in the default directory, and the content that ties it there. Null if there is none.
+    /// </summary>
     public (string Path, string Content)? ExistingLog { get; init; }
 
-    /// <summary>It reads the default directory only if that can change the choice.</summary>
+    /// <summary>Collects the settings. The default directory is read only if that can change the choice.</summary>
     public static StoreSettings Of(CcrSetup setup)
     {
         IEnumerable<string> configured = setup.Recovery.Databases.Keys.Order(StringComparer.OrdinalIgnoreCase);
@@ -44,12 +48,18 @@ internal sealed record StoreSettings(CcrSettings Settings, string[] Databases)
             : named with { OwnPeer = OwnPeerOf(setup), ExistingLog = ExistingLogOf(setup) };
     }
 
-    /// <summary>Such processes share a directory, and tell each other apart by the numbers of its slots.</summary>
+    /// <summary>
+    /// Finds a peer that is another process of this application. Such processes share a directory, and identify each
+    /// other by the numbers of its slots.
+    /// </summary>
     private static string? OwnPeerOf(CcrSetup setup) => ServiceNetwork.ManagerOptionsOf(setup).Peers.Keys
         .FirstOrDefault(peer => NodeName.TryParse(peer, out NodeName node) && !SlotNames.IsShared(node)
             && SlotNames.ApplicationOf(node) == LogPlace.ApplicationOf(setup));
 
-    /// <summary>Other nodes know such a log by its name and its identity, and files belong to it.</summary>
+    /// <summary>
+    /// Finds a log in the default directory that cannot move. Other nodes know such a log by its name and its identity,
+    /// or a file Server's files belong to it.
+    /// </summary>
     private static (string, string)? ExistingLogOf(CcrSetup setup)
     {
         try

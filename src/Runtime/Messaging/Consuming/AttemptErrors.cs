@@ -12,7 +12,9 @@ internal static class AttemptErrors
     /// <summary>The only permanent error with this SQLSTATE is the timeout of PgBouncer's full pool.</summary>
     private const string PoolerError = "08P01";
 
-    /// <summary>An attempt that has not begun has failed before its handler.</summary>
+    /// <summary>
+    /// Classifies an error. If the handler has not begun, an unclassified error counts as an interruption.
+    /// </summary>
     public static AttemptEnd EndOf(Exception error, bool hasBegun) =>
         TransientErrors.HasEffectOutside(error) ? AttemptEnd.EffectOutside
         : IsInterruption(error) ? AttemptEnd.Interrupted
@@ -22,7 +24,8 @@ internal static class AttemptErrors
 
     /// <summary>
     /// True for an error whose cause may be over before a probe can see it. EF Core's retrying strategy also marks a
-    /// statement's timeout as unavailable, but a slow statement belongs to its message.
+    /// statement's timeout as unavailable. That is no interruption, because a slow statement counts against its
+    /// message.
     /// </summary>
     public static bool IsInterruption(Exception error) =>
         TransientErrors.IsOverload(error) || DatabaseErrors.IsRefusedWrite(error)

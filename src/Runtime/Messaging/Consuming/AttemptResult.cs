@@ -25,8 +25,8 @@ internal enum AttemptEnd
 }
 
 /// <summary>The result of one call of RunAsync for a message.</summary>
-/// <param name="End">What the error looks like.</param>
-/// <param name="Error">Null if the message has taken effect.</param>
+/// <param name="End">How the attempt has ended, judged by its error alone.</param>
+/// <param name="Error">The error. Null if the message has taken effect.</param>
 internal sealed record AttemptResult(AttemptEnd End, Exception? Error = null)
 {
     public static AttemptResult Handled { get; } = new(AttemptEnd.Handled);
@@ -36,14 +36,14 @@ internal sealed record AttemptResult(AttemptEnd End, Exception? Error = null)
     /// <summary>How often RunAsync has run the work.</summary>
     public int Runs { get; init; } = 1;
 
-    /// <summary>What a probe has found down among the needs of the attempt.</summary>
+    /// <summary>The attempt's dependencies that a probe has found down, or null.</summary>
     public Outage? Outage { get; init; }
 
-    /// <summary>The run that was given up because it hangs. It completes when the handler returns.</summary>
+    /// <summary>The run that was abandoned because it hangs. The task completes when the handler returns.</summary>
     public Task? Abandoned { get; init; }
 }
 
-/// <summary>The finding of a probe.</summary>
-/// <param name="Down">The needs that are not met.</param>
-/// <param name="Why">Sentences for the operator.</param>
+/// <summary>The result of a probe that has found a dependency down.</summary>
+/// <param name="Down">The dependencies that are down.</param>
+/// <param name="Why">The message for the operator.</param>
 internal sealed record Outage(IReadOnlyList<Need> Down, string Why);

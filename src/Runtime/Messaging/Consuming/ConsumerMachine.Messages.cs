@@ -1,20 +1,25 @@
 namespace Ccr.Messaging;
 
-/// <content>Which message runs when, and what its failures count as.</content>
+/// <content>Decides which message runs when, and how its failures are counted.</content>
 internal sealed partial class ConsumerMachine
 {
-    /// <summary>A first delivery leaves no note, so this many notes mean five crashes.</summary>
+    /// <summary>
+    /// The number of crash notes at which a message is parked. A first delivery leaves no note, so four notes mean five
+    /// crashes.
+    /// </summary>
     public const int NotedCrashesMax = 4;
 
     /// <summary>The retries that do not count against a message.</summary>
     public const int ConflictsMax = 50, InterruptionsMax = 10;
 
-    /// <summary>After so many a message runs alone, because the other handlers may cause its failures.</summary>
+    /// <summary>
+    /// After this many uncounted failures a message runs alone, because the other handlers may cause them.
+    /// </summary>
     private const int UncountedAmongOthers = 5;
 
     private const int ConflictPauseMs = 10, ConflictPauseMsMax = 100, InterruptionPauseMs = 100;
 
-    /// <summary>A returned message may go to another replica, and never come back.</summary>
+    /// <summary>Bounds the tallies of returned messages, which may go to another replica and never come back.</summary>
     private const int TalliesMax = 10_000;
 
     private readonly LinkedList<HeldMessage> _waiting = [];
@@ -25,7 +30,7 @@ internal sealed partial class ConsumerMachine
     private HeldMessage? _alone, _renewing;
     private long _deliveries;
 
-    /// <summary>The messages that the inbox has recognized.</summary>
+    /// <summary>The number of duplicates that the inbox has recognized.</summary>
     public long Duplicates { get; private set; }
 
     /// <summary>True if closing the channel would neither waste an attempt nor repeat an effect.</summary>
@@ -59,7 +64,10 @@ internal sealed partial class ConsumerMachine
         }
     }
 
-    /// <summary>A message whose copy was refused is handled where it is. Its queue may be full.</summary>
+    /// <summary>
+    /// Reports the end of a Renew step. If the broker has refused the copy, as for a full queue, the original message
+    /// is handled.
+    /// </summary>
     public void Renewed(HeldMessage message, bool isCopied)
     {
         _renewing = _renewing == message ? null : _renewing;
@@ -77,8 +85,8 @@ internal sealed partial class ConsumerMachine
         Wait(message, dueMs: 0);
     }
 
-    /// <summary>The attempt has passed the inbox.</summary>
-    /// <param name="message">Its message.</param>
+    /// <summary>Reports that an attempt has passed the inbox check, and calls the handler.</summary>
+    /// <param name="message">The attempt's message.</param>
     /// <param name="isPooled">True if the inbox's database is behind a pooler.</param>
     public void Entered(HeldMessage message, bool isPooled) => _workers.Enter(message, isPooled);
 
@@ -115,13 +123,19 @@ internal sealed partial class ConsumerMachine
         Wait(message, nowMs + PauseMs(message.Tally.FailedParks++));
     }
 
-    /// <summary>Such a message must not go back to the queue, where another process would run it again.</summary>
+    /// <summary>
+    /// True after an effect outside the transaction. Such a message must not go back to the queue, where another
+    /// process would run it again.
+    /// </summary>
     private static bool MustBeParked(HeldMessage message) => message.Tally.Verdict == ParkReason.EffectOutside;
 
     private static bool RunsAlone(HeldMessage message) => message.Crashes > 0
         || (message.Tally is { Attempts: 0 } tally && tally.Conflicts + tally.Interruptions >= UncountedAmongOthers);
 
-    /// <summary>The one rule that tells an outage from a failed attempt. It returns the next pause.</summary>
+    /// <summary>
+    /// Counts a failure, and returns the pause before the next attempt. This is the only rule that distinguishes an
+    /// outage from a failed attempt.
+    /// </summary>
     private int Judge(HeldMessage message, AttemptResult result, long nowMs)
     {
         MessageTally tally = message.Tally;
@@ -171,7 +185,8 @@ internal sealed partial class ConsumerMachine
 
     private void StartWork()
     {
-        // Copies come first, because a handler may end the process. One at a time keeps them in their order.
+        // Renewals come first, because a handler may crash the process. They run one at a time, to keep the messages in
+        // order.
         if (_renewing is null && !_isAborted && _toRenew.TryDequeue(out _renewing))
         {
             KeepTally(_renewing); // the copy can arrive before its confirmation
@@ -222,7 +237,7 @@ internal sealed partial class ConsumerMachine
         _alone = _alone == message ? null : _alone;
     }
 
-    /// <summary>Puts a message back at its place in the order of delivery.</summary>
+    /// <summary>Puts a message back into the waiting list, in the order of delivery.</summary>
     private void Wait(HeldMessage message, long dueMs)
     {
         if (message.IsReturned)
@@ -261,7 +276,10 @@ internal sealed partial class ConsumerMachine
         _renewing = null;
     }
 
-    /// <summary>Without its tally, a message whose attempts outlast each subscription is never parked.</summary>
+    /// <summary>
+    /// Keeps a returned message's tally for its redelivery. Otherwise a message whose attempts outlast each
+    /// subscription would never be parked.
+    /// </summary>
     private void KeepTally(HeldMessage message)
     {
         if (message.Tally.LastError is not null || _busy.GetValueOrDefault(message.Id)?.Tally == message.Tally)

@@ -11,8 +11,9 @@ namespace Ccr.Messaging;
 internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
 {
     /// <summary>
-    /// A short outage returns no message, because each return counts towards the broker's delivery limit. After this
-    /// time the messages go back, where a replica that is not cut off can take them.
+    /// How long messages are held during an outage. A short outage returns no message to the queue, because each return
+    /// counts towards the broker's delivery limit. After this time the messages are returned, so that a replica that is
+    /// not cut off can take them.
     /// </summary>
     public const int HoldMs = 10_000;
 
@@ -37,12 +38,12 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
 
     public Queue<ConsumerStep> Steps { get; } = [];
 
-    /// <summary>When <see cref="Advance"/> is due without an event. The largest value means never.</summary>
+    /// <summary>When <see cref="Advance"/> must be called even without an event. long.MaxValue means never.</summary>
     public long WakeAtMs { get; private set; }
 
     public bool IsSubscribed => _link == Link.Subscribed;
 
-    /// <summary>Null while the consumer works, and until its first try has ended.</summary>
+    /// <summary>Why the consumer waits. Null while it works, and during its first attempt to subscribe.</summary>
     public string? WhyWaiting => _whyDown ?? _whyNotSubscribed ?? _whyNotParked;
 
     private bool TakesDeliveries => _link is Link.Subscribing or Link.Subscribed;
@@ -72,7 +73,9 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
         }
     }
 
-    /// <summary>Each subscription follows a probe, so the consumer takes no delivery during an outage.</summary>
+    /// <summary>
+    /// Reports a probe's result. Each subscription follows a probe, so the consumer takes no delivery during an outage.
+    /// </summary>
     public void Probed(Outage? outage, long nowMs)
     {
         (Need[] probed, _probing) = (_probing!, null);
@@ -84,7 +87,7 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
         }
 
         _down.ExceptWith(probed);
-        if (_down.Count == 0) // an attempt may have found another need meanwhile
+        if (_down.Count == 0) // an attempt may have found another dependency down meanwhile
         {
             (_whyNotSubscribed, _whyDown) = (_whyNotSubscribed ?? (IsSubscribed ? null : _whyDown), null);
             if (_link == Link.Closed && !_isStopping)
@@ -103,7 +106,10 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
         }
     }
 
-    /// <summary>The subscription has failed or ended. Running handlers go on, and do not delay the next one.</summary>
+    /// <summary>
+    /// Reports that the subscription has failed or ended. Running handlers continue, and do not delay the next
+    /// subscription.
+    /// </summary>
     public void Lost(string why)
     {
         if (TakesDeliveries)
@@ -114,8 +120,10 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
 
     public void Closed(long nowMs) => (_link, _probeAtMs) = (Link.Closed, nowMs + PauseMs(_failedSubscriptions++));
 
-    /// <summary>Running attempts finish, and no other begins.</summary>
-    /// <param name="isAborted">True if the caller has cancelled them, and waits for nothing else.</param>
+    /// <summary>Begins the stop. Running attempts finish, and no new attempt begins.</summary>
+    /// <param name="isAborted">
+    /// True if the caller has cancelled the running attempts, and waits for nothing else.
+    /// </param>
     public void Stop(bool isAborted) => (_isStopping, _isAborted) = (true, _isAborted || isAborted);
 
     private static int PauseMs(int earlier, int firstMs = PauseMsMin) =>

@@ -15,14 +15,19 @@ namespace Ccr.Messaging;
 /// </summary>
 internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
 {
-    /// <summary>Begins the column "consumer" of each note. The number is the version of their format.</summary>
+    /// <summary>
+    /// The prefix of the column "consumer" in each note. The number is the version of the notes' format.
+    /// </summary>
     public const string Prefix = "ccr-notes-1:";
 
     private const int LastsSeconds = 30 * 24 * 3600;
 
     private static readonly TimeSpan NoteTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Names this consumer in its notes. One that it could not delete is no crash while it lives.</summary>
+    /// <summary>
+    /// Identifies this consumer instance in its notes. While it runs, its own note that it could not delete does not
+    /// count as a crash.
+    /// </summary>
     private readonly string _own = $"{Guid.NewGuid():N}";
     private bool _isFailing;
 
@@ -35,7 +40,10 @@ internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
 
     public Task EndAttemptAsync(string id) => RemoveAsync(OfMessage(id), _own);
 
-    /// <summary>The message is handled or parked. If it comes again, it has all its chances.</summary>
+    /// <summary>
+    /// Deletes the crash notes of a message that was handled or parked. If the message comes again, its count starts at
+    /// zero.
+    /// </summary>
     public async Task ForgetCrashesAsync(string id)
     {
         foreach (string note in await ListAsync(OfMessage(id), CancellationToken.None).ConfigureAwait(false))

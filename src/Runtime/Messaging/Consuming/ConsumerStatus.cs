@@ -11,7 +11,7 @@ internal sealed record ConsumerStatus(string Queue, string ErrorQueue)
 
     public bool IsSubscribed { get; init; }
 
-    /// <summary>Null while it works.</summary>
+    /// <summary>Why the consumer waits. Null while it works.</summary>
     public string? WhyWaiting { get; init; }
 
     public long WaitingMs { get; init; }

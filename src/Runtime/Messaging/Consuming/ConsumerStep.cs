@@ -2,37 +2,39 @@ using Ccr.Client;
 
 namespace Ccr.Messaging;
 
-/// <summary>What a <see cref="ConsumerMachine"/> asks for. Each comment names the answering method.</summary>
+/// <summary>
+/// The I/O that a <see cref="ConsumerMachine"/> requests. The caller reports each result to a method of the machine.
+/// </summary>
 internal enum StepKind
 {
-    /// <summary>Probe the inbox, the step's needs and the noted ones. Probed.</summary>
+    /// <summary>Probe the inbox, the step's dependencies and the noted dependencies. Then call Probed.</summary>
     Probe,
 
-    /// <summary>Subscribed, or Lost. Deliveries may come first.</summary>
+    /// <summary>Subscribe to the queue. Then call Subscribed or Lost. Deliveries may arrive before that.</summary>
     Subscribe,
 
-    /// <summary>Close the channel, which returns its messages to the queue. Closed.</summary>
+    /// <summary>Close the channel, which returns its messages to the queue. Then call Closed.</summary>
     Close,
 
-    /// <summary>Read the notes of a redelivered message. Counted.</summary>
+    /// <summary>Read the crash notes of a redelivered message. Then call Counted.</summary>
     CountCrashes,
 
-    /// <summary>Run the handler. Entered when it begins, and then Ended.</summary>
+    /// <summary>Run the handler. Call Entered when it begins, and Ended after the attempt.</summary>
     Run,
 
-    /// <summary>Settled.</summary>
+    /// <summary>Acknowledge the message. Then call Settled.</summary>
     Acknowledge,
 
-    /// <summary>Move the message to the error queue. Settled, or NotParked.</summary>
+    /// <summary>Move the message to the error queue. Then call Settled or NotParked.</summary>
     Park,
 
-    /// <summary>Replace the message with a copy at the end of its queue. Renewed.</summary>
+    /// <summary>Replace the message with a copy at the end of its queue. Then call Renewed.</summary>
     Renew,
 
-    /// <summary>Log the first counted failure of a message. It has no answer.</summary>
+    /// <summary>Log the first counted failure of a message. No result is reported.</summary>
     ReportFailure,
 
-    /// <summary>The consumer has stopped. It has no answer.</summary>
+    /// <summary>Clean up, because the consumer has stopped. No result is reported.</summary>
     Finish,
 }
 

@@ -1,29 +1,29 @@
 namespace Ccr.Messaging;
 
-/// <summary>A message that a broker has delivered, and waits to have acknowledged.</summary>
-/// <param name="id">Its ID in the inbox.</param>
+/// <summary>A message that a broker has delivered, and that is not yet acknowledged.</summary>
+/// <param name="id">The message's ID in the inbox.</param>
 internal class HeldMessage(string id)
 {
     public string Id => id;
 
-    /// <summary>A consumer has had it before, so it may have ended a process.</summary>
+    /// <summary>True if the message was delivered before, so it may have crashed a process.</summary>
     public bool IsRedelivered { get; init; }
 
-    /// <summary>The broker may drop it if it goes back to the queue again.</summary>
+    /// <summary>True if the broker may drop the message when it goes back to the queue again.</summary>
     public bool NearsDeliveryLimit { get; init; }
 
     public MessageTally Tally { get; set; } = new();
 
-    /// <summary>Its place in the order of delivery.</summary>
+    /// <summary>The message's position in the order of delivery.</summary>
     public long Number { get; set; }
 
-    /// <summary>When it may be tried again.</summary>
+    /// <summary>When the message may be tried again.</summary>
     public long DueMs { get; set; }
 
     /// <summary>The noted attempts that have not ended. Null until the notes are read.</summary>
     public int? Crashes { get; set; }
 
-    /// <summary>Its subscription has ended, so the broker has it back.</summary>
+    /// <summary>True if the message's subscription has ended, so the message is back in the broker's queue.</summary>
     public bool IsReturned { get; set; }
 }
 
@@ -33,7 +33,7 @@ internal sealed class MessageTally
     /// <summary>The failed attempts that count against the message.</summary>
     public int Attempts { get; set; }
 
-    /// <summary>The runs of its handler that a conflict has ended.</summary>
+    /// <summary>The runs of the message's handler that a conflict has ended.</summary>
     public int Conflicts { get; set; }
 
     /// <summary>The attempts that have ended with <see cref="AttemptEnd.Interrupted"/>.</summary>
@@ -50,15 +50,15 @@ internal sealed class MessageTally
 /// <summary>Why a message goes to the error queue.</summary>
 internal enum ParkReason
 {
-    /// <summary>The inbox cannot record it.</summary>
+    /// <summary>The message has no ID, so the inbox cannot record it.</summary>
     NoId,
 
-    /// <summary>It has used up its attempts.</summary>
+    /// <summary>The message has used up its attempts.</summary>
     Failures,
 
     /// <summary>Another attempt would repeat an effect outside the transaction.</summary>
     EffectOutside,
 
-    /// <summary>It keeps ending the process.</summary>
+    /// <summary>The message keeps crashing the process.</summary>
     Crashes,
 }

@@ -10,7 +10,9 @@ internal sealed class InboxRun
     /// <summary>How long a handler may go on after its transaction was rolled back.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
 
-    /// <summary>The same when the consumer is aborted. Its process is about to end.</summary>
+    /// <summary>
+    /// The grace period when the consumer is aborted. It is short, because the process is about to exit.
+    /// </summary>
     private static readonly TimeSpan AbortGrace = TimeSpan.FromSeconds(1);
 
     /// <summary>The limit for the commit and for the callbacks of AfterCommit, which have no token.</summary>
@@ -38,7 +40,7 @@ internal sealed class InboxRun
     /// <summary>True once a transaction has found the inbox's database behind a pooler.</summary>
     public bool IsPooled => Probe.InboxDatabase.Sessions.Pins;
 
-    /// <summary>Makes one attempt, and probes its needs if it fails. It never throws.</summary>
+    /// <summary>Makes one attempt, and probes its dependencies if it fails. Never throws.</summary>
     /// <param name="id">The message's ID.</param>
     /// <param name="handle">Is not called for a duplicate.</param>
     /// <param name="entered">Is called before the handler.</param>
@@ -60,13 +62,14 @@ internal sealed class InboxRun
     }
 
     /// <summary>
-    /// The same for a redelivered message. A note in the inbox's table lasts as long as the attempt, so only a crash
-    /// leaves it behind.
+    /// Like <see cref="RunAsync"/>, for a redelivered message. A note in the inbox's table exists for the duration of
+    /// the attempt, so only a crash leaves the note behind.
     /// </summary>
     public async Task<AttemptResult> RunNotedAsync(
         HeldMessage message, Func<CancellationToken, Task> handle, Action entered, CancellationToken abort)
     {
-        // The suspects of all consumers take turns, so that a crash counts against only one of them.
+        // Messages that may have crashed a process run one at a time, across all consumers. So a crash counts against
+        // only one of them.
         SemaphoreSlim? turn = message.Crashes > 0 ? _ccr.Consumers.SuspectTurn : null;
         await (turn?.WaitAsync(CancellationToken.None) ?? Task.CompletedTask).ConfigureAwait(false);
         try
@@ -84,13 +87,13 @@ internal sealed class InboxRun
         }
     }
 
-    /// <summary>A broker may allow IDs that the inbox does not.</summary>
+    /// <summary>Replaces an ID that the inbox cannot store with its hash. A broker may allow such IDs.</summary>
     private static string Storable(string id) =>
         Encoding.UTF8.GetByteCount(id) <= MessageLimits.NameBytes && !id.Contains('\0', StringComparison.Ordinal)
             ? id
             : $"sha256:{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(id)))}";
 
-    /// <summary>One call of RunAsync, which is given up if it outlives its transaction.</summary>
+    /// <summary>One call of RunAsync, which is abandoned if it outlives its transaction.</summary>
     private sealed class Attempt(InboxRun owner, string id, Func<CancellationToken, Task> handle, Action? entered)
     {
         private readonly Lock _lock = new();
@@ -106,7 +109,7 @@ internal sealed class InboxRun
 
         public async Task<AttemptResult> RunAsync(WorkNeeds needs, CancellationToken abort)
         {
-            // A handler that blocks its thread must not keep this method from giving it up.
+            // Runs on the thread pool, so that this method can abandon a handler that blocks its thread.
             Task run = Task.Run(() => TransactAsync(needs, abort), CancellationToken.None);
             using (abort.UnsafeRegister(_ => GiveUpAfter(AbortGrace), null))
             {

@@ -7,10 +7,13 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Messaging;
 
-/// <summary>Finds out whether something that a consumer needs is down. No method throws.</summary>
+/// <summary>Probes whether a dependency of a consumer is down. No method throws.</summary>
 internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
 {
-    /// <summary>A new version of the handler may no longer need what an earlier process has noted.</summary>
+    /// <summary>
+    /// How long noted dependencies are probed. A new version of the handler may no longer need what an earlier process
+    /// has noted.
+    /// </summary>
     private const int NoteTrustedMs = 3_600_000;
 
     private static readonly CcrRunOptions Once = new() { RetriesMax = 0 };
@@ -31,7 +34,9 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
         return outage;
     }
 
-    /// <summary>Probes what the next delivery will need: the inbox, the known needs, and the noted ones.</summary>
+    /// <summary>
+    /// Probes what the next delivery will need: the inbox, the given dependencies, and those in the notes.
+    /// </summary>
     public async Task<Outage?> BeforeAsync(Need[] known, CancellationToken cancel)
     {
         Need inbox = new(NeedKind.Writes, InboxDatabase.Name);
@@ -52,7 +57,10 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
         return outage;
     }
 
-    /// <summary>A standby may be all that a handler needs. Not every one-phase engine takes SELECT 1.</summary>
+    /// <summary>
+    /// Checks a connection. A standby passes, because it may be all that a handler needs. A one-phase database uses its
+    /// engine's check instead, because not every such engine accepts SELECT 1.
+    /// </summary>
     private static Task PingAsync(XaDatabase database, DbConnection connection, CancellationToken cancel) =>
         database.Outcomes is null
             ? Sql.ExecuteAsync(connection, "SELECT 1", cancel)
@@ -97,7 +105,7 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
             needs.Add(new(NeedKind.Manager));
         }
 
-        // A connection that is no branch has failed. It may lead to any of the databases.
+        // A connection outside the transaction has failed. It may belong to any of the databases.
         if (!used.HasError && Array.Exists(causes, cause => cause is DbException && !DatabaseErrors.IsRejection(cause)))
         {
             needs.UnionWith(ccr.Setup.Databases.Values.Select(one => new Need(NeedKind.Database, one.Name)));
@@ -154,7 +162,7 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
         }
         catch (ArgumentException)
         {
-            return null; // the program no longer has it
+            return null; // the program no longer has this database
         }
 
         return await (need.Kind == NeedKind.Writes && !database.IsReadOnly
@@ -163,7 +171,7 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
             .ConfigureAwait(false);
     }
 
-    /// <summary>It begins a branch at the service, and rolls that back.</summary>
+    /// <summary>Probes a service by beginning a branch there, and rolling it back.</summary>
     private async Task<string?> OfServiceAsync(string service, CancellationToken cancel)
     {
         AtomicAction action = await ccr.BeginAsync(cancel).ConfigureAwait(false);
@@ -195,7 +203,7 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
         return null;
     }
 
-    /// <summary>It does what every attempt does first, and rolls that back.</summary>
+    /// <summary>Probes the inbox by adding a row, as every attempt does first, and rolling that back.</summary>
     private async Task<string?> OfInboxAsync(CancellationToken cancel)
     {
         _ = await ccr.RunAsync(

@@ -10,7 +10,7 @@ internal sealed class RunningConsumers
 {
     private readonly ConcurrentDictionary<IConsumerSource, bool> _all = [];
 
-    /// <summary>Held while a message runs that may have ended a process.</summary>
+    /// <summary>Held while a message runs that may have crashed a process.</summary>
     public SemaphoreSlim SuspectTurn { get; } = new(1, 1);
 
     public void Add(IConsumerSource consumer) => _all[consumer] = true;
@@ -28,6 +28,6 @@ internal sealed class RunningConsumers
 /// <summary>A consumer of any broker, as the health report sees it.</summary>
 internal interface IConsumerSource
 {
-    /// <summary>It takes a few seconds at most, and throws only if it is cancelled.</summary>
+    /// <summary>Returns the consumer's status within a few seconds. Throws only if it is cancelled.</summary>
     Task<ConsumerStatus> StatusAsync(CancellationToken cancellation);
 }

@@ -1,14 +1,18 @@
 namespace Ccr.Messaging;
 
 /// <summary>
-/// How many messages a consumer works on at once. Behind a pooler, recovery queues with the handlers for the pooler's
-/// connections, and no client can read their number. Attempts that wait for their first statement reveal it.
+/// Limits how many messages a consumer works on at once. Behind a pooler, recovery competes with the handlers for the
+/// pooler's connections. No client can read the pooler's size. So the size is inferred from attempts that wait for
+/// their first statement.
 /// </summary>
 internal sealed class WorkerLimit(int concurrency)
 {
     private const int EnteringMin = 8, StallMs = 500, HeadroomMax = 5;
 
-    /// <summary>Finding the limit fills the pooler for one stall, so a limit lasts many times as long.</summary>
+    /// <summary>
+    /// Measuring the limit saturates the pooler for the length of one stall. So a limit stays in force many times as
+    /// long as that stall.
+    /// </summary>
     private const int StallsPerLimit = 30, LastsMsMin = 30_000, LastsMsMax = 600_000;
 
     private readonly Dictionary<HeldMessage, long> _enteringSinceMs = [];
@@ -16,7 +20,10 @@ internal sealed class WorkerLimit(int concurrency)
     private int _working, _limit;
     private long _limitUntilMs;
 
-    /// <summary>A pooler serves in order. An attempt that was overtaken waits for something else.</summary>
+    /// <summary>
+    /// Only attempts that began after this time count as queued at the pooler. A pooler serves in order, so an attempt
+    /// that was overtaken waits for something else.
+    /// </summary>
     private long _queuedAfterMs = long.MinValue;
 
     public bool Allows(int busy, long nowMs) => busy < concurrency && (!_isPooled
@@ -24,7 +31,7 @@ internal sealed class WorkerLimit(int concurrency)
 
     public void Start(HeldMessage message, long nowMs) => _enteringSinceMs.Add(message, nowMs);
 
-    /// <summary>The attempt has its connection.</summary>
+    /// <summary>Records that the attempt has got its connection.</summary>
     public void Enter(HeldMessage message, bool isPooled)
     {
         if (_enteringSinceMs.Remove(message, out long sinceMs))
