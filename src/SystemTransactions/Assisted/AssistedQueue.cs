@@ -4,9 +4,9 @@ namespace Ccr.SystemTransactions;
 
 /// <summary>
 /// Keeps assisted scopes from deadlocking the application's own connection pools, which Ccr cannot see (ADR 0029). A
-/// deadlock needs every connection of two pools, each held by another scope. So while two pools are in such demand,
-/// fewer scopes than that run at once. Each pool is assumed to have the size of the one that Ccr was given,
-/// until the connection of a running scope shows a larger one.
+/// deadlock needs every connection of two pools, each held by a different scope. So while two pools can be full, fewer
+/// scopes run at once than those pools have connections. Each pool is assumed to be as large as Ccr's pool for that
+/// database, until the connection of a running scope shows a larger size.
 /// </summary>
 internal sealed class AssistedQueue
 {
@@ -17,11 +17,15 @@ internal sealed class AssistedQueue
     private readonly Dictionary<DriverPool, int> _demand = [];
     private readonly LinkedList<Waiter> _waiting = [];
 
-    /// <summary>The smallest pool of the application that was seen for each of Ccr's.</summary>
+    /// <summary>
+    /// For each of Ccr's pools, the smallest size that was seen of the application's corresponding pool.
+    /// </summary>
     private readonly Dictionary<DriverPool, int> _seenSizes = [];
     private bool _isLooking;
 
-    /// <summary>Completes when the scope may open its connections. It counts until it has ended.</summary>
+    /// <summary>
+    /// Completes when the scope may open its connections. The scope counts as running until it has ended.
+    /// </summary>
     public async ValueTask EnterAsync(ScopeAction scope, XaDatabase[] databases, CancellationToken cancellation)
     {
         DriverPool[] pools = [.. databases.Select(database => database.Pool.Driver).Distinct()];
@@ -78,7 +82,10 @@ internal sealed class AssistedQueue
         }
     }
 
-    /// <summary>Started under the lock. The running scopes may not have opened a connection yet.</summary>
+    /// <summary>
+    /// Polls the pool sizes while scopes wait, because the running scopes may not have opened a connection yet. Started
+    /// under the lock.
+    /// </summary>
     private async Task LookWhileWaitingAsync()
     {
         for (_isLooking = true; ;)
@@ -144,7 +151,7 @@ internal sealed class AssistedQueue
     {
         if (scope.Ended.IsCompleted)
         {
-            return; // it has left already
+            return; // the scope has already left the queue
         }
 
         _running.TryAdd(scope, []);

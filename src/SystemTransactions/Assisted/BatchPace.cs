@@ -1,9 +1,9 @@
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// For how many the next round waits, and how long. A round costs the processors the same for one as for many, so it
-/// pays to wait where they are busy; that shows in rounds which take longer than the quickest did. A slow disk or a far
-/// database slows all rounds alike, and nobody waits.
+/// Decides how many callers the next round of a batcher waits for, and for how long. A round costs the same CPU time
+/// for one caller as for many, so waiting pays when the CPUs are busy. Busy CPUs show as rounds that take longer than
+/// the fastest round. A slow disk or a distant database slows all rounds alike, and causes no wait.
 /// </summary>
 internal sealed class BatchPace
 {
@@ -17,18 +17,21 @@ internal sealed class BatchPace
     private TimeSpan _quickestBefore = TimeSpan.MaxValue;
     private int _rounds;
 
-    /// <summary>How many the last round served, or left waiting.</summary>
+    /// <summary>The number of callers that the last round served or left waiting.</summary>
     public int Company { get; private set; }
 
-    /// <summary>So many are enough: the others keep the processors at work meanwhile.</summary>
+    /// <summary>
+    /// The number of waiting callers at which the next round starts. The remaining callers keep the CPUs busy
+    /// meanwhile.
+    /// </summary>
     public int Enough => Company * 3 / 4;
 
-    /// <summary>So long after the last round the next begins at the latest.</summary>
+    /// <summary>The longest delay between the end of the last round and the start of the next.</summary>
     public TimeSpan Wait => _rounds == 0
         ? TimeSpan.Zero
         : Min((_mean - Min(_quickest, _quickestBefore)) * TimesOfADelay, WaitMax);
 
-    /// <summary>A round is over.</summary>
+    /// <summary>Records a finished round.</summary>
     public void Took(TimeSpan time, int company)
     {
         Company = company;

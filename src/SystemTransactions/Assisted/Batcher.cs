@@ -3,11 +3,13 @@ using Ccr.Resources.Xa;
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// What many threads want done at the same time, one of them does for all. Who comes while a round is under way waits
-/// for the next, which one of those who wait leads: no other thread has to be woken for it. Where the processors are
-/// busy, he first waits a moment for others (<see cref="BatchPace"/>).
+/// Batches the concurrent requests of many threads, so that one thread, the leader, serves a whole round. A thread that
+/// arrives during a round waits for the next round. One of the waiting threads leads that round, so no extra thread has
+/// to be woken. If the CPUs are busy, the leader first waits briefly for more requests (<see cref="BatchPace"/>).
 /// </summary>
-/// <param name="serve">Does it for all of a round; throws nothing that its callers have to know of.</param>
+/// <param name="serve">
+/// Serves all requests of a round. It must not report their errors by throwing, because only the leader would see them.
+/// </param>
 /// <param name="time">The clock by which rounds are timed.</param>
 internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider time)
 {
@@ -17,10 +19,10 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
     private bool _isUnderWay;
     private long _lastEnded;
 
-    /// <summary>How many the last round served, or left waiting.</summary>
+    /// <summary>The number of callers that the last round served or left waiting.</summary>
     public int Company => _pace.Company;
 
-    /// <summary>How many wait for the next round.</summary>
+    /// <summary>The number of callers that wait for the next round.</summary>
     internal int Waiting
     {
         get
@@ -32,7 +34,7 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
         }
     }
 
-    /// <summary>Returns when it was served.</summary>
+    /// <summary>Adds a request, and blocks until a round has served it.</summary>
     public void Join(T one)
     {
         Seat seat = new(one);

@@ -4,11 +4,11 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
 
-/// <content>The database that decides (ADR 0012).</content>
+/// <content>The queries of the deciding database (ADR 0012).</content>
 internal sealed partial class PreparedQuery
 {
-    // Its transaction stays open while the other databases are asked. Where this process is stopped meanwhile, the
-    // server ends it: the manager may be waiting to roll back (SEM-9).
+    // The proposal's transaction stays open while the other databases are queried. If this process is paused meanwhile,
+    // the server's idle timeout ends that transaction, because the manager may be waiting to roll back (SEM-9).
     private const string Proposal = $"""
         WITH proposed AS (
             {DecisionTable.DecideMany} FROM unnest($1) one (action) ON CONFLICT (action) DO NOTHING RETURNING action)
@@ -21,13 +21,13 @@ internal sealed partial class PreparedQuery
     private DbCommand? _proposal;
     private DbTransaction? _open;
 
-    /// <summary>So long a proposal stands at most before it is decided.</summary>
+    /// <summary>How long a proposal's transaction may stay idle before the server ends it.</summary>
     internal TimeSpan ProposalMax { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Writes a decision for each scope about which this database decides, and asks what is prepared here, in a
-    /// transaction that stays open: the other databases are asked meanwhile. <see cref="Decide"/> or
-    /// <see cref="Withdraw"/> has to follow. Throws what the driver throws.
+    /// Inserts a decision for each scope that this database decides, and lists the prepared branches here. The
+    /// transaction stays open while the other databases are queried. Call <see cref="Decide"/> or
+    /// <see cref="Withdraw"/> afterwards. The driver's exceptions are passed on.
     /// </summary>
     public void Propose(AssistedRound round)
     {
@@ -43,7 +43,7 @@ internal sealed partial class PreparedQuery
         }
         catch (DbException)
         {
-            database.Decider.Refused(); // its table is looked after before it is asked again
+            database.Decider.Refused(); // its decision table is checked before the next proposal
             throw;
         }
 
@@ -51,8 +51,8 @@ internal sealed partial class PreparedQuery
     }
 
     /// <summary>
-    /// Commits the decisions about scopes of which the databases have shown as many branches as ought to be there.
-    /// Asked once: a lost answer leaves it unknown what was decided. Throws what the driver throws.
+    /// Commits the decisions of the scopes for which the databases have shown all expected branches. The commit is
+    /// never retried, because a lost response leaves the decision unknown. The driver's exceptions are passed on.
     /// </summary>
     public void Decide(AssistedRound round)
     {
@@ -72,7 +72,7 @@ internal sealed partial class PreparedQuery
         {
             database.Decider.Refused();
             Array.ForEach(ready, vote => vote.Decision = AssistedDecision.None);
-            Dispose(); // what was prepared in the session may be lost too
+            Dispose(); // the session's prepared statements may be lost too
             throw;
         }
         catch
@@ -89,7 +89,7 @@ internal sealed partial class PreparedQuery
         TellTimeline(round);
     }
 
-    /// <summary>Nothing is decided: another database could not be asked.</summary>
+    /// <summary>Rolls the proposal back without a decision, because another database could not be queried.</summary>
     public void Withdraw()
     {
         try
@@ -110,7 +110,10 @@ internal sealed partial class PreparedQuery
         _answer = _proposal.ExecuteReaderAsync();
     }
 
-    /// <summary>Leaves only what can be decided: a branch may be missing, or the manager was faster.</summary>
+    /// <summary>
+    /// Reduces the proposal to the scopes that can commit. A scope cannot if a branch is missing, or if the manager has
+    /// written its abort marker first.
+    /// </summary>
     private AssistedVote[] TakeReady(AssistedRound round)
     {
         while (true)

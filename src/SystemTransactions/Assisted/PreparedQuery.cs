@@ -6,15 +6,15 @@ using Ccr.Resources.Xa;
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// Asks one database which branches are prepared, over a connection of our own, and has it decide where it does (ADR
-/// 0012). Not for two threads at a time.
+/// Queries one database for prepared branches, over a connection of its own. In a deciding database it also writes the
+/// decisions (ADR 0012). Not thread-safe.
 /// </summary>
 internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider time) : IDisposable
 {
     private const int GuidLetters = 36;
 
-    // The function, not the view: it joins nothing. Behind a pooler the next question may go to another server, where
-    // the database has another number.
+    // This uses the function pg_prepared_xact(), because the view adds joins. The database's OID is looked up each
+    // time. Behind a pooler, the next query may go to another server, where the database has another OID.
     private const string Prepared = """
         SELECT gid, transaction, ownerid FROM pg_prepared_xact()
         WHERE dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
@@ -27,7 +27,8 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         FROM ({Prepared}) prepared
         """;
 
-    // A standby does not say its timeline, and gets another one when it is promoted, in the same life.
+    // The server's start time is NULL on a standby. A standby does not report its timeline, and a promotion changes the
+    // timeline without a restart.
     private const string Open = """
         SELECT x::text, pg_xact_status(x), NULL FROM unnest($1::text::xid8[]) x
         WHERE pg_xact_status(x) IS DISTINCT FROM 'committed'
@@ -35,7 +36,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         SELECT NULL, NULL, CASE WHEN NOT pg_is_in_recovery() THEN pg_postmaster_start_time() END
         """;
 
-    /// <summary>A connection that was used so lately is trusted to be there.</summary>
+    /// <summary>A connection that was used within this time is assumed to be alive.</summary>
     private static readonly TimeSpan Trusted = TimeSpan.FromSeconds(1);
 
     private DbConnection? _connection;
@@ -48,7 +49,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     /// <summary>The database's name.</summary>
     public string Database => database.Name;
 
-    /// <summary>Sends the question: <see cref="Ask"/> will find the answer there, or on its way.</summary>
+    /// <summary>Sends the query early, so that <see cref="Ask"/> finds its result ready or in flight.</summary>
     public void AskAhead()
     {
         if (_question is not null && IsTrusted)
@@ -57,8 +58,10 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         }
     }
 
-    /// <summary>Asks once for a round what is prepared. Throws what the driver throws.</summary>
-    /// <param name="round">Who wants to know; he is told.</param>
+    /// <summary>
+    /// Lists the prepared branches, with one query for a whole round. The driver's exceptions are passed on.
+    /// </summary>
+    /// <param name="round">The votes that receive the result.</param>
     public void Ask(AssistedRound round)
     {
         OnceMore(() => Read(
@@ -68,8 +71,8 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     }
 
     /// <summary>
-    /// Of transactions that ought to be committed, those that are not, and what they are; and the timeline on which
-    /// that holds. Throws what the driver throws.
+    /// Checks transactions that should be committed. Returns those that are not, with their status, and the timeline
+    /// for which this holds. The driver's exceptions are passed on.
     /// </summary>
     public (Dictionary<ulong, TransactionFate> Open, int Timeline) FindOpen(IEnumerable<ulong> numbers)
     {
@@ -105,7 +108,10 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         _answer = null;
     }
 
-    /// <summary>The connection may have been lost since it was used: then once more, on a new one.</summary>
+    /// <summary>
+    /// Runs a query, and retries it once on a new connection, because the connection may have been lost since its last
+    /// use.
+    /// </summary>
     private void OnceMore(Action ask, bool mayRetry = true)
     {
         try
@@ -146,7 +152,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         {
             Dispose();
 
-            // The transactions that fill the pool may be waiting for this answer.
+            // The transactions that fill the pool may be waiting for this query.
             _connection = database.Pool.IsFull
                 ? Blocking.Run(database.Pool.Driver.OpenUnpooledAsync(default))
                 : database.Source.OpenConnection();
@@ -161,8 +167,8 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     }
 
     /// <summary>
-    /// The scopes hear on which timeline their branches were shown. Not within a transaction: the server is asked for
-    /// it, once a life.
+    /// Gives each vote the timeline on which its branches were found. Do not call this in a transaction, because it
+    /// queries the server once after each server start.
     /// </summary>
     private void TellTimeline(AssistedRound round)
     {
@@ -173,7 +179,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         }
     }
 
-    /// <summary>The timeline of the server that answered last; 0 when it is not known.</summary>
+    /// <summary>The timeline of the server that responded last, or 0 if it is not known.</summary>
     private int TimelineNow() =>
         Blocking.Run(database.TimelineAsync(_connection!, _life, CancellationToken.None));
 
@@ -195,7 +201,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
                 }
             }
 
-            rows.NextResult(); // an error of the statement comes behind its rows
+            rows.NextResult(); // an error of the statement arrives after its rows
         }
 
         _usedAt = time.GetTimestamp();
@@ -218,7 +224,9 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         }
     }
 
-    /// <summary>For a statement that is executed over and over.</summary>
+    /// <summary>
+    /// Creates a command that is executed repeatedly, and prepares it if the session keeps prepared statements.
+    /// </summary>
     private DbCommand Make(string text, params ReadOnlySpan<Parameter> parameters)
     {
         DbCommand command = Sql.CommandOf(_connection!, text, parameters);

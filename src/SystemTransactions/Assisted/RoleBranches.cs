@@ -12,14 +12,20 @@ internal sealed record RoleBranch(XaDatabase Database, string Name, string Role)
 /// </summary>
 internal sealed class RoleBranches
 {
-    /// <summary>A role may be the application's own login. Its drivers commit, and Ccr stops trying.</summary>
+    /// <summary>
+    /// Ccr stops trying for a role after this many tries in a row that committed nothing. The role may be the
+    /// application's own login, whose drivers commit by themselves.
+    /// </summary>
     private const int NeedlessTriesMax = 3;
 
     private static readonly PreparedSession AsOwner = new(IsPinned: false, HasOtherRole: true, MayMissStandbys: false);
 
     private readonly ConcurrentDictionary<(XaDatabase, string), int> _needlessTries = new();
 
-    /// <summary>After the decision to commit, and the drivers' second phase. What fails is left to recovery.</summary>
+    /// <summary>
+    /// Called after the decision to commit, and after the drivers' second phase. A branch that fails here is left to
+    /// recovery.
+    /// </summary>
     public void Commit(IEnumerable<RoleBranch> branches)
     {
         foreach (RoleBranch branch in branches)
@@ -42,7 +48,7 @@ internal sealed class RoleBranches
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return BranchEnd.Unknown; // no callback of the runtime may throw
+            return BranchEnd.Unknown; // a callback of System.Transactions must not throw
         }
     }
 }

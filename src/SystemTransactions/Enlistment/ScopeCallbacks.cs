@@ -4,8 +4,8 @@ using Ccr.Resources.Xa;
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// Runs the callbacks of AfterCommit for a scope or for RunAsync. They come after the runtime has its answer, so that
-/// drivers have committed, and contexts have left the transaction.
+/// Runs the callbacks of AfterCommit for a scope or for RunAsync. They run after System.Transactions has been given the
+/// outcome. By then the drivers have committed, and contexts have left the transaction.
 /// </summary>
 internal static class ScopeCallbacks
 {
@@ -21,7 +21,7 @@ internal static class ScopeCallbacks
         }
     }
 
-    /// <summary>Never throws.</summary>
+    /// <summary>Waits for the scope's end, and runs its callbacks if it has committed. Never throws.</summary>
     public static async Task RunAsync(ScopeAction scope)
     {
         if (scope.Action.Callbacks is not { } callbacks)
@@ -32,7 +32,8 @@ internal static class ScopeCallbacks
         await scope.Ended.ConfigureAwait(false);
         await scope.HandOver.ConfigureAwait(false);
 
-        // RunAsync has committed a transaction that Ccr did not join. Its own action was empty.
+        // If the scope is not enlisted, RunAsync has committed a transaction that Ccr did not join. Ccr's own action
+        // was empty.
         CcrOutcome? outcome = scope.IsEnlisted ? scope.Action.State.Outcome ?? scope.Answer?.Outcome
             : CcrOutcome.Committed([]);
         await (outcome is null

@@ -4,14 +4,17 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.SystemTransactions;
 
-/// <summary>Asks what became of an action, for as long as it takes: unknown is not no.</summary>
+/// <summary>
+/// Polls the manager for the outcome of an action, without a time limit. An unknown outcome must not be treated as a
+/// rollback.
+/// </summary>
 internal sealed class ScopeOutcomeQuery(CcrTransactions owner, AtomicActionId action)
 {
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LogEvery = TimeSpan.FromSeconds(60);
 
-    /// <summary>Null: it can never be told, and the scope stays open.</summary>
+    /// <summary>Returns the outcome. Returns null if it can never be learned, and the scope then stays open.</summary>
     public async ValueTask<CcrOutcome?> AskAsync(string last)
     {
         TimeProvider time = owner.Options.Time;

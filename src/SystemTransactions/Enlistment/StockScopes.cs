@@ -7,8 +7,9 @@ using Ccr.Resources.Xa;
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// Warns once of a scope that stock drivers commit in two phases without Ccr, and of a write beside the transaction.
-/// Neither the runtime nor the drivers report enlistments, so this is noticed only when EF Core executes a command.
+/// Warns once of a scope that unmanaged driver connections commit in two phases without Ccr, and of a write outside the
+/// transaction. Neither System.Transactions nor the drivers report enlistments, so this is noticed only when EF Core
+/// executes a command.
 /// </summary>
 internal sealed partial class StockScopes(CcrTransactions owner)
 {
@@ -30,7 +31,10 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         }
     }
 
-    /// <summary>Contexts that a test has pointed to its own databases commit in RunAsync as in a scope.</summary>
+    /// <summary>
+    /// Checks a command in RunAsync. Contexts that a test has pointed to its own databases commit in RunAsync as they
+    /// do in a scope.
+    /// </summary>
     public void ExecutesInRun(StockCommand command, ScopeAction? run)
     {
         DbConnection connection = command.Connection;
@@ -52,7 +56,7 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         }
     }
 
-    /// <summary>For a command on a connection that has not enlisted.</summary>
+    /// <summary>Warns if a command writes on a connection that has not enlisted.</summary>
     public void WarnIfOutside(StockCommand command)
     {
         if (command.Writes && !OpenTransaction.HasSession(command.Connection))
@@ -63,7 +67,10 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         }
     }
 
-    /// <summary>EF Core's providers for MySQL enlist the connection themselves, also with AutoEnlist=false.</summary>
+    /// <summary>
+    /// True if the connection string turns enlistment off. EF Core's providers for MySQL enlist the connection
+    /// themselves, even with AutoEnlist=false.
+    /// </summary>
     private static bool OptsOut(StockCommand command) => NoEnlistment().IsMatch(command.Connection.ConnectionString)
         && !(MySqlNames.ConnectionType.IsNameOf(command.Connection.GetType())
             && EnlistedDrivers.Count(command.Scope!) is { All: > 0 });

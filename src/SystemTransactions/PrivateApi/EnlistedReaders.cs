@@ -5,7 +5,7 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
 
-/// <summary>Asks the servers whether connections that have enlisted by themselves have written.</summary>
+/// <summary>Queries the servers whether connections that have enlisted by themselves have written.</summary>
 internal static class EnlistedReaders
 {
     /// <summary>A write to a foreign table has a lock, but no transaction ID.</summary>
@@ -17,7 +17,7 @@ internal static class EnlistedReaders
     private const string MySqlWrites =
         "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load)' AND Value <> '0'";
 
-    /// <summary>True only if every participant is a connection, and its server says that it has not written.</summary>
+    /// <summary>True only if every participant is a connection whose server reports no write.</summary>
     public static async Task<bool> HaveOnlyReadAsync(Transaction transaction)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
@@ -33,7 +33,10 @@ internal static class EnlistedReaders
         return true;
     }
 
-    /// <summary>The session stays with the transaction, also after the application has closed its connection.</summary>
+    /// <summary>
+    /// Creates the write check on a participant's session. That session stays with the transaction, even after the
+    /// application has closed its connection.
+    /// </summary>
     private static DbCommand? QueryFor(object participant)
     {
         if (NpgsqlNames.EnlistedConnector.ValueOf(participant) is { } session)

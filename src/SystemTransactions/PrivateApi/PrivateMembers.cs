@@ -9,7 +9,9 @@ internal static class PrivateMembers
 {
     private static readonly Lazy<Assembly?> Npgsql = new(() => NpgsqlNames.ConnectionType.LoadType()?.Assembly);
 
-    /// <summary>A trial may have failed although no member is missing.</summary>
+    /// <summary>
+    /// The message for rejected scopes. The trial of the enlistments may have failed although no member is missing.
+    /// </summary>
     private static string WhyNoScopes => DotNetNames.Drivers.ProblemIn(typeof(Transaction).Assembly)
         ?? DotNetNames.Drivers.WarningFor($".NET {Environment.Version}");
 

@@ -5,7 +5,8 @@ namespace Ccr.SystemTransactions;
 
 /// <summary>
 /// Finds the transactions that inner scopes (RequiresNew, Suppress) have suspended. They keep their connections while
-/// the inner one waits for the pool. The runtime has no public way to ask. Without its private members none is found.
+/// the inner scope waits for the pool. System.Transactions has no public API for this. If its private members are
+/// missing, no transaction is found.
 /// </summary>
 internal static class SuspendedScopes
 {

@@ -22,7 +22,7 @@ public sealed record CcrRunOptions
     /// An attempt is rolled back if its commit has not begun after this time. It is not retried then. As for a
     /// TransactionScope, the default is TransactionManager.DefaultTimeout, and the limit is its MaximumTimeout.
     /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException">It is negative, and not infinite.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative, and not infinite.</exception>
     public TimeSpan? Timeout
     {
         get;
@@ -33,7 +33,7 @@ public sealed record CcrRunOptions
     /// How often the work is run again after a transient error. The default is 20. Unless it is set, at most three of
     /// these retries follow a service's timeout or refusal of load.
     /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException">It is negative.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public int RetriesMax
     {
         get;
@@ -48,7 +48,7 @@ public sealed record CcrRunOptions
     internal bool HasRetriesMax { get; private init; }
 
     /// <summary>An attempt that fails this long after the call is the last one. The default is 30 seconds.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">It is negative, and not infinite.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative, and not infinite.</exception>
     public TimeSpan RetryTimeout
     {
         get;
@@ -56,16 +56,17 @@ public sealed record CcrRunOptions
     } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Decides whether a failed attempt is retried. It gets the error, and whether Ccr would retry it. It is asked only
-    /// after a certain rollback: never after an unknown outcome, a partial commit or the caller's cancellation.
+    /// Decides whether a failed attempt is retried. It gets the error, and whether Ccr would retry it. It is called
+    /// only after a confirmed rollback: never after an unknown outcome, a partial commit or the caller's cancellation.
     /// <see cref="RetriesMax"/> and <see cref="RetryTimeout"/> still apply.
     /// </summary>
     /// <example><c>ShouldRetry = (error, isTransient) => isTransient &amp;&amp; error is not InUse</c></example>
     public Func<Exception, bool, bool>? ShouldRetry { get; init; }
 
     /// <summary>
-    /// ReadAsync accepts a snapshot only if all of its databases but one were quiet, which a busy database rarely is.
-    /// That also excludes the transactions of a coordinator that leaves no sign. RunAsync ignores this option.
+    /// If true, ReadAsync accepts a snapshot only if all of its databases but one were quiet, which a busy database
+    /// rarely is. That also excludes the transactions of a coordinator that Ccr cannot detect. RunAsync ignores this
+    /// option.
     /// </summary>
     public bool RequireQuietDatabases { get; init; }
 }

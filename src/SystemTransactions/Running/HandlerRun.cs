@@ -33,7 +33,8 @@ internal sealed class HandlerRun(
                 ErrorMessages.DriverInHandler(EnlistedDrivers.NameOfDatabase(transaction, databases)));
         }
 
-        // Any other readers would prepare a branch that nothing recovers, so the disposal rolls them back.
+        // Commit only if no driver, or a single Npgsql connection, has enlisted. Other read-only connections would
+        // prepare a branch that nothing recovers, so the disposal rolls them back.
         if (drivers is { All: 0 } or { All: 1, Npgsql: 1 })
         {
             await Task.Factory.FromAsync(transaction.BeginCommit, transaction.EndCommit, null).ConfigureAwait(false);

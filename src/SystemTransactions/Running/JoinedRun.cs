@@ -81,7 +81,10 @@ internal static class JoinedRun
         };
     }
 
-    /// <summary>A rollback now would have to end the sessions, because the outer code still has them.</summary>
+    /// <summary>
+    /// Makes the scope's commit fail. A rollback now would have to end the sessions, because the outer code still uses
+    /// them.
+    /// </summary>
     private static void PreventCommit(Transaction? scope, Exception cause)
     {
         try
@@ -91,7 +94,7 @@ internal static class JoinedRun
         }
         catch (Exception e) when (e is TransactionException or ObjectDisposedException)
         {
-            // It is already rolled back.
+            // The transaction is already rolled back.
         }
     }
 

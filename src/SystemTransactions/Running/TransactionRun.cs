@@ -50,7 +50,10 @@ internal sealed class TransactionRun(
         await ScopeCallbacks.RunAsync(_committed!).ConfigureAwait(false);
     }
 
-    /// <summary>A .NET transaction always has a level. Only the branches can leave it to their database.</summary>
+    /// <summary>
+    /// Converts an isolation level. A .NET transaction always has a level, so Unspecified becomes ReadCommitted. Only
+    /// the branches can leave the level to their database.
+    /// </summary>
     internal static IsolationLevel LevelOf(DataIsolation level) => level switch
     {
         DataIsolation.Serializable => IsolationLevel.Serializable,
@@ -60,7 +63,9 @@ internal sealed class TransactionRun(
         _ => IsolationLevel.ReadCommitted,
     };
 
-    /// <summary>A commit ignores the token: once it has begun, only its outcome is a true answer.</summary>
+    /// <summary>
+    /// Commits, and ignores cancellation. Once a commit has begun, the caller must get its real outcome.
+    /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private static async ValueTask CommitAsync(CommittableTransaction transaction, ScopeAction scope)
     {
@@ -69,7 +74,7 @@ internal sealed class TransactionRun(
         {
             if (!scope.IsEnlisted && !scope.HasOtherContext && EnlistedDrivers.Count(transaction) is { All: > 1 })
             {
-                scope.Enlist(); // and reject them: Assist was forgotten
+                scope.Enlist(); // so that Ccr rejects these drivers: Assist was not called
             }
 
             IAsyncResult commit = transaction.BeginCommit(null, null);
@@ -103,14 +108,16 @@ internal sealed class TransactionRun(
         }
     }
 
-    /// <summary>The loop begins only after a failure, so that a first attempt does not pay for it.</summary>
+    /// <summary>
+    /// Starts the retry loop. It is used only after a failure, so that a first attempt does not pay for it.
+    /// </summary>
     private Task RetryAsync() => RetryLoop.RunAsync(
         retries => retries == 0 ? new(true) : _wasVictim ? RetryVictimAsync(retries) : AttemptAsync(retries),
         owner.Options.Time == Backoff.Time ? Backoff : Backoff with { Time = owner.Options.Time }, cancellation);
 
     /// <summary>
-    /// Victims are retried one at a time. On a contended row they would otherwise deadlock with each other again and
-    /// again. The wait is limited, because the running one may be slow, or may depend on this one.
+    /// Retries deadlock victims one at a time. On a contended row they would otherwise deadlock with each other
+    /// repeatedly. The wait is limited, because the running retry may be slow, or may depend on the waiting retry.
     /// </summary>
     private async ValueTask<bool> RetryVictimAsync(int retries)
     {
@@ -166,7 +173,7 @@ internal sealed class TransactionRun(
             if (e is not OperationCanceledException
                 && TransientErrors.CausesOf(e).FirstOrDefault(static cause => cause is DbException) is { } ofDriver)
             {
-                scope?.Action.State.Watch?.Note("", ofDriver); // it may not have passed through Ccr
+                scope?.Action.State.Watch?.Note("", ofDriver); // the error may have bypassed Ccr
             }
 
             _wasVictim |= scope is { Action.IsVictim: true };
@@ -214,7 +221,10 @@ internal sealed class TransactionRun(
     private bool TryTakeFromBudget(AtomicAction action, string service) =>
         RetryBudget.TryTake(action, service, _overloadRetries++, options.HasRetriesMax);
 
-    /// <summary>The work may have seen only a consequence, such as a cancelled COPY or a service's 500.</summary>
+    /// <summary>
+    /// Checks the error, and also the reason that the action has recorded. The work may have seen only a consequence,
+    /// such as a cancelled COPY or a service's 500.
+    /// </summary>
     private static bool IsTransient(Exception error, AtomicAction? action)
     {
         action?.NoteError(error); // the errors of readers do not pass through Ccr
@@ -224,7 +234,10 @@ internal sealed class TransactionRun(
                 || (action is { HadConflict: true } && TransientErrors.IsOfFailedBranch(error)));
     }
 
-    /// <summary>A service's error response can overtake its reason, which comes through the managers.</summary>
+    /// <summary>
+    /// Waits briefly for the reason of a service's failure. That reason comes through the managers, and the service's
+    /// error response can overtake it.
+    /// </summary>
     private static async Task WaitForServiceReasonAsync(Exception error, AtomicAction? action)
     {
         if (action is { AtManager.IsExtended: true, RolledBackBecause: null or { Code: RefusalCode.NotBegun } }
