@@ -23,7 +23,7 @@ public static class CcrCapExtensions
         return options;
     }
 
-    /// <summary>CAP calls it after it has registered its own services.</summary>
+    /// <summary>CAP calls this extension after CAP has registered its own services.</summary>
     private sealed class Extension(string database) : ICapOptionsExtension
     {
         public void AddServices(IServiceCollection services)

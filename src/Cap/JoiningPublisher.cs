@@ -10,7 +10,8 @@ namespace Ccr.Messaging;
 /// <summary>Stores a message in the current Ccr transaction, unless the caller has begun one of CAP's.</summary>
 /// <param name="usual">CAP's publisher, for all other messages.</param>
 /// <param name="joined">
-/// A second one. The tasks of a caller can share the Transaction property of the first, so Ccr does not set it.
+/// A second publisher, for Ccr transactions. A caller's tasks can share the Transaction property of the first
+/// publisher, so Ccr does not set that property.
 /// </param>
 /// <param name="ccr">The runtime.</param>
 /// <param name="database">The database of CAP's tables.</param>
@@ -80,6 +81,8 @@ internal sealed class JoiningPublisher(ICapPublisher usual, ICapPublisher joined
         },
         CancellationToken.None));
 
-    /// <summary>CAP's manual commits its transaction, and may leave it set. It has no connection then.</summary>
+    /// <summary>
+    /// CAP's documented pattern may leave a committed transaction set. That transaction has no connection.
+    /// </summary>
     private bool HasCapTransaction() => Transaction?.DbTransaction is not (null or DbTransaction { Connection: null });
 }

@@ -10,8 +10,9 @@ namespace Ccr.Messaging;
 internal sealed record CapDatabase(string Name);
 
 /// <summary>
-/// Gives CAP's storage the connections of Ccr's database if it has no others. UseEntityFramework looks for them in the
-/// provider's options, where a context with UseCcr has none. Each storage has its options in a package of its own.
+/// Gives CAP's storage the connections of Ccr's database, unless the storage has its own. UseEntityFramework looks for
+/// connections in the provider's options, where a context with UseCcr has none. The options type of each storage is in
+/// a separate package.
 /// </summary>
 internal sealed class StorageConnection<TOptions>(IServiceProvider services) : IPostConfigureOptions<TOptions>
     where TOptions : class

@@ -20,7 +20,9 @@ internal static class AmqpMessages
 
     private static readonly ActivitySource Source = new(CcrTelemetry.Name);
 
-    /// <summary>Null if a text is <see cref="TooLong"/>.</summary>
+    /// <summary>
+    /// The AMQP properties of a message. Null if a text exceeds AMQP's limit (see <see cref="TooLong"/>).
+    /// </summary>
     public static BasicProperties? PropertiesOf(OutboxMessage message)
     {
         string? type = message.Headers.GetValueOrDefault(ContentType);
@@ -56,7 +58,7 @@ internal static class AmqpMessages
         };
     }
 
-    /// <summary>Begins a span in the trace of a message that is sent, if somebody listens to Ccr.</summary>
+    /// <summary>Begins a span in the trace of an outgoing message, if Ccr's activity source has a listener.</summary>
     public static Activity? StartSending(OutboxMessage message) => Source.HasListeners()
         && ParentIn(message.Headers) is { } parent
         ? Source.StartActivity($"send {message.Destination}", ActivityKind.Producer, parent)
@@ -77,7 +79,10 @@ internal static class AmqpMessages
         headers.GetValueOrDefault(TraceParent), headers.GetValueOrDefault(TraceState), isRemote: true,
         out ActivityContext parent) ? parent : null;
 
-    /// <summary>The client writes its own trace context over that of a message, also if it has no parent.</summary>
+    /// <summary>
+    /// Headers that keep a message's trace context. RabbitMQ's client would overwrite it with its own, even one that
+    /// has no parent.
+    /// </summary>
     private sealed class TracedHeaders : Dictionary<string, object?>, IDictionary<string, object?>
     {
         object? IDictionary<string, object?>.this[string key]

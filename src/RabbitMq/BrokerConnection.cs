@@ -3,10 +3,15 @@ using RabbitMQ.Client;
 
 namespace Ccr.Messaging;
 
-/// <summary>A connection to RabbitMQ. It knows whether the broker has an alarm, and when it last answered.</summary>
+/// <summary>
+/// A connection to RabbitMQ. It tracks whether the broker has an alarm, and counts the broker's responses.
+/// </summary>
 internal sealed class BrokerConnection : IAsyncDisposable
 {
-    /// <summary>Messages that were published before a short alarm are confirmed after it, and need no repeat.</summary>
+    /// <summary>
+    /// How long publishers wait during an alarm. Messages that were published before a short alarm are confirmed after
+    /// it, and need not be sent again.
+    /// </summary>
     private static readonly TimeSpan AlarmPatience = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
@@ -44,10 +49,10 @@ internal sealed class BrokerConnection : IAsyncDisposable
     /// <summary>Cancelled when an alarm has lasted for some seconds.</summary>
     public CancellationToken Blocked => _blocked.Token;
 
-    /// <summary>Counts the publishes that the broker has answered.</summary>
+    /// <summary>The number of publishes to which the broker has responded.</summary>
     public long Answers => Volatile.Read(ref _answers);
 
-    /// <summary>Ccr reconnects by itself.</summary>
+    /// <summary>Creates a factory without automatic recovery, because Ccr reconnects by itself.</summary>
     public static ConnectionFactory FactoryOf(Uri broker) =>
         new() { Uri = broker ?? throw new ArgumentNullException(nameof(broker)), AutomaticRecoveryEnabled = false };
 
@@ -55,7 +60,10 @@ internal sealed class BrokerConnection : IAsyncDisposable
         IConnectionFactory factory, string name, CancellationToken cancellation) =>
         new(await factory.CreateConnectionAsync(name, cancellation).ConfigureAwait(false));
 
-    /// <summary>The client's outer message is the same for a wrong address and for a wrong password.</summary>
+    /// <summary>
+    /// Joins the messages of an error and its inner exceptions. The client's outer message is the same for a wrong
+    /// address and for a wrong password.
+    /// </summary>
     public static string Describe(Exception error)
     {
         List<string> messages = [];
@@ -71,7 +79,7 @@ internal sealed class BrokerConnection : IAsyncDisposable
         return $"{string.Join(": ", messages)}.".ReplaceLineEndings(" ");
     }
 
-    /// <summary>It does not wait, because a broker in trouble may not answer.</summary>
+    /// <summary>Closes a channel in the background, because an unhealthy broker may not respond.</summary>
     public static void Close(IChannel channel) => _ = Task.Run(() => channel.DisposeAsync().AsTask());
 
     public void CountAnswer() => Interlocked.Increment(ref _answers);
@@ -81,7 +89,9 @@ internal sealed class BrokerConnection : IAsyncDisposable
         new CreateChannelOptions(publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true),
         cancellation);
 
-    /// <summary>The channel that all callers use. An error of one of them closes it, and it is replaced.</summary>
+    /// <summary>
+    /// The channel that all callers share. If one caller's error has closed it, a new channel replaces it.
+    /// </summary>
     public Task<IChannel> SharedChannelAsync(CancellationToken cancellation)
     {
         lock (_lock)
@@ -99,7 +109,7 @@ internal sealed class BrokerConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>It never throws, and waits for a second or two at most.</summary>
+    /// <summary>Closes the connection. Never throws, and waits two seconds at most.</summary>
     public async ValueTask DisposeAsync()
     {
         if (!Interlocked.Exchange(ref _isClosed, true))

@@ -48,11 +48,17 @@ public static class CcrRabbitMqExtensions
         }
     }
 
-    /// <summary>A container that is disposed of synchronously rejects a service that only has DisposeAsync.</summary>
+    /// <summary>
+    /// The consumer as a hosted service. It implements IDisposable, because a container that is disposed of
+    /// synchronously rejects a service that only has DisposeAsync.
+    /// </summary>
     private sealed class Hosted(RabbitMqConsumer consumer, IHostApplicationLifetime? lifetime)
         : IHostedService, IDisposable
     {
-        /// <summary>A later service may still migrate the databases, or prepare what the handlers need.</summary>
+        /// <summary>
+        /// Defers the start until the host has started. A later hosted service may still migrate the databases, or
+        /// prepare what the handlers need.
+        /// </summary>
         public Task StartAsync(CancellationToken cancellationToken)
         {
             lifetime?.ApplicationStarted.Register(() => _ = consumer.StartAsync(CancellationToken.None));

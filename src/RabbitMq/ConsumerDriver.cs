@@ -9,7 +9,7 @@ namespace Ccr.Messaging;
 [SuppressMessage("Design", "CA1001", Justification = "The token sources have no timer and no wait handle.")]
 internal sealed partial class ConsumerDriver : IConsumerSource
 {
-    /// <summary>How long a health check waits for the first subscription, and for the broker's answer.</summary>
+    /// <summary>How long a health check waits for the first subscription, and for the broker's response.</summary>
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
@@ -115,7 +115,10 @@ internal sealed partial class ConsumerDriver : IConsumerSource
 
     private void Tell(Action<ConsumerMachine> happened) => Begin(Report(happened, null));
 
-    /// <summary>A step must not inherit the transaction of the handler that has caused it.</summary>
+    /// <summary>
+    /// Starts a step without the execution context. A step must not inherit the transaction of the handler that has
+    /// caused it.
+    /// </summary>
     private void Begin(ConsumerStep? step)
     {
         if (step is not null)
@@ -124,7 +127,7 @@ internal sealed partial class ConsumerDriver : IConsumerSource
         }
     }
 
-    /// <summary>Each step goes on with one that it has caused, which saves a switch of threads.</summary>
+    /// <summary>Runs a step, and then each follow-up step that it returns, which saves a thread switch.</summary>
     private async Task PerformAsync(ConsumerStep? step)
     {
         while (step is { } next)
@@ -133,7 +136,9 @@ internal sealed partial class ConsumerDriver : IConsumerSource
         }
     }
 
-    /// <summary>Reports an event, and begins the steps that follow. It leaves the last one to the caller.</summary>
+    /// <summary>
+    /// Reports an event, and starts the steps that follow from it. The last step is returned for the caller to run.
+    /// </summary>
     /// <param name="happened">Calls the machine.</param>
     /// <param name="error">Is logged if the consumer begins to wait.</param>
     private ConsumerStep? Report(Action<ConsumerMachine> happened, Exception? error)

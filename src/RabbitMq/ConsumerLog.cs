@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.Messaging;
 
-/// <summary>What the operator is told about a consumer.</summary>
+/// <summary>The log events of a consumer.</summary>
 internal static partial class ConsumerLog
 {
     /// <summary>A consumer waits for a database, the broker or its queue.</summary>

@@ -4,12 +4,12 @@ using RabbitMQ.Client.Exceptions;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// A consumer's error queue. The broker logs an error for each question about a missing queue, so the first question
-/// creates it.
+/// A consumer's error queue. The broker logs an error for each query about a missing queue, so the first query creates
+/// the queue.
 /// </summary>
 internal sealed class ErrorQueue(RabbitMqConsumerOptions options, TimeProvider time)
 {
-    /// <summary>How long a queue that this user may not create is taken to be missing.</summary>
+    /// <summary>How long the queue is assumed to be still missing, if this user may not create it.</summary>
     private static readonly TimeSpan MissingLasts = TimeSpan.FromMinutes(5);
 
     private volatile bool _exists;
@@ -43,7 +43,10 @@ internal sealed class ErrorQueue(RabbitMqConsumerOptions options, TimeProvider t
         await delivery.MoveAsync(options.ErrorQueue, delivery.Parked(options.Queue, why), cancel).ConfigureAwait(false);
     }
 
-    /// <summary>Returns null if the broker refuses with one of the codes, which closes the channel.</summary>
+    /// <summary>
+    /// Declares a queue on a new channel, and returns its length. Returns null if the broker refuses with one of the
+    /// codes, which closes the channel.
+    /// </summary>
     private static async Task<uint?> AskAsync(
         BrokerConnection connection, Func<IChannel, Task<QueueDeclareOk>> ask, int[] refusals, CancellationToken cancel)
     {
@@ -62,10 +65,11 @@ internal sealed class ErrorQueue(RabbitMqConsumerOptions options, TimeProvider t
         }
     }
 
-    /// <summary>Creates the queue unless it exists, with whatever arguments. It returns the queue's length.</summary>
+    /// <summary>Creates the queue, and returns its length. An existing queue is accepted with any arguments.</summary>
     private async Task<uint> ProvideAsync(BrokerConnection connection, CancellationToken cancel)
     {
-        // By default RabbitMQ 4 drops a message that was looked at 20 times. Version 3 refuses the -1.
+        // By default RabbitMQ 4 drops a message that was fetched 20 times, even just to view it. The limit -1 turns
+        // that off, but version 3 refuses that value.
         uint? count = (_exists ? await LengthAsync().ConfigureAwait(false) : null)
             ?? await DeclareAsync(limit: -1, Constants.PreconditionFailed, Constants.AccessRefused)
                 .ConfigureAwait(false)

@@ -5,7 +5,7 @@ namespace Ccr.Messaging;
 /// <summary>Moves the messages of an error queue back to the queues from which they were parked.</summary>
 internal static class ParkedMessages
 {
-    /// <summary>A broker with an alarm confirms nothing.</summary>
+    /// <summary>Limits the wait for a confirmation, because a broker with an alarm confirms nothing.</summary>
     private static readonly TimeSpan ConfirmTimeout = TimeSpan.FromSeconds(30);
 
     public static async Task<int> RequeueAsync(RabbitMqConsumerOptions options, CancellationToken cancel)
@@ -35,7 +35,7 @@ internal static class ParkedMessages
                     moved++;
                 }
 
-                // The broker has the acknowledgements when it confirms the end of the channel.
+                // When the broker confirms the closing of the channel, it has received all acknowledgements.
                 await channel.CloseAsync(cancel).ConfigureAwait(false);
                 return moved;
             }
@@ -51,7 +51,8 @@ internal static class ParkedMessages
         }
         catch (Exception e) when (!delivery.Source.Closing.IsCancellationRequested)
         {
-            // Each failed call returns the message, and an error queue that Ccr has not created may limit that.
+            // Each failed call returns the message to the error queue. If Ccr has not created that queue, it may have a
+            // delivery limit.
             await (delivery.NearsDeliveryLimit
                 ? MoveToAsync(options.ErrorQueue, delivery.Renewed())
                 : Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

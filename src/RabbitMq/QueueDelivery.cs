@@ -4,24 +4,30 @@ using RabbitMQ.Client;
 namespace Ccr.Messaging;
 
 /// <summary>The channel on which messages arrive.</summary>
-/// <param name="Connection">Its connection.</param>
-/// <param name="Channel">Takes their acknowledgements.</param>
-/// <param name="Closing">Cancelled when the channel is given up.</param>
+/// <param name="Connection">The channel's connection.</param>
+/// <param name="Channel">The channel on which the messages are acknowledged.</param>
+/// <param name="Closing">Cancelled when the channel is being closed.</param>
 internal sealed record DeliverySource(BrokerConnection Connection, IChannel Channel, CancellationToken Closing);
 
-/// <summary>A message that RabbitMQ waits to have acknowledged, and the properties of its copies.</summary>
+/// <summary>
+/// A delivered message that is not yet acknowledged. It also builds the properties of the message's copies.
+/// </summary>
 internal sealed class QueueDelivery : HeldMessage
 {
     /// <summary>The names of the headers of a copy.</summary>
     private const string Exchange = "ccr-exchange", RoutingKey = "ccr-routing-key", EarlierReturns = "ccr-returns",
         Error = "ccr-error", Queue = "ccr-queue";
 
-    /// <summary>The broker limits the first. RabbitMQ 4.3 adds the second, which counts all returns.</summary>
+    /// <summary>
+    /// The broker's delivery limit applies to x-delivery-count. RabbitMQ 4.3 adds x-acquired-count, which counts all
+    /// returns to the queue.
+    /// </summary>
     private const string DeliveryCount = "x-delivery-count", AcquiredCount = "x-acquired-count";
 
     /// <summary>
-    /// A closed channel returns its messages, and by default a quorum queue drops one after 20 returns. A policy can
-    /// lower that limit, and AMQP does not show it.
+    /// After this many returns to the queue, a message is replaced by a copy. A closed channel returns its messages,
+    /// and by default a quorum queue drops a message after 20 returns. A policy can lower that limit, and AMQP does not
+    /// expose it.
     /// </summary>
     private const int ReturnsOfRenewal = 4;
 
@@ -40,16 +46,19 @@ internal sealed class QueueDelivery : HeldMessage
 
     public required ulong Tag { get; init; }
 
-    /// <summary>Its ID is empty if it has none.</summary>
+    /// <summary>The message. Its ID is empty if the message has none.</summary>
     public ReceivedMessage Message { get; }
 
-    /// <summary>How often it has gone back to the queue.</summary>
+    /// <summary>How often the message has been returned to the queue.</summary>
     public long Returns { get; }
 
-    /// <summary>What IdOf has thrown.</summary>
+    /// <summary>The exception that the option IdOf has thrown, or null.</summary>
     public Exception? IdError { get; private init; }
 
-    /// <summary>The queue from which it was parked. Release 0.4.0 does not record that.</summary>
+    /// <summary>
+    /// The queue from which the message was parked. Null if release 0.4.0 has parked it, which did not record the
+    /// queue.
+    /// </summary>
     public string? ParkedFrom => Message.Headers.GetValueOrDefault(Queue);
 
     /// <summary>Reads a delivery. The message must own its body, because the client reuses its buffers.</summary>
@@ -84,13 +93,15 @@ internal sealed class QueueDelivery : HeldMessage
     /// <summary>Acknowledges the message once the broker has confirmed its copy, so no crash can lose both.</summary>
     public async Task MoveAsync(string queue, BasicProperties copy, CancellationToken cancel)
     {
-        // A refusal closes the channel of the publish, so that is not the channel of the delivery.
+        // A refusal closes the publishing channel, so the copy is not published on the delivery's channel.
         IChannel channel = await Source.Connection.SharedChannelAsync(cancel).ConfigureAwait(false);
         await channel.BasicPublishAsync("", queue, mandatory: true, copy, Message.Body, cancel).ConfigureAwait(false);
         await AcknowledgeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>A copy for the same queue. The broker's count starts again.</summary>
+    /// <summary>
+    /// The properties of a copy for the same queue. The broker's delivery count starts again for that copy.
+    /// </summary>
     public BasicProperties Renewed()
     {
         BasicProperties copy = Copy();
@@ -110,7 +121,10 @@ internal sealed class QueueDelivery : HeldMessage
     /// <summary>A copy of a parked message for its queue.</summary>
     public BasicProperties Requeued() => Copy(Error, Queue);
 
-    /// <summary>The broker would route a copy by CC too, and would refuse the ID of another user.</summary>
+    /// <summary>
+    /// Copies the properties. CC and BCC are dropped, because the broker would route the copy by them. The user ID is
+    /// dropped, because the broker would refuse that of another user.
+    /// </summary>
     private BasicProperties Copy(params string[] without)
     {
         Dictionary<string, object?> headers = (Message.Properties.Headers ?? new Dictionary<string, object?>())

@@ -10,7 +10,7 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
     private Task _subscribing = Task.CompletedTask;
     private IChannel? _channel;
 
-    /// <summary>Null until it is open.</summary>
+    /// <summary>The connection. Null until it is open.</summary>
     public BrokerConnection? Connection { get; private set; }
 
     /// <summary>Connects and subscribes.</summary>
@@ -20,7 +20,9 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
     public Task SubscribeAsync(Action<QueueDelivery> delivered, Action<string> ended, CancellationToken cancel) =>
         _subscribing = OpenAsync(delivered, ended, cancel);
 
-    /// <summary>The broker has the acknowledgements when it confirms the end of the channel.</summary>
+    /// <summary>
+    /// Closes the channel first. When the broker confirms that, it has received all acknowledgements.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync().ConfigureAwait(false);

@@ -15,7 +15,7 @@ public sealed class RabbitMqConsumerOptions
     {
     }
 
-    /// <summary>The same with the connection settings of a factory, such as a client certificate.</summary>
+    /// <summary>Options with the connection settings of a factory, such as a client certificate.</summary>
     public RabbitMqConsumerOptions(IConnectionFactory factory, string queue)
     {
         ArgumentNullException.ThrowIfNull(factory);

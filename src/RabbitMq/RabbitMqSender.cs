@@ -7,8 +7,8 @@ using RabbitMQ.Client.Exceptions;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Sends an outbox's messages to RabbitMQ. They are persistent, and each waits for the broker's confirmation. The
-/// destination is the routing key, and the ID is the property message_id. It declares no queue.
+/// Sends an outbox's messages to RabbitMQ. The messages are persistent, and each waits for the broker's confirmation.
+/// The destination is the routing key, and the ID is the property message_id. The sender declares no queue.
 /// </summary>
 public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposable
 {
@@ -19,7 +19,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
     private readonly SemaphoreSlim _ownChannels = new(OwnChannelsMax);
     private readonly CancellationTokenSource _disposing = new();
 
-    /// <summary>The routes that have closed a channel, or have hung. They do not use the shared one.</summary>
+    /// <summary>The routes that have closed a channel, or have hung. They do not use the shared channel.</summary>
     private readonly ConcurrentDictionary<(string Exchange, string Key), bool> _isolated = [];
     private Task<BrokerConnection>? _connection;
 
@@ -139,7 +139,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
             }
             catch (Exception) when (IsRefusal(shared))
             {
-                // One message has closed the channel, and the broker does not say which.
+                // One message has closed the channel, and the broker does not report which.
             }
             catch (OperationCanceledException)
             {
@@ -165,7 +165,9 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
         _isolated[route] = true;
     }
 
-    /// <summary>Sends messages of one route on a channel of their own, so that a refusal is theirs.</summary>
+    /// <summary>
+    /// Sends the messages of one route on a separate channel, so that a refusal can be attributed to them.
+    /// </summary>
     private async Task<RejectedMessage[]> SendApartAsync(
         BrokerConnection connection, OutboxMessage[] messages, CancellationToken cancellation)
     {
@@ -177,7 +179,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
         catch (Exception) when (IsRefusal(channel) && channel.CloseReason is { } reason
             && (reason.ReplyCode != Constants.NotFound || messages[0].Exchange is not null))
         {
-            // A permission or an exchange can be added. A message that is too large stays so.
+            // A missing permission or exchange can be added later. A message that is too large fails forever.
             bool isOfRoute = reason.ReplyCode != Constants.PreconditionFailed;
             int half = messages.Length / 2;
             return isOfRoute || half == 0

@@ -5,8 +5,8 @@ using Wolverine.Transports;
 namespace Ccr.Messaging;
 
 /// <summary>
-/// Takes the place of a message's channel while its handler runs. Wolverine reschedules a message on a connection of
-/// its own, which would wait for the inbox row that the handler's transaction has locked.
+/// Replaces a message's channel while its handler runs, to defer rescheduling. Wolverine reschedules a message on a
+/// separate connection, which would wait for the inbox row that the handler's transaction has locked.
 /// </summary>
 internal sealed class DeferringChannel(MessageContext context, IChannelCallback inner)
     : IChannelCallback, ISupportNativeScheduling, IDisposable
@@ -16,7 +16,7 @@ internal sealed class DeferringChannel(MessageContext context, IChannelCallback 
 
     public IHandlerPipeline? Pipeline => inner.Pipeline;
 
-    /// <summary>Null if the context has no channel.</summary>
+    /// <summary>Replaces the context's channel. Returns null if the context has no channel.</summary>
     public static DeferringChannel? Install(MessageContext context)
     {
         if (WolverinePrivateApi.ChannelOf(context) is not { } inner)

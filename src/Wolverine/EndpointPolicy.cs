@@ -11,7 +11,7 @@ namespace Ccr.Messaging;
 
 /// <summary>
 /// Warns of each endpoint, such as Wolverine.Http's, that AutoApplyTransactions would give a transaction. Ccr gives
-/// one only to message handlers, so nothing saves the endpoint's DbContext.
+/// transactions only to message handlers, so nothing saves the endpoint's DbContext.
 /// </summary>
 internal sealed class EndpointPolicy : IChainPolicy
 {

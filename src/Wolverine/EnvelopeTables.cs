@@ -28,7 +28,9 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
     /// <summary>True if the message was stored in a savepoint that was rolled back.</summary>
     public bool IsUndone(Envelope envelope) => _isUndone.TryGetValue(envelope, out Func<bool>? isUndone) && isUndone();
 
-    /// <summary>RunInSavepointAsync also undoes a message that is not durable.</summary>
+    /// <summary>
+    /// Records a message's savepoint, because RunInSavepointAsync also undoes a message that is not durable.
+    /// </summary>
     public void NoteSavepoint(Envelope envelope)
     {
         if (Savepoint.Current is { } savepoint)
@@ -48,8 +50,9 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
     }
 
     /// <summary>
-    /// Returns false for a message that was handled. Wolverine's own statement has no such condition, but its recovery
-    /// can read a row while the transaction that marks it is prepared. This one waits for that transaction.
+    /// Marks a message as handled, and returns false if it already was. Wolverine's own statement has no such
+    /// condition. But Wolverine's recovery can read a row while the transaction that marks it is prepared. This
+    /// statement waits for that transaction.
     /// </summary>
     public async Task<bool> TryMarkHandledAsync(Envelope envelope, CancellationToken cancellation)
     {
@@ -91,7 +94,9 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
             row.Values, one => one.ExecuteNonQueryAsync(cancellation));
     }
 
-    /// <summary>Leaves to Wolverine's recovery those of these messages that were committed.</summary>
+    /// <summary>
+    /// Clears the owner of these messages, so that Wolverine's recovery sends those that were committed.
+    /// </summary>
     public async Task DisownAsync(IReadOnlyList<Envelope> envelopes, CancellationToken cancellation)
     {
         foreach (Envelope envelope in envelopes)
@@ -104,8 +109,9 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
     }
 
     /// <summary>
-    /// By default the ID alone identifies a row. But one event can reach several listeners of an application. So the
-    /// row for a listener without a durable inbox has an ID that is derived from the message's and from that listener.
+    /// Describes a message's inbox row. By default the ID alone identifies a row, but one event can reach several
+    /// listeners of an application. So for a listener without a durable inbox, the row's ID is derived from the
+    /// message's ID and the listener's address.
     /// </summary>
     private InboxRow RowOf(Envelope envelope)
     {
@@ -126,7 +132,10 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
             [("id", envelope.Id), ("added", handled.Id), ("uri", uri), ("keep", handled.KeepUntil!)]);
     }
 
-    /// <summary>Wolverine builds a command of the driver, which accepts no managed connection.</summary>
+    /// <summary>
+    /// Runs Wolverine's command on Ccr's connection. The SQL and the parameters are copied, because Wolverine builds a
+    /// driver's command, which accepts no managed connection.
+    /// </summary>
     private async Task StoreAsync(Envelope envelope, DbCommand built)
     {
         await using (built.ConfigureAwait(false))
@@ -159,11 +168,11 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
         }
     }
 
-    /// <summary>Has conditions for the row that Wolverine has stored, and for the one that Ccr adds.</summary>
+    /// <summary>The SQL conditions for the row that Wolverine has stored, and for the row that Ccr adds.</summary>
     private sealed record InboxRow(
         string Table, string Stored, string Added, Envelope Handled, (string Name, object Value)[] Values);
 
-    /// <summary>RunAsync retries it, and the next attempt finds the row.</summary>
+    /// <summary>A transient error, so that RunAsync retries, and the next attempt finds the row.</summary>
     private sealed class ConcurrentDuplicateException(Guid id, DbException inner)
         : DbException($"Another transaction has just handled the message {id}.", inner)
     {

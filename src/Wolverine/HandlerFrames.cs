@@ -7,7 +7,9 @@ using Wolverine.Runtime;
 
 namespace Ccr.Messaging;
 
-/// <summary>Generates a part of a handler's method, which has these two arguments.</summary>
+/// <summary>
+/// Generates a part of a handler's method, with access to its MessageContext and its CancellationToken.
+/// </summary>
 internal abstract class HandlerFrame : AsyncFrame
 {
     protected static readonly string Transaction = $"global::{typeof(HandlerTransaction).FullName}";
@@ -51,7 +53,7 @@ internal sealed class TransactionFrame(HandlerPlan plan) : HandlerFrame
             + $"async {Token} =>");
         if (_events is { Usage: var events })
         {
-            writer.Write($"{events}.RemoveRange(ccrEvents, {events}.Count - ccrEvents);"); // those of a failed attempt
+            writer.Write($"{events}.RemoveRange(ccrEvents, {events}.Count - ccrEvents);"); // from a failed attempt
         }
 
         Next?.GenerateCode(method, writer);
@@ -83,7 +85,8 @@ internal sealed class SaveFrame(HandlerPlan plan) : HandlerFrame
             writer.Write($"await ccrContext.SaveChangesAsync({Token}).ConfigureAwait(false);");
             if (_scrapers is not null)
             {
-                // One of them publishes a scoped list, whatever context it gets.
+                // The list scraper publishes a scoped list, whatever context it gets. So it runs only for the first
+                // context.
                 writer.Write($"BLOCK:foreach (var ccrScraper in {_scrapers.Usage})");
                 writer.Write("BLOCK:if (ccrContext == ccrContexts[0] "
                     + $"|| ccrScraper is not global::{MessagingNames.ListScraper.TypeName})");
@@ -96,7 +99,8 @@ internal sealed class SaveFrame(HandlerPlan plan) : HandlerFrame
             writer.FinishBlock();
         }
 
-        // [Idempotent] would add the inbox row that the transaction has, on another connection.
+        // Skip the call by which [Idempotent] would add the inbox row on another connection. The transaction already
+        // has that row.
         Frame? next = Next;
         while (!plan.HasOwnTransaction
             && next is MethodCall call && call.Method.Name == MessagingNames.PersistHandled.Name)

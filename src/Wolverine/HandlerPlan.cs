@@ -60,18 +60,23 @@ internal sealed class HandlerPlan(
     /// <summary>The scoped list of domain events, if the handler uses it.</summary>
     public Type? EventList => Dependencies.FirstOrDefault(type => type == MessagingNames.EventList.LoadType());
 
-    /// <summary>Certain only when the code is generated: attributes and other policies are applied later.</summary>
+    /// <summary>
+    /// True if the handler has Wolverine's own transaction. The value is final only when the code is generated, because
+    /// attributes and other policies are applied later.
+    /// </summary>
     public bool HasOwnTransaction => chain.IsTransactional || chain.Postprocessors.OfType<FlushOutgoingMessages>().Any()
         || (chain.Tags.ContainsKey(EfCoreTag) && _contextOfActions is null);
 
     private IEnumerable<Type> Dependencies => chain.ServiceDependencies(container, Type.EmptyTypes);
 
-    /// <summary>Those of a method come before those of its class, and of the message.</summary>
+    /// <summary>
+    /// The handler's attributes. Those of a method come before those of its class, and those of the message come last.
+    /// </summary>
     private IEnumerable<Attribute> Attributes => chain.Handlers
         .SelectMany(one => one.Method.GetCustomAttributes().Concat(one.HandlerType.GetCustomAttributes()))
         .Concat(chain.MessageType.GetCustomAttributes());
 
-    /// <summary>The feature by which the program has asked for Wolverine's transaction, or null.</summary>
+    /// <summary>The feature by which the program has requested Wolverine's transaction, or null.</summary>
     private string? OwnFeature => chain is SagaChain ? "its saga"
         : Attributes.OfType<TransactionalAttribute>().Any() ? "[Transactional]"
         : chain.IsTransactional && options.Policies.Any(MessagingNames.AutoTransactions.IsTypeOf)
@@ -80,7 +85,9 @@ internal sealed class HandlerPlan(
 
     public bool Has(NamedMember attribute) => Attributes.Any(attribute.IsTypeOf);
 
-    /// <summary>A returned storage action brings Wolverine's transaction with it. Ccr's takes its place.</summary>
+    /// <summary>
+    /// Replaces the Wolverine transaction that a returned storage action adds with Ccr's transaction.
+    /// </summary>
     public void TakeOverStorageActions()
     {
         MethodCall? save = chain.Postprocessors.OfType<MethodCall>().FirstOrDefault(
@@ -107,7 +114,7 @@ internal sealed class HandlerPlan(
         static bool IsOfEfCore(Frame frame) => MessagingNames.TransactionFrames.Any(one => one.IsTypeOf(frame));
     }
 
-    /// <summary>Returns true if the handler keeps Wolverine's transaction. It is logged once.</summary>
+    /// <summary>Returns true if the handler keeps Wolverine's transaction, and logs that once.</summary>
     /// <param name="attribute">An attribute that will add that transaction when the code is generated.</param>
     public bool WarnIfOwnTransaction(string? attribute = null)
     {
@@ -138,7 +145,7 @@ internal sealed class HandlerPlan(
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return false; // it may need a message's scope, and then keeps Wolverine's transaction with a warning
+            return false; // the context may need a message's scope; the handler then keeps Wolverine's transaction
         }
     }
 }

@@ -34,7 +34,7 @@ public sealed class HandlerTransaction
 
     private bool HasInbox => IsReceived && _context.Storage is not NullMessageStore;
 
-    /// <summary>Runs a handler and commits, unless the inbox says that its message was handled.</summary>
+    /// <summary>Runs a handler and commits, unless the inbox shows that its message was already handled.</summary>
     /// <param name="context">The handler's context.</param>
     /// <param name="isTransactional">False for a handler that begins its transactions itself, or has none.</param>
     /// <param name="handle">The handler with its middleware.</param>
@@ -44,9 +44,11 @@ public sealed class HandlerTransaction
         CancellationToken cancellationToken) =>
         RunCoreAsync(context, isTransactional ? new CcrRunOptions() : null, handle, cancellationToken);
 
-    /// <summary>The same for a transactional handler with its own settings.</summary>
+    /// <summary>Runs a transactional handler with its own timeout and isolation level.</summary>
     /// <param name="context">The handler's context.</param>
-    /// <param name="timeoutSeconds">Wolverine's limit for the handler. It can only lengthen the transaction's.</param>
+    /// <param name="timeoutSeconds">
+    /// Wolverine's timeout for the handler. It can only lengthen the transaction's timeout.
+    /// </param>
     /// <param name="isolation">The transaction's isolation level.</param>
     /// <param name="handle">The handler with its middleware.</param>
     /// <param name="cancellationToken">Rolls the transaction back.</param>
@@ -120,7 +122,10 @@ public sealed class HandlerTransaction
         _published?.ReturnReply(_context);
     }
 
-    /// <summary>The next attempt waits for the inbox row, and so learns the outcome from the database.</summary>
+    /// <summary>
+    /// Resolves an unknown outcome by another attempt. That attempt waits for the inbox row, and so learns the outcome
+    /// from the database.
+    /// </summary>
     private async Task ResolveAsync(CcrOutcomeUnknownException unknown, CancellationToken cancellation)
     {
         _inDoubt = _published;
@@ -148,7 +153,7 @@ public sealed class HandlerTransaction
             }
         }
 
-        // The batch cannot be taken apart. Its new members are sent again, and form another one.
+        // A batch with a handled member cannot be split. Its unhandled members are sent again, and form a new batch.
         foreach (Envelope member in fresh.Count < members.Length ? fresh : [])
         {
             DeliveryOptions same = new() { TenantId = member.TenantId, GroupId = member.GroupId };

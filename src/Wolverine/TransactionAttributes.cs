@@ -33,7 +33,8 @@ internal static class TransactionAttributes
                 }
                 catch (Exception e) when (e is not OutOfMemoryException)
                 {
-                    // It may need what a policy has added to the real chain. Wolverine reports a real fault later.
+                    // The attribute may need what a policy has added to the real chain. Wolverine reports a real fault
+                    // later.
                 }
 
                 if (copy.IsTransactional || copy.Postprocessors.OfType<FlushOutgoingMessages>().Any())

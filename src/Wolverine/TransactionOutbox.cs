@@ -44,7 +44,7 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
         (transaction as Transaction)?.TransactionCompleted += (_, _) => outbox.Detach();
     }
 
-    /// <summary>Takes the messages of a Ccr transaction from the bus. Null if it has none.</summary>
+    /// <summary>Takes the messages of a Ccr transaction from the bus. Returns null if the bus has none.</summary>
     public static TransactionOutbox? Detach(MessageBus bus)
     {
         TransactionOutbox? outbox = bus.Transaction as TransactionOutbox;
@@ -52,15 +52,18 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
         return outbox;
     }
 
-    /// <summary>Leaves the reply to a request to <see cref="ReturnReply"/>.</summary>
+    /// <summary>Holds back the reply to a request, for <see cref="ReturnReply"/>.</summary>
     public void KeepReply(Envelope request) => _reply = _envelopes.Find(
         one => one.MessageType == request.ReplyRequested && one.Destination == request.ReplyUri
             && !_tables.IsUndone(one));
 
-    /// <summary>After the commit. Wolverine reports a failure unless it finds the reply in the context.</summary>
+    /// <summary>
+    /// Puts the reply back into the context after the commit. Wolverine reports a failure unless it finds the reply
+    /// there.
+    /// </summary>
     public void ReturnReply(MessageContext context) => Fill(context, _reply is null ? [] : [_reply]);
 
-    /// <summary>False if the bus now works in another transaction, or in none.</summary>
+    /// <summary>Adds a message. Returns false if the bus now works in another transaction, or in none.</summary>
     public bool TryAdd(object? transaction, Envelope envelope)
     {
         lock (_lock)
@@ -88,7 +91,7 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
 
     public Task PersistIncomingAsync(Envelope envelope) => _tables.AddIncomingAsync(envelope);
 
-    /// <summary>Only the owner of the Ccr transaction ends it.</summary>
+    /// <summary>Does nothing, because only the owner of the Ccr transaction ends it.</summary>
     public ValueTask RollbackAsync() => ValueTask.CompletedTask;
 
     public Task<bool> TryMakeEagerIdempotencyCheckAsync(
@@ -104,7 +107,7 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
         return sender.FlushOutgoingMessagesAsync();
     }
 
-    /// <summary>The context's next flush sends these messages, and does not store them again.</summary>
+    /// <summary>Adds messages to a context, so that its next flush sends them without storing them again.</summary>
     private void Fill(MessageContext context, Envelope[] envelopes)
     {
         if (envelopes.Length > 0)
@@ -114,7 +117,9 @@ internal sealed class TransactionOutbox : IEnvelopeTransaction
         }
     }
 
-    /// <summary>The bus is as it was before the transaction. None of these calls of Wolverine does I/O.</summary>
+    /// <summary>
+    /// Restores the bus to its state before the transaction. None of the Wolverine methods that this calls does I/O.
+    /// </summary>
     private void Detach()
     {
         lock (_lock)

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.Messaging;
 
-/// <summary>What the developer is told about Wolverine's features.</summary>
+/// <summary>The log events about Wolverine's features.</summary>
 internal static partial class WolverineLog
 {
     /// <summary>A Wolverine handler or endpoint gets no Ccr transaction.</summary>

@@ -21,10 +21,10 @@ internal static class WolverinePrivateApi
         NameTable.Report(MessagingNames.Rows, warn, warn);
     }
 
-    /// <summary>Null unless the envelope stands for a batch.</summary>
+    /// <summary>The members of a batch. Null unless the envelope stands for a batch.</summary>
     public static Envelope[]? MembersOf(Envelope envelope) => MessagingNames.Batch.ValueOf(envelope) as Envelope[];
 
-    /// <summary>What completes or reschedules the context's message.</summary>
+    /// <summary>The channel that completes or reschedules the context's message.</summary>
     public static IChannelCallback? ChannelOf(MessageContext context) =>
         MessagingNames.Channel.ValueOf(context) as IChannelCallback;
 
