@@ -5,11 +5,14 @@ using Ccr.Messaging;
 namespace Ccr;
 
 /// <summary>What one attempt of a <see cref="FakeCcr"/> has done. The fake's lock protects it.</summary>
-/// <param name="level">Its isolation level.</param>
-/// <param name="timedOut">Cancelled at its timeout.</param>
+/// <param name="level">The attempt's isolation level.</param>
+/// <param name="timedOut">Cancelled at the attempt's timeout.</param>
 internal sealed class FakeAttempt(IsolationLevel level, CancellationToken timedOut)
 {
-    /// <summary>The fake sets no ambient transaction, because test doubles such as SQLite reject one.</summary>
+    /// <summary>
+    /// The scope around the attempt, if any. The fake sets no ambient transaction, because test doubles such as SQLite
+    /// reject one.
+    /// </summary>
     private readonly TransactionScope? _outerScope = CurrentScope.Find().Scope;
 
     public IsolationLevel Level => level;
@@ -32,16 +35,19 @@ internal sealed class FakeAttempt(IsolationLevel level, CancellationToken timedO
 
     public bool HasEnded => Ended.Task.IsCompleted;
 
-    /// <summary>The attempt that has the inbox entry for which this one waits.</summary>
+    /// <summary>The attempt that holds the inbox entry for which this attempt waits.</summary>
     public FakeAttempt? WaitsFor { get; set; }
 
-    /// <summary>The end of the attempt that has won a deadlock against it. An earlier retry would lose again.</summary>
+    /// <summary>
+    /// Completes when the attempt that has won a deadlock against this attempt has ended. An earlier retry would lose
+    /// again.
+    /// </summary>
     public Task WinnerEnded { get; set; } = Task.CompletedTask;
 
     /// <summary>Savepoints at one level run one at a time.</summary>
     public SemaphoreSlim SavepointTurn { get; } = new(1, 1);
 
-    /// <summary>Returns the rollback to the present state.</summary>
+    /// <summary>Returns a function that rolls back to the present state.</summary>
     public Action Save()
     {
         (int messages, int callbacks, Exception? failure) = (Messages.Count, Callbacks.Count, InnerFailure);

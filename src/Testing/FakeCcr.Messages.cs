@@ -45,7 +45,7 @@ public sealed partial class FakeCcr : ICcrOutbox, ICcrInbox
         return AddAsync(Running(nameof(TryAddAsync)), (consumer, messageId), cancellationToken);
     }
 
-    /// <summary>It waits while another attempt has the same entry, as for a row's lock.</summary>
+    /// <summary>Adds an inbox entry. It waits while another attempt holds the same entry, as for a row lock.</summary>
     private async ValueTask<bool> AddAsync(FakeAttempt attempt, (string, string) entry, CancellationToken cancellation)
     {
         using CancellationTokenSource either =

@@ -41,7 +41,7 @@ public sealed partial class FakeCcr : ICcrRunner
     }
 
     /// <summary>Makes the next commit throw CcrOutcomeUnknownException.</summary>
-    /// <param name="commits">What has really happened to its messages and its inbox entries.</param>
+    /// <param name="commits">Whether the attempt's messages and inbox entries are in fact committed.</param>
     public void ForceUnknownOutcome(bool commits)
     {
         lock (_lock)

@@ -3,13 +3,13 @@ namespace Ccr;
 /// <summary>How one attempt of a <see cref="FakeCcr"/> has ended.</summary>
 public enum FakeCcrOutcome
 {
-    /// <summary>Its messages were sent, and its callbacks have run.</summary>
+    /// <summary>The attempt has committed. Its messages were sent, and its callbacks have run.</summary>
     Committed,
 
-    /// <summary>It was rolled back, and was the last attempt.</summary>
+    /// <summary>The attempt was rolled back, and was not retried.</summary>
     RolledBack,
 
-    /// <summary>It was rolled back, and the work ran again.</summary>
+    /// <summary>The attempt was rolled back, and the work ran again.</summary>
     Retried,
 
     /// <summary>The caller got a CcrOutcomeUnknownException.</summary>
