@@ -8,21 +8,21 @@ using Headers = System.Collections.Generic.IDictionary<string, string?>;
 namespace Ccr.Messaging;
 
 /// <summary>Stores a message in the current Ccr transaction, unless the caller has begun one of CAP's.</summary>
-/// <param name="usual">CAP's publisher, for all other messages.</param>
+/// <param name="original">CAP's publisher, for all other messages.</param>
 /// <param name="joined">
 /// A second publisher, for Ccr transactions. A caller's tasks can share the Transaction property of the first
 /// publisher, so Ccr does not set that property.
 /// </param>
 /// <param name="ccr">The runtime.</param>
 /// <param name="database">The database of CAP's tables.</param>
-internal sealed class JoiningPublisher(ICapPublisher usual, ICapPublisher joined, CcrRuntime ccr, string database)
+internal sealed class JoiningPublisher(ICapPublisher original, ICapPublisher joined, CcrRuntime ccr, string database)
     : ICapPublisher
 {
     private readonly string _database = ccr.Database(database).Name;
 
-    public IServiceProvider ServiceProvider => usual.ServiceProvider;
+    public IServiceProvider ServiceProvider => original.ServiceProvider;
 
-    public ICapTransaction? Transaction { get => usual.Transaction; set => usual.Transaction = value; }
+    public ICapTransaction? Transaction { get => original.Transaction; set => original.Transaction = value; }
 
     public Task PublishAsync<T>(
         string name, T? contentObj, string? callbackName = null, CancellationToken cancellationToken = default) =>
@@ -59,7 +59,7 @@ internal sealed class JoiningPublisher(ICapPublisher usual, ICapPublisher joined
     {
         if (!DeferringDispatcher.IsInTransaction || HasCapTransaction())
         {
-            await publish(usual).ConfigureAwait(false);
+            await publish(original).ConfigureAwait(false);
             return;
         }
 

@@ -38,20 +38,20 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
     public static CcrOptionsExtension For(
         XaDatabase database, RelationalOptionsExtension provider, IDbContextOptions options)
     {
-        CcrOptionsExtension usual = Known.GetValue(database, static one => new(one));
+        CcrOptionsExtension cached = Known.GetValue(database, static one => new(one));
         string? earlier = ContextConnection.SourceIn(provider)?.ConnectionString ?? provider.ConnectionString
             ?? (provider.Connection == options.FindExtension<CcrOptionsExtension>()?.Placeholder
                 ? null
                 : provider.Connection?.ConnectionString);
         try
         {
-            return string.IsNullOrWhiteSpace(earlier) || usual.Source.Find(earlier) == usual.Source
-                ? usual
-                : usual.Replacing;
+            return string.IsNullOrWhiteSpace(earlier) || cached.Source.Find(earlier) == cached.Source
+                ? cached
+                : cached.Replacing;
         }
         catch (ArgumentException)
         {
-            return usual; // the driver cannot parse the string, so it names no other database
+            return cached; // the driver cannot parse the string, so it names no other database
         }
     }
 

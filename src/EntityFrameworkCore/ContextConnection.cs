@@ -88,7 +88,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         string? chosen = _connection.ConnectionString;
         if (result is { HasResult: true, Result: var supplied })
         {
-            chosen = IsDrivers(supplied) && supplied.State == ConnectionState.Closed
+            chosen = IsDriverConnection(supplied) && supplied.State == ConnectionState.Closed
                 ? Home.Find(supplied.ConnectionString)?.FullString
                 : null;
         }
@@ -112,9 +112,9 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     public override InterceptionResult ConnectionOpening(
         DbConnection connection, ConnectionEventData eventData, InterceptionResult result)
     {
-        if (eventData.ConnectionId == _connection?.ConnectionId && IsDrivers(connection))
+        if (eventData.ConnectionId == _connection?.ConnectionId && IsDriverConnection(connection))
         {
-            OpensUnmanaged();
+            OnUnmanagedOpen();
         }
 
         return result;
@@ -176,13 +176,13 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
 
     private JoiningConnection Create()
     {
-        _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OpensUnmanaged, IsKeptOpen);
-        _joining.OtherUser = _withOtherUser is null ? null : (_withOtherUser, JoinsWithoutUser);
+        _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OnUnmanagedOpen, IsKeptOpen);
+        _joining.OtherUser = _withOtherUser is null ? null : (_withOtherUser, WarnOfReplacedUser);
         _joining.Initialize = Home.Database.Outcomes is null ? null : EfCorePrivateApi.InitializerOf(_connection!);
         return _joining;
     }
 
-    private void JoinsWithoutUser()
+    private void WarnOfReplacedUser()
     {
         if (_ccr.IsFirst(nameof(ContextLog.UserReplaced)))
         {
@@ -192,13 +192,14 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
 
     private bool IsKeptOpen() => EfCorePrivateApi.IsKeptOpen(_connection);
 
-    private bool IsDrivers(DbConnection connection) => connection.GetType().Assembly == Home.Driver.GetType().Assembly;
+    private bool IsDriverConnection(DbConnection connection) =>
+        connection.GetType().Assembly == Home.Driver.GetType().Assembly;
 
     /// <summary>
     /// Called when the context opens a connection that Ccr does not manage. A driver enlists in a scope by itself, but
     /// cannot join Ccr's other transactions.
     /// </summary>
-    private void OpensUnmanaged()
+    private void OnUnmanagedOpen()
     {
         string name = _connection!.Context.GetType().Name;
         if (TransactionContext.Entered is not null)

@@ -9,7 +9,7 @@ namespace Ccr.EntityFrameworkCore;
 /// </summary>
 internal sealed class ContextInterceptors(IServiceProvider context, IInterceptors application) : IInterceptors
 {
-    private IInterceptor? _ofConnections;
+    private IInterceptor? _connectionInterceptor;
     private bool _isResolved;
 
     /// <inheritdoc/>
@@ -24,14 +24,14 @@ internal sealed class ContextInterceptors(IServiceProvider context, IInterceptor
         if (!_isResolved)
         {
             ContextConnection own = context.GetRequiredService<ContextConnection>();
-            _ofConnections = application.Aggregate<IDbConnectionInterceptor>() is { } others
+            _connectionInterceptor = application.Aggregate<IDbConnectionInterceptor>() is { } others
                 ? Chain(CastGuard.Around(others, own), own)
                 : own.HasLaterChoice ? own
                 : null;
             _isResolved = true;
         }
 
-        return (TInterceptor?)_ofConnections;
+        return (TInterceptor?)_connectionInterceptor;
     }
 
     /// <summary>Combines interceptors with a new aggregator, because an aggregator caches its first result.</summary>

@@ -12,7 +12,7 @@ internal sealed class BrokerConnection : IAsyncDisposable
     /// How long publishers wait during an alarm. Messages that were published before a short alarm are confirmed after
     /// it, and need not be sent again.
     /// </summary>
-    private static readonly TimeSpan AlarmPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan AlarmTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
 
@@ -22,7 +22,7 @@ internal sealed class BrokerConnection : IAsyncDisposable
     private volatile string? _alarm;
     private volatile bool _isClosed;
     private Task<IChannel>? _shared;
-    private long _answers;
+    private long _responses;
 
     private BrokerConnection(IConnection connection)
     {
@@ -30,7 +30,7 @@ internal sealed class BrokerConnection : IAsyncDisposable
         connection.ConnectionBlockedAsync += (_, blocked) =>
         {
             _alarm = $"RabbitMQ has an alarm, and blocks publishers: {blocked.Reason}.";
-            _blocked.CancelAfter(AlarmPatience);
+            _blocked.CancelAfter(AlarmTimeout);
             return Task.CompletedTask;
         };
         connection.ConnectionUnblockedAsync += (_, _) =>
@@ -50,7 +50,7 @@ internal sealed class BrokerConnection : IAsyncDisposable
     public CancellationToken Blocked => _blocked.Token;
 
     /// <summary>The number of publishes to which the broker has responded.</summary>
-    public long Answers => Volatile.Read(ref _answers);
+    public long Responses => Volatile.Read(ref _responses);
 
     /// <summary>Creates a factory without automatic recovery, because Ccr reconnects by itself.</summary>
     public static ConnectionFactory FactoryOf(Uri broker) =>
@@ -82,7 +82,7 @@ internal sealed class BrokerConnection : IAsyncDisposable
     /// <summary>Closes a channel in the background, because an unhealthy broker may not respond.</summary>
     public static void Close(IChannel channel) => _ = Task.Run(() => channel.DisposeAsync().AsTask());
 
-    public void CountAnswer() => Interlocked.Increment(ref _answers);
+    public void CountResponse() => Interlocked.Increment(ref _responses);
 
     /// <summary>A new channel whose publishes wait for the broker's confirmation.</summary>
     public Task<IChannel> CreateChannelAsync(CancellationToken cancellation) => _connection.CreateChannelAsync(

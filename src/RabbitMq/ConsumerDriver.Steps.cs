@@ -48,8 +48,8 @@ internal sealed partial class ConsumerDriver
         try
         {
             await session.SubscribeAsync(
-                delivery => Tell(IfCurrent(machine => machine.Delivered(delivery))),
-                why => Tell(IfCurrent(machine => machine.Lost(why))), _stopping.Token).ConfigureAwait(false);
+                delivery => Notify(IfCurrent(machine => machine.Delivered(delivery))),
+                why => Notify(IfCurrent(machine => machine.Lost(why))), _stopping.Token).ConfigureAwait(false);
             return Report(IfCurrent(machine => machine.Subscribed()), null);
         }
         catch (Exception e)
@@ -58,11 +58,11 @@ internal sealed partial class ConsumerDriver
         }
 
         // The client can raise the events of a closed channel late.
-        Action<ConsumerMachine> IfCurrent(Action<ConsumerMachine> happened) => machine =>
+        Action<ConsumerMachine> IfCurrent(Action<ConsumerMachine> report) => machine =>
         {
             if (_session == session)
             {
-                happened(machine);
+                report(machine);
             }
         };
     }
@@ -122,7 +122,7 @@ internal sealed partial class ConsumerDriver
 
         Task HandleAsync(CancellationToken cancel) => _handle(delivery.Message, cancel);
 
-        void Entered() => Tell(machine => machine.Entered(delivery, _run.IsPooled));
+        void Entered() => Notify(machine => machine.Entered(delivery, _run.IsPooled));
     }
 
     private async Task WatchHungAsync(string id, Task run)
@@ -174,12 +174,12 @@ internal sealed partial class ConsumerDriver
         string why = WhyParked(delivery, error);
 
         // A stop must not return a message to the queue if its next attempt would repeat an effect.
-        using CancellationTokenSource over = CancellationTokenSource.CreateLinkedTokenSource(
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(
             delivery.Tally.Verdict == ParkReason.EffectOutside ? _aborting.Token : _stopping.Token,
             delivery.Source.Closing);
         try
         {
-            await _errors.ParkAsync(delivery, why, over.Token).ConfigureAwait(false);
+            await _errors.ParkAsync(delivery, why, linked.Token).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -196,8 +196,8 @@ internal sealed partial class ConsumerDriver
 
     private async Task<ConsumerStep?> RenewAsync(QueueDelivery delivery)
     {
-        using CancellationTokenSource late = new(RenewalTimeout);
-        Task renewal = delivery.MoveAsync(_options.Queue, delivery.Renewed(), late.Token);
+        using CancellationTokenSource timeout = new(RenewalTimeout);
+        Task renewal = delivery.MoveAsync(_options.Queue, delivery.Renewed(), timeout.Token);
         await renewal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (renewal.IsCompletedSuccessfully)
         {

@@ -60,20 +60,20 @@ internal sealed partial class ConsumerDriver : IConsumerSource
             using (ExecutionContext.IsFlowSuppressed() ? null : (IDisposable)ExecutionContext.SuppressFlow())
             {
                 _timer = _ccr.Setup.Time.CreateTimer(
-                    _ => Tell(_ => _wakeAtMs = long.MaxValue), null, Timeout.InfiniteTimeSpan,
+                    _ => Notify(_ => _wakeAtMs = long.MaxValue), null, Timeout.InfiniteTimeSpan,
                     Timeout.InfiniteTimeSpan);
             }
 
             _ccr.Consumers.Add(this);
         }
 
-        Tell(_ => { });
+        Notify(_ => { });
     }
 
     /// <summary>Begins the stop. An abort also rolls the running handlers back.</summary>
     public async Task StopAsync(bool isAborted)
     {
-        Tell(machine => machine.Stop(isAborted));
+        Notify(machine => machine.Stop(isAborted));
         _ccr.Consumers.Remove(this);
         await _stopping.CancelAsync().ConfigureAwait(false);
         await (isAborted ? _aborting.CancelAsync() : Task.CompletedTask).ConfigureAwait(false);
@@ -113,7 +113,7 @@ internal sealed partial class ConsumerDriver : IConsumerSource
         }
     }
 
-    private void Tell(Action<ConsumerMachine> happened) => Begin(Report(happened, null));
+    private void Notify(Action<ConsumerMachine> report) => Begin(Report(report, null));
 
     /// <summary>
     /// Starts a step without the execution context. A step must not inherit the transaction of the handler that has
@@ -139,15 +139,15 @@ internal sealed partial class ConsumerDriver : IConsumerSource
     /// <summary>
     /// Reports an event, and starts the steps that follow from it. The last step is returned for the caller to run.
     /// </summary>
-    /// <param name="happened">Calls the machine.</param>
+    /// <param name="report">Calls the machine.</param>
     /// <param name="error">Is logged if the consumer begins to wait.</param>
-    private ConsumerStep? Report(Action<ConsumerMachine> happened, Exception? error)
+    private ConsumerStep? Report(Action<ConsumerMachine> report, Exception? error)
     {
         ConsumerStep? last = null;
         (bool hasChanged, string? why) = (false, null);
         lock (_lock)
         {
-            happened(_machine);
+            report(_machine);
             long nowMs = NowMs;
             _machine.Advance(nowMs);
             while (_machine.Steps.TryDequeue(out ConsumerStep step))

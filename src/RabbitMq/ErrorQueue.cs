@@ -10,25 +10,27 @@ namespace Ccr.Messaging;
 internal sealed class ErrorQueue(RabbitMqConsumerOptions options, TimeProvider time)
 {
     /// <summary>How long the queue is assumed to be still missing, if this user may not create it.</summary>
-    private static readonly TimeSpan MissingLasts = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MissingCacheTime = TimeSpan.FromMinutes(5);
 
     private volatile bool _exists;
     private long _missingAt;
 
     /// <summary>The length of a queue, or null if it is missing.</summary>
-    public static Task<uint?> LookAsync(BrokerConnection connection, string queue, CancellationToken cancel) =>
-        AskAsync(connection, channel => channel.QueueDeclarePassiveAsync(queue, cancel), [Constants.NotFound], cancel);
+    public static Task<uint?> GetLengthAsync(BrokerConnection connection, string queue, CancellationToken cancel) =>
+        TryDeclareAsync(
+            connection, channel => channel.QueueDeclarePassiveAsync(queue, cancel), [Constants.NotFound], cancel);
 
     public async Task<uint> CountAsync(BrokerConnection connection, CancellationToken cancel)
     {
-        if (!_exists && Volatile.Read(ref _missingAt) is not 0 and long at && time.GetElapsedTime(at) < MissingLasts)
+        if (!_exists && Volatile.Read(ref _missingAt) is not 0 and long at
+            && time.GetElapsedTime(at) < MissingCacheTime)
         {
             return 0;
         }
 
         try
         {
-            return await ProvideAsync(connection, cancel).ConfigureAwait(false);
+            return await EnsureCreatedAsync(connection, cancel).ConfigureAwait(false);
         }
         catch (OperationInterruptedException e) when (e.ShutdownReason?.ReplyCode == Constants.AccessRefused
             && Volatile.Read(ref _missingAt) != 0)
@@ -39,7 +41,7 @@ internal sealed class ErrorQueue(RabbitMqConsumerOptions options, TimeProvider t
 
     public async Task ParkAsync(QueueDelivery delivery, string why, CancellationToken cancel)
     {
-        _ = await ProvideAsync(delivery.Source.Connection, cancel).ConfigureAwait(false);
+        _ = await EnsureCreatedAsync(delivery.Source.Connection, cancel).ConfigureAwait(false);
         await delivery.MoveAsync(options.ErrorQueue, delivery.Parked(options.Queue, why), cancel).ConfigureAwait(false);
     }
 
@@ -47,15 +49,16 @@ internal sealed class ErrorQueue(RabbitMqConsumerOptions options, TimeProvider t
     /// Declares a queue on a new channel, and returns its length. Returns null if the broker refuses with one of the
     /// codes, which closes the channel.
     /// </summary>
-    private static async Task<uint?> AskAsync(
-        BrokerConnection connection, Func<IChannel, Task<QueueDeclareOk>> ask, int[] refusals, CancellationToken cancel)
+    private static async Task<uint?> TryDeclareAsync(
+        BrokerConnection connection, Func<IChannel, Task<QueueDeclareOk>> declare, int[] toleratedCodes,
+        CancellationToken cancel)
     {
         IChannel channel = await connection.CreateChannelAsync(cancel).ConfigureAwait(false);
         try
         {
-            return (await ask(channel).ConfigureAwait(false)).MessageCount;
+            return (await declare(channel).ConfigureAwait(false)).MessageCount;
         }
-        catch (OperationInterruptedException e) when (refusals.Contains(e.ShutdownReason?.ReplyCode ?? 0))
+        catch (OperationInterruptedException e) when (toleratedCodes.Contains(e.ShutdownReason?.ReplyCode ?? 0))
         {
             return null;
         }
@@ -66,7 +69,7 @@ internal sealed class ErrorQueue(RabbitMqConsumerOptions options, TimeProvider t
     }
 
     /// <summary>Creates the queue, and returns its length. An existing queue is accepted with any arguments.</summary>
-    private async Task<uint> ProvideAsync(BrokerConnection connection, CancellationToken cancel)
+    private async Task<uint> EnsureCreatedAsync(BrokerConnection connection, CancellationToken cancel)
     {
         // By default RabbitMQ 4 drops a message that was fetched 20 times, even just to view it. The limit -1 turns
         // that off, but version 3 refuses that value.
@@ -80,18 +83,18 @@ internal sealed class ErrorQueue(RabbitMqConsumerOptions options, TimeProvider t
         _exists = true;
         return count!.Value;
 
-        Task<uint?> LengthAsync() => LookAsync(connection, options.ErrorQueue, cancel);
+        Task<uint?> LengthAsync() => GetLengthAsync(connection, options.ErrorQueue, cancel);
 
-        Task<uint?> DeclareAsync(int? limit, params int[] refusals)
+        Task<uint?> DeclareAsync(int? limit, params int[] toleratedCodes)
         {
             Dictionary<string, object?> arguments = new() { ["x-queue-type"] = "quorum" };
             _ = limit is null || arguments.TryAdd("x-delivery-limit", limit);
-            return AskAsync(
+            return TryDeclareAsync(
                 connection,
                 channel => channel.QueueDeclareAsync(
                     options.ErrorQueue, durable: true, exclusive: false, autoDelete: false, arguments,
                     cancellationToken: cancel),
-                refusals, cancel);
+                toleratedCodes, cancel);
         }
     }
 }

@@ -15,7 +15,8 @@ internal static class ParkedMessages
         await using (connection.ConfigureAwait(false))
         {
             // A message that is parked again meanwhile is not moved a second time.
-            uint parked = await ErrorQueue.LookAsync(connection, options.ErrorQueue, cancel).ConfigureAwait(false) ?? 0;
+            uint parked =
+                await ErrorQueue.GetLengthAsync(connection, options.ErrorQueue, cancel).ConfigureAwait(false) ?? 0;
             IChannel channel = await connection.CreateChannelAsync(cancel).ConfigureAwait(false);
             await using (channel.ConfigureAwait(false))
             {
@@ -63,10 +64,10 @@ internal static class ParkedMessages
 
         async Task MoveToAsync(string target, BasicProperties copy)
         {
-            using CancellationTokenSource late =
+            using CancellationTokenSource timeout =
                 CancellationTokenSource.CreateLinkedTokenSource(delivery.Source.Closing);
-            late.CancelAfter(ConfirmTimeout);
-            await delivery.MoveAsync(target, copy, late.Token).ConfigureAwait(false);
+            timeout.CancelAfter(ConfirmTimeout);
+            await delivery.MoveAsync(target, copy, timeout.Token).ConfigureAwait(false);
         }
     }
 }

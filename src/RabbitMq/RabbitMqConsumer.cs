@@ -64,8 +64,8 @@ public sealed class RabbitMqConsumer : IHostedService, IHealthCheck, IAsyncDispo
     /// <summary>Stops, and gives the running handlers 30 seconds. Dispose of it before its runtime.</summary>
     public async ValueTask DisposeAsync()
     {
-        using CancellationTokenSource late = new(StopTimeout);
-        await (_driver.IsAborted ? Task.CompletedTask : StopAsync(late.Token)).ConfigureAwait(false);
+        using CancellationTokenSource timeout = new(StopTimeout);
+        await (_driver.IsAborted ? Task.CompletedTask : StopAsync(timeout.Token)).ConfigureAwait(false);
     }
 
     /// <summary>Degraded while the consumer waits, a handler hangs, or the error queue has messages.</summary>

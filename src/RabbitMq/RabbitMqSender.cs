@@ -46,16 +46,16 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
     {
         ArgumentNullException.ThrowIfNull(messages);
         ObjectDisposedException.ThrowIf(_disposing.IsCancellationRequested, this);
-        (BrokerConnection? connection, long answers) = (null, 0);
+        (BrokerConnection? connection, long responses) = (null, 0);
         try
         {
             connection = await ConnectAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
             connection.Blocked.ThrowIfCancellationRequested();
-            answers = connection.Answers;
-            using CancellationTokenSource either =
+            responses = connection.Responses;
+            using CancellationTokenSource linked =
                 CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, connection.Blocked);
             RejectedMessage[][] results = await Task.WhenAll(messages.GroupBy(RouteOf)
-                .Select(route => SendRouteAsync(connection, [.. route], either.Token))).ConfigureAwait(false);
+                .Select(route => SendRouteAsync(connection, [.. route], linked.Token))).ConfigureAwait(false);
             return InOrderOf(messages, [.. results.SelectMany(one => one)]);
         }
         catch (Exception e) when (connection?.Alarm is { } alarm)
@@ -64,7 +64,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
         }
         catch (Exception e)
         {
-            if (cancellationToken.IsCancellationRequested && connection?.Answers == answers)
+            if (cancellationToken.IsCancellationRequested && connection?.Responses == responses)
             {
                 _ = connection.DisposeAsync().AsTask(); // the whole connection may be dead
             }
@@ -150,7 +150,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
 
         Isolate(route);
         using SemaphoreLease turn = await _ownChannels.EnterAsync(cancellation).ConfigureAwait(false);
-        RejectedMessage[] rejected = await SendApartAsync(connection, messages, cancellation).ConfigureAwait(false);
+        RejectedMessage[] rejected = await SendIsolatedAsync(connection, messages, cancellation).ConfigureAwait(false);
         _ = rejected is [] && _isolated.TryRemove(route, out _);
         return rejected;
     }
@@ -168,7 +168,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
     /// <summary>
     /// Sends the messages of one route on a separate channel, so that a refusal can be attributed to them.
     /// </summary>
-    private async Task<RejectedMessage[]> SendApartAsync(
+    private async Task<RejectedMessage[]> SendIsolatedAsync(
         BrokerConnection connection, OutboxMessage[] messages, CancellationToken cancellation)
     {
         IChannel channel = await connection.CreateChannelAsync(cancellation).ConfigureAwait(false);
@@ -180,14 +180,14 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
             && (reason.ReplyCode != Constants.NotFound || messages[0].Exchange is not null))
         {
             // A missing permission or exchange can be added later. A message that is too large fails forever.
-            bool isOfRoute = reason.ReplyCode != Constants.PreconditionFailed;
+            bool isRouteError = reason.ReplyCode != Constants.PreconditionFailed;
             int half = messages.Length / 2;
-            return isOfRoute || half == 0
-                ? [.. messages.Select(one => new RejectedMessage(one, reason.ReplyText) { TryLater = isOfRoute })]
+            return isRouteError || half == 0
+                ? [.. messages.Select(one => new RejectedMessage(one, reason.ReplyText) { TryLater = isRouteError })]
                 :
                 [
-                    .. await SendApartAsync(connection, messages[..half], cancellation).ConfigureAwait(false),
-                    .. await SendApartAsync(connection, messages[half..], cancellation).ConfigureAwait(false),
+                    .. await SendIsolatedAsync(connection, messages[..half], cancellation).ConfigureAwait(false),
+                    .. await SendIsolatedAsync(connection, messages[half..], cancellation).ConfigureAwait(false),
                 ];
         }
         finally
@@ -225,7 +225,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
                 rejected = new RejectedMessage(message, why) { TryLater = true };
             }
 
-            connection.CountAnswer();
+            connection.CountResponse();
             return rejected;
         }
     }

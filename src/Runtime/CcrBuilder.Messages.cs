@@ -5,7 +5,7 @@ namespace Ccr;
 /// <content>The inbox and the outbox (ADR 0034).</content>
 public sealed partial class CcrBuilder
 {
-    private static readonly TimeSpan UsualRetention = TimeSpan.FromDays(7);
+    private static readonly TimeSpan DefaultRetention = TimeSpan.FromDays(7);
     private static readonly TimeSpan LongestRetention = TimeSpan.FromDays(36_500);
 
     internal OutboxSetup? Outbox { get; private set; }
@@ -36,7 +36,7 @@ public sealed partial class CcrBuilder
     public CcrBuilder AddInbox(string database, TimeSpan? retention = null)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(database);
-        TimeSpan kept = retention ?? UsualRetention;
+        TimeSpan kept = retention ?? DefaultRetention;
         ArgumentOutOfRangeException.ThrowIfLessThan(kept, TimeSpan.FromSeconds(1), nameof(retention));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(kept, LongestRetention, nameof(retention));
         Inbox = Inbox is null ? new InboxSetup(database, kept)

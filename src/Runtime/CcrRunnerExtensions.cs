@@ -29,11 +29,12 @@ public static class CcrRunnerExtensions
         ArgumentNullException.ThrowIfNull(ccr);
         ArgumentNullException.ThrowIfNull(work);
         ArgumentNullException.ThrowIfNull(commitIf);
-        if (options is { ShouldRetry: { } ask })
+        if (options is { ShouldRetry: { } shouldRetry })
         {
             options = options with
             {
-                ShouldRetry = (error, transient) => error is DeclinedException ? transient : ask(error, transient),
+                ShouldRetry = (error, transient) =>
+                    error is DeclinedException ? transient : shouldRetry(error, transient),
             };
         }
 

@@ -48,7 +48,7 @@ public sealed partial class FakeCcr : ICcrOutbox, ICcrInbox
     /// <summary>Adds an inbox entry. It waits while another attempt holds the same entry, as for a row lock.</summary>
     private async ValueTask<bool> AddAsync(FakeAttempt attempt, (string, string) entry, CancellationToken cancellation)
     {
-        using CancellationTokenSource either =
+        using CancellationTokenSource linked =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, attempt.TimedOut);
         while (true)
         {
@@ -74,13 +74,13 @@ public sealed partial class FakeCcr : ICcrOutbox, ICcrInbox
                 attempt.WaitsFor = owner;
             }
 
-            await owner.Ended.Task.WaitAsync(either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await owner.Ended.Task.WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_lock)
             {
                 attempt.WaitsFor = null;
             }
 
-            either.Token.ThrowIfCancellationRequested();
+            linked.Token.ThrowIfCancellationRequested();
         }
     }
 }

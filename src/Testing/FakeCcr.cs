@@ -128,9 +128,10 @@ public sealed partial class FakeCcr : ICcrRunner
     /// <summary>As in a TransactionScope, no timeout means the longest one.</summary>
     private static TimeSpan TimeoutOf(CcrRunOptions options)
     {
-        TimeSpan asked = options.Timeout ?? TransactionManager.DefaultTimeout;
+        TimeSpan requested = options.Timeout ?? TransactionManager.DefaultTimeout;
         TimeSpan longest = TransactionManager.MaximumTimeout;
-        TimeSpan limit = longest > TimeSpan.Zero && (asked <= TimeSpan.Zero || asked > longest) ? longest : asked;
+        TimeSpan limit =
+            longest > TimeSpan.Zero && (requested <= TimeSpan.Zero || requested > longest) ? longest : requested;
         return limit <= TimeSpan.Zero || limit > TimeLimit.Longest ? Timeout.InfiniteTimeSpan : limit;
     }
 
@@ -140,11 +141,11 @@ public sealed partial class FakeCcr : ICcrRunner
     private static async Task WorkAsync(
         FakeAttempt attempt, Func<CancellationToken, Task> work, CancellationToken cancellation)
     {
-        using CancellationTokenSource either =
+        using CancellationTokenSource linked =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, attempt.TimedOut);
         try
         {
-            await work(either.Token).ConfigureAwait(false);
+            await work(linked.Token).ConfigureAwait(false);
             cancellation.ThrowIfCancellationRequested();
             attempt.TimedOut.ThrowIfCancellationRequested();
         }
@@ -160,8 +161,8 @@ public sealed partial class FakeCcr : ICcrRunner
         Func<CancellationToken, Task> work, CcrRunOptions options, int retries, long began,
         CancellationToken cancellation)
     {
-        using CancellationTokenSource late = new(TimeoutOf(options));
-        FakeAttempt attempt = _current.Value = new(TransactionRun.LevelOf(options.IsolationLevel), late.Token);
+        using CancellationTokenSource timeout = new(TimeoutOf(options));
+        FakeAttempt attempt = _current.Value = new(TransactionRun.LevelOf(options.IsolationLevel), timeout.Token);
         lock (_lock)
         {
             _running.Add(attempt);
@@ -176,7 +177,7 @@ public sealed partial class FakeCcr : ICcrRunner
         catch (Exception e) when (!attempt.HasEnded)
         {
             bool isTransient = TransientErrors.IsTransient(e) && !TransientErrors.IsOverload(e)
-                && !late.IsCancellationRequested;
+                && !timeout.IsCancellationRequested;
             bool isRetried = !TransientErrors.ForbidsRetry(e) && retries < options.RetriesMax
                 && (options.RetryTimeout == Timeout.InfiniteTimeSpan
                     || Stopwatch.GetElapsedTime(began) < options.RetryTimeout)

@@ -98,7 +98,7 @@ internal sealed class HandlerPlan(
         }
 
         MessagingNames.StorageActions.Require(WolverinePrivateApi.EfCorePackage);
-        if (!chain.Middleware.Exists(IsOfEfCore))
+        if (!chain.Middleware.Exists(IsEfCoreFrame))
         {
             return;
         }
@@ -107,11 +107,11 @@ internal sealed class HandlerPlan(
         if (!_hasContextWithoutCcr)
         {
             (_contextOfActions, chain.IsTransactional) = (save.HandlerType, false);
-            chain.Middleware.RemoveAll(IsOfEfCore);
-            chain.Postprocessors.RemoveAll(frame => frame == save || IsOfEfCore(frame));
+            chain.Middleware.RemoveAll(IsEfCoreFrame);
+            chain.Postprocessors.RemoveAll(frame => frame == save || IsEfCoreFrame(frame));
         }
 
-        static bool IsOfEfCore(Frame frame) => MessagingNames.TransactionFrames.Any(one => one.IsTypeOf(frame));
+        static bool IsEfCoreFrame(Frame frame) => MessagingNames.TransactionFrames.Any(one => one.IsTypeOf(frame));
     }
 
     /// <summary>Returns true if the handler keeps Wolverine's transaction, and logs that once.</summary>

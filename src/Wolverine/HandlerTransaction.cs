@@ -56,11 +56,11 @@ public sealed class HandlerTransaction
         MessageContext context, long timeoutSeconds, IsolationLevel isolation, Func<CancellationToken, Task> handle,
         CancellationToken cancellationToken)
     {
-        TimeSpan timeout = TimeSpan.FromSeconds(timeoutSeconds), usual = TransactionManager.DefaultTimeout;
+        TimeSpan timeout = TimeSpan.FromSeconds(timeoutSeconds), standard = TransactionManager.DefaultTimeout;
         CcrRunOptions options = new()
         {
             IsolationLevel = isolation,
-            Timeout = timeout > usual && usual != TimeSpan.Zero ? timeout : null,
+            Timeout = timeout > standard && standard != TimeSpan.Zero ? timeout : null,
         };
         return RunCoreAsync(context, options, handle, cancellationToken);
     }

@@ -19,17 +19,17 @@ internal static class TransactionAttributes
     {
         HandlerChain copy = new(chain.MessageType, graph);
         copy.Handlers.AddRange(chain.Handlers.Select(one => new HandlerCall(one.HandlerType, one.Method)));
-        IEnumerable<ICustomAttributeProvider> places = chain.Handlers.SelectMany(
+        IEnumerable<ICustomAttributeProvider> targets = chain.Handlers.SelectMany(
             one => (ICustomAttributeProvider[])[.. one.Method.GetParameters(), one.HandlerType, one.Method]);
-        foreach (ICustomAttributeProvider place in places.Prepend(chain.MessageType))
+        foreach (ICustomAttributeProvider target in targets.Prepend(chain.MessageType))
         {
-            foreach (object attribute in place.GetCustomAttributes(inherit: true))
+            foreach (object attribute in target.GetCustomAttributes(inherit: true))
             {
                 try
                 {
                     (attribute as ModifyHandlerChainAttribute)?.Modify(copy, rules);
                     (attribute as ModifyChainAttribute)?.Modify(copy, rules, services);
-                    (attribute as WolverineParameterAttribute)?.Modify(copy, (ParameterInfo)place, services, rules);
+                    (attribute as WolverineParameterAttribute)?.Modify(copy, (ParameterInfo)target, services, rules);
                 }
                 catch (Exception e) when (e is not OutOfMemoryException)
                 {

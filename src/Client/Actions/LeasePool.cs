@@ -13,8 +13,8 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
 
     private readonly Lock _lock = new();
     private readonly List<LeaseBlock> _blocks = [];
-    private Task? _asking;
-    private (ManagerSession? Of, long End) _given;
+    private Task? _leaseRequest;
+    private (ManagerSession? Of, long End) _lastLease;
     private ManagerSession? _drained;
 
     /// <summary>The transient refusal of a node that an operator has drained.</summary>
@@ -22,22 +22,22 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
         new(RefusalCode.RetryLater, $"Node {node} is drained for maintenance, and rejects new transactions.");
 
     /// <summary>While a session's node is drained, the pool hands out no ID of that session.</summary>
-    public void SetDrained(ManagerSession of, bool isDrained)
+    public void SetDrained(ManagerSession owner, bool isDrained)
     {
         lock (_lock)
         {
-            _drained = isDrained ? of : null;
+            _drained = isDrained ? owner : null;
         }
     }
 
-    public bool IsDrained(ManagerSession of) => Volatile.Read(ref _drained) == of;
+    public bool IsDrained(ManagerSession owner) => Volatile.Read(ref _drained) == owner;
 
     /// <summary>How many transactions of a session have begun and not ended.</summary>
-    public int CountOpen(ManagerSession of)
+    public int CountOpen(ManagerSession owner)
     {
         lock (_lock)
         {
-            return _blocks.Where(b => b.Session == of).Sum(b => b.Open);
+            return _blocks.Where(b => b.Session == owner).Sum(b => b.Open);
         }
     }
 
@@ -46,7 +46,7 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
     {
         while (true)
         {
-            Task asking;
+            Task request;
             lock (_lock)
             {
                 LeaseBlock? block = _blocks.Find(b => b.Left > 0 && !b.Session.IsLost);
@@ -60,42 +60,42 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
                     AtomicActionId action = block.Take();
                     if (block.Left == BlockSize / 2)
                     {
-                        _ = Ask();
+                        _ = StartLeaseRequest();
                     }
 
                     return (block, action);
                 }
 
-                asking = Ask();
+                request = StartLeaseRequest();
             }
 
-            await asking.WaitAsync(cancellation).ConfigureAwait(false);
+            await request.WaitAsync(cancellation).ConfigureAwait(false);
         }
     }
 
     /// <summary>Requests a block, unless a request is already in flight. The caller holds the lock.</summary>
-    private Task Ask()
+    private Task StartLeaseRequest()
     {
-        if (_asking is null or { IsCompleted: true })
+        if (_leaseRequest is null or { IsCompleted: true })
         {
-            _asking = Task.Run(AskAsync);
+            _leaseRequest = Task.Run(LeaseBlockAsync);
         }
 
-        return _asking;
+        return _leaseRequest;
     }
 
-    private async Task AskAsync()
+    private async Task LeaseBlockAsync()
     {
         ManagerSession live = await session(CancellationToken.None).ConfigureAwait(false);
         LeaseActions message = NextRequest(live);
         try
         {
-            SessionMessage answer = await live.RequestAsync(message, CancellationToken.None).ConfigureAwait(false);
-            Leased leased = answer as Leased ?? throw CcrClient.Unexpected(live, answer);
+            SessionMessage response = await live.RequestAsync(message, CancellationToken.None).ConfigureAwait(false);
+            Leased leased = response as Leased ?? throw CcrClient.Unexpected(live, response);
             lock (_lock)
             {
                 _blocks.Add(new LeaseBlock(live, leased.Epoch, leased.First, leased.Count));
-                _given = (live, leased.First + leased.Count);
+                _lastLease = (live, leased.First + leased.Count);
             }
         }
         catch (SessionLostException e)
@@ -115,11 +115,11 @@ internal sealed class LeasePool(Func<CancellationToken, Task<ManagerSession>> se
         lock (_lock)
         {
             _blocks.RemoveAll(b => b.IsOver || b.Session.IsLost);
-            long none = _given.Of == live ? _given.End : 0;
+            long leasedEnd = _lastLease.Of == live ? _lastLease.End : 0;
             long[] kept = [.. _blocks.Where(b => b.Session == live).Select(b => b.First)];
 
             // A long transaction keeps the lowest block in use, while later ones end.
-            return new LeaseActions(live.NextReference(), BlockSize, kept is [long lowest, ..] ? lowest : none)
+            return new LeaseActions(live.NextReference(), BlockSize, kept is [long lowest, ..] ? lowest : leasedEnd)
             {
                 Kept = _blocks.Exists(b => b.Left == 0) ? kept : null,
             };

@@ -5,28 +5,28 @@ namespace Ccr.Client;
 
 /// <summary>Polls the manager, with backoff, until it reports the outcome of an action.</summary>
 internal sealed class OutcomeQuery(
-    CcrClient client, AtomicActionId action, ManagerIdentity asked, TimeSpan timeout, TimeProvider time)
+    CcrClient client, AtomicActionId action, ManagerIdentity manager, TimeSpan timeout, TimeProvider time)
 {
     public async Task<CcrOutcome> AskAsync(CancellationToken cancellation)
     {
         using CancellationTokenSource limit = new(timeout, time);
-        using CancellationTokenSource either =
+        using CancellationTokenSource linked =
             CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
-        string last = "The manager has not been reached yet.";
+        string status = "The manager has not been reached yet.";
         try
         {
             Backoff backoff = new(ClientLimits.PauseMin, ClientLimits.PauseMax, time);
             while (true)
             {
-                (CcrOutcome? outcome, last) = client.Host is { Database: not null } host
-                    ? AskHost(host)
-                    : await AskOnceAsync(either.Token).ConfigureAwait(false);
+                (CcrOutcome? outcome, status) = client.Host is { Database: not null } host
+                    ? QueryHost(host)
+                    : await QueryOnceAsync(linked.Token).ConfigureAwait(false);
                 if (outcome is not null)
                 {
                     return outcome;
                 }
 
-                await backoff.WaitAsync(either.Token).ConfigureAwait(false);
+                await backoff.WaitAsync(linked.Token).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException e)
@@ -34,7 +34,7 @@ internal sealed class OutcomeQuery(
             string why = cancellation.IsCancellationRequested
                 ? "The wait was cancelled."
                 : $"The manager was queried for {timeout.TotalSeconds:0} s.";
-            throw Unknown($"{why} {last}", e);
+            throw Unknown($"{why} {status}", e);
         }
     }
 
@@ -42,7 +42,7 @@ internal sealed class OutcomeQuery(
     /// Queries the embedded manager's host. The session broke because that manager ended, and the next manager may have
     /// another log.
     /// </summary>
-    private (CcrOutcome? Outcome, string Last) AskHost(IManagerHost host) => host.OutcomeOf(asked, action) switch
+    private (CcrOutcome? Outcome, string Status) QueryHost(IManagerHost host) => host.OutcomeOf(manager, action) switch
     {
         null => (null, "The manager is still stopping."),
         Outcome.Committed => (CcrOutcome.Committed([], asked: true), ""),
@@ -56,16 +56,16 @@ internal sealed class OutcomeQuery(
         },
     };
 
-    private async Task<(CcrOutcome? Outcome, string Last)> AskOnceAsync(CancellationToken cancellation)
+    private async Task<(CcrOutcome? Outcome, string Status)> QueryOnceAsync(CancellationToken cancellation)
     {
         try
         {
-            OutcomeIs told = await client.AskOutcomeAsync(action, fromOutside: false, cancellation)
+            OutcomeIs response = await client.AskOutcomeAsync(action, fromOutside: false, cancellation)
                 .ConfigureAwait(false);
-            return told.Outcome switch
+            return response.Outcome switch
             {
-                Outcome.Committed => (CcrOutcome.Committed(told.Damages, asked: true), ""),
-                Outcome.RolledBack => (RolledBack("The manager rolled it back.", told.Damages), ""),
+                Outcome.Committed => (CcrOutcome.Committed(response.Damages, asked: true), ""),
+                Outcome.RolledBack => (RolledBack("The manager rolled it back.", response.Damages), ""),
                 Outcome.Forgotten => throw Unknown("The manager has forgotten the outcome.", null),
                 _ => (null, "It is not decided yet."),
             };

@@ -12,46 +12,46 @@ namespace Ccr.Client;
 /// </param>
 internal sealed class SingleFlight(Lock guard, bool sharesFailure)
 {
-    private Flight? _underWay;
+    private Flight? _inFlight;
 
     /// <summary>Returns the existing value, or creates it, or waits for the caller that is creating it.</summary>
-    /// <param name="mine">This caller's request.</param>
+    /// <param name="request">This caller's request.</param>
     /// <param name="cancellation">Cancels only this caller's wait.</param>
-    public async ValueTask<T> GetAsync<T>(Flight<T> mine, CancellationToken cancellation)
+    public async ValueTask<T> GetAsync<T>(Flight<T> request, CancellationToken cancellation)
         where T : class
     {
         while (true)
         {
-            Task others;
+            Task pending;
             lock (guard)
             {
-                if (mine.Find() is { } found)
+                if (request.Find() is { } found)
                 {
                     return found;
                 }
 
-                Flight? same = _underWay;
-                while (same is not null && same.Name != mine.Name)
+                Flight? same = _inFlight;
+                while (same is not null && same.Name != request.Name)
                 {
                     same = same.Next;
                 }
 
                 if (same is null)
                 {
-                    (mine.Next, _underWay) = (_underWay, mine);
+                    (request.Next, _inFlight) = (_inFlight, request);
                     break;
                 }
 
-                others = (same.Over ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+                pending = (same.Completion ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
-            await others.WaitAsync(cancellation).ConfigureAwait(false);
+            await pending.WaitAsync(cancellation).ConfigureAwait(false);
         }
 
         Exception? failure = null;
         try
         {
-            return await mine.GetAsync(cancellation).ConfigureAwait(false);
+            return await request.GetAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (sharesFailure && e is not OperationCanceledException)
         {
@@ -60,7 +60,7 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
         }
         finally
         {
-            End(mine, failure);
+            End(request, failure);
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
     {
         lock (guard)
         {
-            ref Flight? link = ref _underWay;
+            ref Flight? link = ref _inFlight;
             while (link != flight)
             {
                 link = ref link!.Next;
@@ -79,12 +79,12 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
 
         if (failure is null)
         {
-            flight.Over?.SetResult(); // the waiters find the value, or create it themselves
+            flight.Completion?.SetResult(); // the waiters find the value, or create it themselves
         }
         else
         {
-            flight.Over?.SetException(failure);
-            _ = flight.Over?.Task.Exception; // marks the exception as observed, in case no waiter is left
+            flight.Completion?.SetException(failure);
+            _ = flight.Completion?.Task.Exception; // marks the exception as observed, in case no waiter is left
         }
     }
 
@@ -98,7 +98,7 @@ internal sealed class SingleFlight(Lock guard, bool sharesFailure)
         public string Name => name;
 
         /// <summary>Completes when the request has ended. Null until a second caller waits.</summary>
-        public TaskCompletionSource? Over { get; set; }
+        public TaskCompletionSource? Completion { get; set; }
     }
 
     /// <summary>One caller's request for the value with this name.</summary>

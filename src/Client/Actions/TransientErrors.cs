@@ -35,7 +35,7 @@ internal static class TransientErrors
         error is DbException { InnerException: null, Message: "No suitable host was found." };
 
     /// <summary>True for the errors that follow in a branch after one of its statements has failed.</summary>
-    public static bool IsOfFailedBranch(Exception error) => CausesOf(error).Any(
+    public static bool IsFromFailedBranch(Exception error) => CausesOf(error).Any(
         static cause => cause is CcrRolledBackException or DbException { SqlState: "25P02" or "XAE07" });
 
     /// <summary>

@@ -91,9 +91,9 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
     {
         long began = client.Time.GetTimestamp();
         Backoff backoff = new(PauseMin, PauseMax / 4, client.Time);
-        while (!cancellation.IsCancellationRequested && !IsTooLate(began))
+        while (!cancellation.IsCancellationRequested && !ShouldGiveUp(began))
         {
-            if (await CompletionQuery.AskAsync(client, [action], CompletionQuery.PatienceMs, cancellation)
+            if (await CompletionQuery.AskAsync(client, [action], CompletionQuery.ConfirmTimeoutMs, cancellation)
                 .ConfigureAwait(false) is [{ } completion])
             {
                 return completion.Kind;
@@ -116,7 +116,7 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
             _ => RunCommittedAsync(areDriversFinished),
         };
 
-    private bool IsTooLate(long began) => client.IsDisposed || client.Time.GetElapsedTime(began) > WaitMax;
+    private bool ShouldGiveUp(long began) => client.IsDisposed || client.Time.GetElapsedTime(began) > WaitMax;
 
     /// <summary>
     /// Runs the callbacks. If branches were left to recovery, the callbacks wait for them in the background.
@@ -165,7 +165,7 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
         {
             while (!await isFinished().ConfigureAwait(false))
             {
-                if (IsTooLate(began))
+                if (ShouldGiveUp(began))
                 {
                     await Skip("A database has not finished its commit. Recovery continues.").ConfigureAwait(false);
                     return false;

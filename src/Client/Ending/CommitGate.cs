@@ -4,10 +4,10 @@ namespace Ccr.Client;
 internal sealed class CommitGate
 {
     private readonly Lock _lock = new();
-    private readonly PendingEnds _underWay = new();
+    private readonly PendingEnds _inProgress = new();
     private Task _opened = Task.CompletedTask;
 
-    public bool IsAnyUnderWay => !_underWay.NoneAsync().IsCompleted;
+    public bool IsAnyUnderWay => !_inProgress.NoneAsync().IsCompleted;
 
     /// <summary>
     /// Waits until the gate is open. Call it before the first branch is prepared, and call <see cref="Leave"/>
@@ -22,7 +22,7 @@ internal sealed class CommitGate
             {
                 if ((opened = _opened).IsCompleted)
                 {
-                    _underWay.Begin();
+                    _inProgress.Begin();
                     return true;
                 }
             }
@@ -31,7 +31,7 @@ internal sealed class CommitGate
         }
     }
 
-    public void Leave() => _underWay.End();
+    public void Leave() => _inProgress.End();
 
     /// <summary>
     /// Blocks new commits until the given task completes. The returned task completes when no commit is in progress.
@@ -41,7 +41,7 @@ internal sealed class CommitGate
         lock (_lock)
         {
             _opened = Task.WhenAll(_opened, opened);
-            return _underWay.NoneAsync();
+            return _inProgress.NoneAsync();
         }
     }
 }

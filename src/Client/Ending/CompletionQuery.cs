@@ -10,7 +10,7 @@ internal static class CompletionQuery
     /// How long to wait for confirmations. A service confirms within milliseconds, and a dead service must not block
     /// its callers.
     /// </summary>
-    public const int PatienceMs = 2_000;
+    public const int ConfirmTimeoutMs = 2_000;
 
     /// <summary>
     /// Returns the transactions that have ended within the wait. The list is empty if no manager responds.
@@ -25,7 +25,7 @@ internal static class CompletionQuery
                 ? AskAsync(session, actions, waitMs, cancellation)
                 : ListAsync(client, actions, cancellation)).ConfigureAwait(false);
         }
-        catch (Exception e) when (IsUnanswered(e))
+        catch (Exception e) when (IsNoResponse(e))
         {
             return [];
         }
@@ -37,16 +37,16 @@ internal static class CompletionQuery
         try
         {
             return action.AtManager.Session is { ManagerReportsCompletion: true } session
-                && await AskAsync(session, [action.Id], PatienceMs, cancellation).ConfigureAwait(false)
+                && await AskAsync(session, [action.Id], ConfirmTimeoutMs, cancellation).ConfigureAwait(false)
                     is [{ Kind: CompletionKind.Committed }];
         }
-        catch (Exception e) when (IsUnanswered(e))
+        catch (Exception e) when (IsNoResponse(e))
         {
             return false;
         }
     }
 
-    private static bool IsUnanswered(Exception e) =>
+    private static bool IsNoResponse(Exception e) =>
         e is IOException or CcrException or SessionLostException or ObjectDisposedException
             or OperationCanceledException;
 

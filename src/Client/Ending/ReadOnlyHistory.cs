@@ -9,29 +9,29 @@ namespace Ccr.Client;
 /// </summary>
 internal sealed class ReadOnlyHistory
 {
-    private const int Memory = 64;
+    private const int ChecksPerSighting = 64;
     private const int SetsMax = 1_000;
 
-    private readonly ConcurrentDictionary<string, int> _left = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, int> _checksLeft = new(StringComparer.Ordinal);
 
     /// <summary>True if the check for read-only branches is likely to pay off for these databases.</summary>
     public bool Expects(string databases)
     {
-        if (!_left.TryGetValue(databases, out int left) || left <= 0)
+        if (!_checksLeft.TryGetValue(databases, out int left) || left <= 0)
         {
             return false;
         }
 
-        _left[databases] = left - 1;
+        _checksLeft[databases] = left - 1;
         return true;
     }
 
     /// <summary>Records that a branch of an action over these databases has changed nothing.</summary>
     public void Seen(string databases)
     {
-        if (_left.Count < SetsMax || _left.ContainsKey(databases))
+        if (_checksLeft.Count < SetsMax || _checksLeft.ContainsKey(databases))
         {
-            _left[databases] = Memory;
+            _checksLeft[databases] = ChecksPerSighting;
         }
     }
 }

@@ -18,7 +18,7 @@ internal sealed class AttemptFence(
     /// How long writes are rejected. The attempt may have started a background loop by accident, which must not fail
     /// forever.
     /// </summary>
-    private static readonly TimeSpan Duration = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan RejectionPeriod = TimeSpan.FromMinutes(10);
 
     /// <summary>Limits a task's wait for the commit, because the commit may be waiting for that task.</summary>
     private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(30);
@@ -85,17 +85,17 @@ internal sealed class AttemptFence(
     /// <param name="target">The database or service that the task may write to.</param>
     public async ValueTask<bool> ForbidsWriteAsync(string target)
     {
-        bool? isOfWork = IsOfWork(out Task commit);
+        bool? startedByWork = IsStartedByWork(out Task commit);
         await commit.WaitAsync(CommitTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Forbids(isOfWork, target);
+        return Forbids(startedByWork, target);
     }
 
     /// <summary>The synchronous form of <see cref="ForbidsWriteAsync"/>.</summary>
     public bool ForbidsWrite(string target)
     {
-        bool? isOfWork = IsOfWork(out Task commit);
+        bool? startedByWork = IsStartedByWork(out Task commit);
         commit.Wait(CommitTimeout);
-        return Forbids(isOfWork, target);
+        return Forbids(startedByWork, target);
     }
 
     /// <summary>
@@ -104,9 +104,9 @@ internal sealed class AttemptFence(
     /// </summary>
     public async Task WarnOfNewTransactionAsync()
     {
-        bool? isOfWork = IsOfWork(out Task commit);
+        bool? startedByWork = IsStartedByWork(out Task commit);
         await commit.ConfigureAwait(false);
-        if (isOfWork == true && !HasCommitted)
+        if (startedByWork == true && !HasCommitted)
         {
             WarnOfNewTransaction();
         }
@@ -119,7 +119,7 @@ internal sealed class AttemptFence(
         + "timers and background loops outside RunAsync, or in AfterCommit. This is logged once.");
 
     /// <summary>Whether the task was started in the work's own scope. Null while the work runs.</summary>
-    private bool? IsOfWork(out Task commit)
+    private bool? IsStartedByWork(out Task commit)
     {
         // An inner scope that has ended may have had the option Suppress. A scope that has aborted the transaction
         // cannot have had that option.
@@ -133,19 +133,19 @@ internal sealed class AttemptFence(
                 return null;
             }
 
-            bool isOfWork = key is null || key == _scope || _innerScopes?.Contains(key) == true || isAborted;
-            if (isOfWork && _stage == Stage.Committing)
+            bool startedByWork = key is null || key == _scope || _innerScopes?.Contains(key) == true || isAborted;
+            if (startedByWork && _stage == Stage.Committing)
             {
                 commit = (_outcome ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
-            return isOfWork;
+            return startedByWork;
         }
     }
 
-    private bool Forbids(bool? isOfWork, string target)
+    private bool Forbids(bool? startedByWork, string target)
     {
-        if (isOfWork == false && _stage == Stage.Failed)
+        if (startedByWork == false && _stage == Stage.Failed)
         {
             log.WarnOutside(
                 OutsideWarning.LateTask,
@@ -154,12 +154,12 @@ internal sealed class AttemptFence(
                 + "or start it in AfterCommit. This is logged once.");
         }
 
-        return isOfWork == true && !HasCommitted && !HasExpired(target);
+        return startedByWork == true && !HasCommitted && !HasExpired(target);
     }
 
     private bool HasExpired(string target)
     {
-        if (_stage != Stage.Failed || time.GetElapsedTime(_failedAt) < Duration)
+        if (_stage != Stage.Failed || time.GetElapsedTime(_failedAt) < RejectionPeriod)
         {
             return false;
         }

@@ -20,19 +20,19 @@ internal static class BranchCallbacks
     {
         // The completion query is sent with the vote, so that a caller which exits after its commit still responds to
         // it.
-        using CancellationTokenSource needless = new();
-        Task<CompletionKind?> asking = callbacks.CompletionAsync(needless.Token);
+        using CancellationTokenSource cancelQuery = new();
+        Task<CompletionKind?> completionQuery = callbacks.CompletionAsync(cancelQuery.Token);
         BranchEnd[] ends = await Task.WhenAll(prepared.Select(one => one.End)).ConfigureAwait(false);
         bool isCommit = hasCommitted || Array.Exists(prepared, one => one.IsCommitOrdered);
         if (!Array.TrueForAll(ends, end => end.Outcome is DoneOutcome.Committed or DoneOutcome.HandedOver))
         {
-            await needless.CancelAsync().ConfigureAwait(false);
+            await cancelQuery.CancelAsync().ConfigureAwait(false);
             await (isCommit ? callbacks.Skip("It has heuristic damage.") : Task.CompletedTask).ConfigureAwait(false);
             return;
         }
 
         callbacks.Branches = [.. prepared.Select(one => one.Branch)];
-        CompletionKind? completion = await asking.ConfigureAwait(false);
+        CompletionKind? completion = await completionQuery.ConfigureAwait(false);
         if (isCommit || completion == CompletionKind.Committed)
         {
             await callbacks.RunCompletedAsync(completion).ConfigureAwait(false);

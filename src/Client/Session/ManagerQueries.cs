@@ -7,7 +7,7 @@ namespace Ccr.Client;
 /// </summary>
 internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : ISessionEvents, IAsyncDisposable
 {
-    private readonly SemaphoreSlim _one = new(1);
+    private readonly SemaphoreSlim _sessionLock = new(1);
     private ManagerSession? _session;
 
     public ManagerQueries(string socket, TimeProvider time)
@@ -18,15 +18,15 @@ internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : I
     /// <summary>Sends a request, and returns the response. The factory gets the request's reference number.</summary>
     /// <exception cref="CcrRefusedException">The manager rejects the request.</exception>
     /// <exception cref="IOException">The manager is unreachable, or its response is unexpected.</exception>
-    public async Task<TAnswer> AskAsync<TAnswer, TRequest>(Func<long, TRequest> request, CancellationToken cancel)
-        where TAnswer : SessionMessage
+    public async Task<TResponse> AskAsync<TResponse, TRequest>(Func<long, TRequest> request, CancellationToken cancel)
+        where TResponse : SessionMessage
         where TRequest : SessionMessage, IReferenceMessage
     {
         ManagerSession session = await SessionAsync(cancel).ConfigureAwait(false);
         try
         {
             return await session.RequestAsync(request(session.NextReference()), cancel).ConfigureAwait(false)
-                as TAnswer ?? throw new IOException("The manager sent an unexpected response.");
+                as TResponse ?? throw new IOException("The manager sent an unexpected response.");
         }
         catch (SessionLostException e)
         {
@@ -43,7 +43,7 @@ internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : I
             await session.DisposeAsync().ConfigureAwait(false);
         }
 
-        _one.Dispose();
+        _sessionLock.Dispose();
     }
 
     /// <inheritdoc/>
@@ -59,7 +59,7 @@ internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : I
     /// <summary>The current session, which is opened if there is none.</summary>
     public async Task<ManagerSession> SessionAsync(CancellationToken cancel)
     {
-        await _one.WaitAsync(cancel).ConfigureAwait(false);
+        await _sessionLock.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
             if (_session is not { IsLost: false })
@@ -78,7 +78,7 @@ internal sealed class ManagerQueries(Func<string> socket, TimeProvider time) : I
         }
         finally
         {
-            _one.Release();
+            _sessionLock.Release();
         }
     }
 }

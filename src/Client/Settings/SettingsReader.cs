@@ -88,7 +88,7 @@ internal sealed partial class SettingsReader
             if (known is null && shape is { Keys: not null, AllowsOtherKeys: false } && !node.IsList)
             {
                 string[] names = [.. shape.Keys.Where(one => one.Value.Instead is null).Select(one => one.Key)];
-                Complain(child, SettingShape.NoSetting(child.Path, names, isIgnored: !shape.RejectsOtherKeys));
+                AddProblem(child, SettingShape.NoSetting(child.Path, names, isIgnored: !shape.RejectsOtherKeys));
             }
 
             // An environment variable's name is in upper case, and cannot have a hyphen. A node's name has no upper
@@ -116,7 +116,7 @@ internal sealed partial class SettingsReader
             : null;
         if (wrong is not null)
         {
-            Complain(node, $"{node.Path} is {wrong}: write \"{node.Key}\": {shape.Example}.");
+            AddProblem(node, $"{node.Path} is {wrong}: write \"{node.Key}\": {shape.Example}.");
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed partial class SettingsReader
     /// Records a warning, or an error for a key under Partners. A partner whose Begins is ignored would commit without
     /// those Servers.
     /// </summary>
-    private void Complain(Node node, string text)
+    private void AddProblem(Node node, string text)
     {
         if (node.Path.Split(':') is [_, var key, ..] && Is(key, "Partners"))
         {

@@ -14,7 +14,7 @@ internal abstract class WaitChannel
     private static readonly ConditionalWeakTable<object, WaitChannel> ByOwner = [];
 
     private readonly ConcurrentDictionary<long, WaitReport> _received = new(1, 2);
-    private readonly TaskCompletionSource _ordered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _victimChosen = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _victim;
 
     /// <summary>The number of this part in its reports.</summary>
@@ -28,7 +28,8 @@ internal abstract class WaitChannel
 
     /// <param name="owner">An <see cref="AtomicAction"/> or a <see cref="BranchContext"/>.</param>
     public static WaitChannel Of(object owner) => ByOwner.GetValue(
-        owner, static one => one is AtomicAction root ? new RootWaitChannel(root) : new OfBranch((BranchContext)one));
+        owner,
+        static one => one is AtomicAction root ? new RootWaitChannel(root) : new BranchWaitChannel((BranchContext)one));
 
     public static WaitChannel? Find(object owner) => ByOwner.TryGetValue(owner, out WaitChannel? found) ? found : null;
 
@@ -41,7 +42,7 @@ internal abstract class WaitChannel
     public Task ProposeAsync(string error)
     {
         Send(new WaitReport(Sender, []) { Waits = true, Victim = error });
-        return _ordered.Task;
+        return _victimChosen.Task;
     }
 
     /// <summary>Accepts a report from the manager, on the receiving thread.</summary>
@@ -50,7 +51,7 @@ internal abstract class WaitChannel
         if (report.Victim is { } error)
         {
             _victim ??= Printable.Of(error);
-            _ordered.TrySetResult();
+            _victimChosen.TrySetResult();
         }
 
         if (report.Sender != Sender && _received.Count < Limits.BranchesPerActionMax)
@@ -80,7 +81,7 @@ internal abstract class WaitChannel
         }
     }
 
-    private sealed class OfBranch(BranchContext branch) : WaitChannel
+    private sealed class BranchWaitChannel(BranchContext branch) : WaitChannel
     {
         public override void Send(WaitReport report) =>
             Send(branch.Session, new WaitNotice(branch.Action, branch.Branch, report));

@@ -8,20 +8,20 @@ namespace Ccr.Client.Watching;
 /// </summary>
 internal static class DamageOrigins
 {
-    private const int Kept = 256, RouteMax = 100;
+    private const int OriginsMax = 256, RouteMax = 100;
 
-    private static readonly Queue<(LogIdentity Log, AtomicActionId Action, string Words)> Origins = [];
+    private static readonly Queue<(LogIdentity Log, AtomicActionId Action, string Text)> Origins = [];
 
     public static void Add(LogIdentity log, TransactionWatch? watch)
     {
-        string words = (watch?.Route is { } route ? $" Route: {route[..Math.Min(route.Length, RouteMax)]}." : "")
+        string text = (watch?.Route is { } route ? $" Route: {route[..Math.Min(route.Length, RouteMax)]}." : "")
             + (watch?.TraceId is { } trace ? $" Trace: {trace}." : "");
-        if (words.Length > 0 && watch!.Id is { } action)
+        if (text.Length > 0 && watch!.Id is { } action)
         {
             lock (Origins)
             {
-                _ = Origins.Count == Kept && Origins.TryDequeue(out _);
-                Origins.Enqueue((log, action, words));
+                _ = Origins.Count == OriginsMax && Origins.TryDequeue(out _);
+                Origins.Enqueue((log, action, text));
             }
         }
     }
@@ -31,7 +31,7 @@ internal static class DamageOrigins
     {
         lock (Origins)
         {
-            return Origins.LastOrDefault(one => one.Log == log && one.Action.Equals(action)).Words ?? "";
+            return Origins.LastOrDefault(one => one.Log == log && one.Action.Equals(action)).Text ?? "";
         }
     }
 }

@@ -17,19 +17,19 @@ internal static class EventOrder
         foreach (TraceEvent item in ordered)
         {
             var key = (item.From, item.To, item.What);
-            int open = sent.GetValueOrDefault(key);
+            int unmatched = sent.GetValueOrDefault(key);
             if (!BetweenManagers(item))
             {
                 kept.Add(item);
             }
             else if (item.From == WirePhrases.ManagerLabel + item.Node)
             {
-                sent[key] = open + 1;
+                sent[key] = unmatched + 1;
                 kept.Add(item);
             }
-            else if (open > 0)
+            else if (unmatched > 0)
             {
-                sent[key] = open - 1;
+                sent[key] = unmatched - 1;
             }
             else
             {

@@ -15,7 +15,7 @@ internal sealed record FailureReason(string Subject, string Code, string Text)
     /// <summary>
     /// True for a violated constraint. Programs cause these on purpose, for example to skip a duplicate message.
     /// </summary>
-    public bool IsOfData => Code is ['2', '3', _, _, _];
+    public bool IsConstraintViolation => Code is ['2', '3', _, _, _];
 
     /// <summary>The message without its subject prefix, for a text that has already named the subject.</summary>
     public string Detail => WirePhrases.About(Subject) is var prefix

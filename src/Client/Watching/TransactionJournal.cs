@@ -103,7 +103,7 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
             {
                 // Violated constraints count only if nothing has committed for a long time, as after a faulty
                 // migration.
-                if (!failure.IsOfData || _committedAt is not { } last || now - last > RunSeconds)
+                if (!failure.IsConstraintViolation || _committedAt is not { } last || now - last > RunSeconds)
                 {
                     (second.Failed, _failedInRow) = (second.Failed + 1, _failedInRow + 1);
                 }

@@ -78,8 +78,8 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
                 : (error as DbException)?.SqlState ?? DatabaseErrors.ImpliedStateOf(error)
                 ?? (error as CcrRefusedException)?.Refusal.Code.ToString()
                     ?? error.GetType().Name;
-            string text = error.InnerException is TimeoutException { Message: var late } && late != error.Message
-                ? $"{Printable.Clause(error.Message)}: {late}"
+            string text = error.InnerException is TimeoutException { Message: var detail } && detail != error.Message
+                ? $"{Printable.Clause(error.Message)}: {detail}"
                 : error.Message;
             Note(new FailureReason(subject, code, text));
         }

@@ -42,7 +42,7 @@ internal static class BranchAwareConnection
             .DefineDynamicAssembly(new AssemblyName(RetryingStrategy.AssemblyName), AssemblyBuilderAccess.Run)
             .DefineDynamicModule(RetryingStrategy.AssemblyName)
             .DefineType(parent.FullName!, TypeAttributes.Public | TypeAttributes.Sealed, parent);
-        Array.ForEach(parent.GetConstructors(), inherited => Repeat(type, inherited));
+        Array.ForEach(parent.GetConstructors(), inherited => CopyConstructor(type, inherited));
 
         ILGenerator code = type.DefineMethod(
             getter.Name, MethodAttributes.Public | MethodAttributes.Virtual | MethodAttributes.HideBySig,
@@ -55,7 +55,7 @@ internal static class BranchAwareConnection
     }
 
     /// <summary>Copies a base constructor, with its parameters' default values, which the container uses too.</summary>
-    private static void Repeat(TypeBuilder type, ConstructorInfo inherited)
+    private static void CopyConstructor(TypeBuilder type, ConstructorInfo inherited)
     {
         ParameterInfo[] parameters = inherited.GetParameters();
         ConstructorBuilder own = type.DefineConstructor(

@@ -13,7 +13,7 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
 
     /// <summary>A service may prepare its branch while the request still disposes of the context.</summary>
     private readonly Lock _disposal = new();
-    private Dictionary<Savepoint, Part>? _parts;
+    private Dictionary<Savepoint, SavepointState>? _states;
     private bool _isRestoring;
 
     /// <summary>
@@ -33,14 +33,14 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
     {
         for (Savepoint? open = _isRestoring ? null : unit.NoteWork(); open is not null; open = open.Parent)
         {
-            Part part = PartOf(open);
+            SavepointState state = StateOf(open);
             if (before != EntityState.Detached)
             {
-                part.HasChangedOlder |= !part.Tracked.Contains(entry.Entity);
+                state.HasChangedOlder |= !state.Tracked.Contains(entry.Entity);
             }
-            else if (part.Tracked.Add(entry.Entity) && entry.EntityState == EntityState.Added)
+            else if (state.Tracked.Add(entry.Entity) && entry.EntityState == EntityState.Added)
             {
-                part.Generated.Remember(entry.Entity, entry.EntityType);
+                state.Generated.Remember(entry.Entity, entry.EntityType);
             }
         }
     }
@@ -68,16 +68,16 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
         }
     }
 
-    public void Save(Savepoint savepoint) => PartOf(savepoint).Snapshot = EntrySnapshot.OfAll(entries);
+    public void Save(Savepoint savepoint) => StateOf(savepoint).Snapshot = EntrySnapshot.OfAll(entries);
 
-    public void Release(Savepoint savepoint) => _parts?.Remove(savepoint);
+    public void Release(Savepoint savepoint) => _states?.Remove(savepoint);
 
     public void RollBack(Savepoint savepoint)
     {
-        Part part = PartOf(savepoint);
-        InternalEntityEntry[] older = [.. entries.Entries.Where(one => !part.Tracked.Contains(one.Entity))];
-        if (part.Snapshot is null
-            && (part.HasChangedOlder || older.Any(one => UnsavedChanges.AreIn(one, part.Tracked.Contains))))
+        SavepointState state = StateOf(savepoint);
+        InternalEntityEntry[] older = [.. entries.Entries.Where(one => !state.Tracked.Contains(one.Entity))];
+        if (state.Snapshot is null
+            && (state.HasChangedOlder || older.Any(one => UnsavedChanges.AreIn(one, state.Tracked.Contains))))
         {
             // The change may be from before the savepoint, or from its work.
             savepoint.Obstacle ??= $"The {entries.Context.GetType().Name} has changed an entity from before the "
@@ -85,9 +85,9 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
             return;
         }
 
-        EntrySnapshot[] kept = part.Snapshot ?? [.. older.Select(one => new EntrySnapshot(one))];
+        EntrySnapshot[] kept = state.Snapshot ?? [.. older.Select(one => new EntrySnapshot(one))];
         entries.Context.ChangeTracker.Clear();
-        part.Generated.Reset();
+        state.Generated.Reset();
         _isRestoring = true;
         try
         {
@@ -99,11 +99,11 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
         }
     }
 
-    private Part PartOf(Savepoint savepoint) =>
-        (_parts ??= []).TryGetValue(savepoint, out Part? part) ? part : _parts[savepoint] = new();
+    private SavepointState StateOf(Savepoint savepoint) =>
+        (_states ??= []).TryGetValue(savepoint, out SavepointState? state) ? state : _states[savepoint] = new();
 
     /// <summary>What has happened in the context since one savepoint.</summary>
-    private sealed class Part
+    private sealed class SavepointState
     {
         /// <summary>
         /// The entities at the savepoint. Null if the transaction first used the context inside this savepoint.

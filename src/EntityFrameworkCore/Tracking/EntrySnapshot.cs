@@ -22,12 +22,12 @@ internal sealed class EntrySnapshot
 
     public EntrySnapshot(IUpdateEntry entry)
     {
-        EntityEntry open = entry.ToEntityEntry();
-        (_entity, _type, _state) = (open.Entity, entry.EntityType, entry.EntityState);
+        EntityEntry publicEntry = entry.ToEntityEntry();
+        (_entity, _type, _state) = (publicEntry.Entity, entry.EntityType, entry.EntityState);
         _members = new(_entity, _type);
         _hasModifiedCollection = _state == EntityState.Modified && _type.GetFlattenedComplexProperties()
             .Any(one => ObjectSnapshot.IsCollection(one)
-                && (one.DeclaringType is IComplexType || open.Member(one.Name).IsModified)); // assume so if nested
+                && (one.DeclaringType is IComplexType || publicEntry.Member(one.Name).IsModified)); // assumed if nested
         _loaded = [.. ObjectSnapshot.NavigationsOf(_type).Where(((InternalEntityEntry)entry).IsLoaded)
             .Select(one => one.Name)];
         foreach (IProperty property in _type.GetFlattenedProperties())
@@ -92,12 +92,12 @@ internal sealed class EntrySnapshot
     private void Attach(InternalEntityEntry inner)
     {
         IUpdateEntry entry = inner;
-        EntityEntry open = entry.ToEntityEntry();
+        EntityEntry publicEntry = entry.ToEntityEntry();
         _shadows.ForEach(one => inner[one.Property] = one.Value);
         _temporaries.ForEach(one => inner.SetTemporaryValue(one.Property, one.Value, setModified: false));
 
         // Modified marks all members. It is the only way to mark a complex collection with the API of EF Core 8.
-        open.State = _state == EntityState.Modified && !_hasModifiedCollection ? EntityState.Unchanged : _state;
+        publicEntry.State = _state == EntityState.Modified && !_hasModifiedCollection ? EntityState.Unchanged : _state;
         _modified.ForEach(entry.SetPropertyModified);
         _originals.ForEach(one => entry.SetOriginalValue(one.Property, one.Value));
         foreach (IProperty same in _type.GetFlattenedProperties().Except(_modified).Where(entry.IsModified))
@@ -108,6 +108,6 @@ internal sealed class EntrySnapshot
             }
         }
 
-        Array.ForEach(_loaded, name => open.Navigation(name).IsLoaded = true);
+        Array.ForEach(_loaded, name => publicEntry.Navigation(name).IsLoaded = true);
     }
 }

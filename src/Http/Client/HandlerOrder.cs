@@ -25,9 +25,9 @@ internal sealed class HandlerOrder : IHttpMessageHandlerBuilderFilter
 
         // A handler that was added earlier may send requests of its own. A second Ccr handler stays at the old
         // position, so that those requests still join the action.
-        if (handlers.IndexOf(last) is > 0 and int place)
+        if (handlers.IndexOf(last) is > 0 and int position)
         {
-            handlers.Insert(place, last.Second());
+            handlers.Insert(position, last.Second());
         }
 
         Array.ForEach(ours, handler => handlers.Remove(handler));

@@ -24,7 +24,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     private int _provisional;
     private int _final;
     private bool _hasSucceeded;
-    private bool _isOver;
+    private bool _hasEnded;
     private volatile Refusal? _effectOutside;
     private volatile HttpStatusCode _confirmedStatus;
 
@@ -36,7 +36,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     /// </summary>
     public void Begin()
     {
-        Carry(request, attempt: null);
+        SetHeaders(request, attempt: null);
         Current.Value = this;
     }
 
@@ -93,7 +93,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     {
         lock (_lock)
         {
-            _isOver = true;
+            _hasEnded = true;
             return KindOf(response) switch
             {
                 ResponseKind.Final => true,
@@ -112,7 +112,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     {
         lock (_lock)
         {
-            _isOver = true;
+            _hasEnded = true;
             return areCounted && _provisional + _final == _sent && !_hasSucceeded;
         }
     }
@@ -144,7 +144,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
             ? values.ToString() == context
             : message.Method == _method && TargetOf(message) == _target;
 
-    private void Carry(HttpRequestMessage message, int? attempt)
+    private void SetHeaders(HttpRequestMessage message, int? attempt)
     {
         message.Headers.Remove(RequestContext.Header);
         message.Headers.Remove(ResponseMarks.AttemptHeader);
@@ -164,7 +164,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
 
         lock (_lock)
         {
-            return _isOver
+            return _hasEnded
                 ? throw new InvalidOperationException(
                     "This request was not sent, because its caller already has a result for it.")
                 : ++_sent;
@@ -195,7 +195,7 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
             RequestAttempts attempts, HttpRequestMessage request, CancellationToken cancellation)
         {
             int attempt = attempts.Next();
-            attempts.Carry(request, attempt);
+            attempts.SetHeaders(request, attempt);
             HttpResponseMessage response = await base.SendAsync(request, cancellation).ConfigureAwait(false);
             await attempts.ConfirmAsync(request, response, attempt, InnerHandler!, cancellation).ConfigureAwait(false);
             attempts.Count(response);

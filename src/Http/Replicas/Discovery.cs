@@ -72,10 +72,10 @@ internal static class Discovery
     /// </summary>
     public static async Task RespondAsync(HttpContext http, string service, IServiceNetwork network)
     {
-        string[] asked = http.Request.Headers[Name].ToString().Split(';');
-        bool isAddressed = Uri.UnescapeDataString(asked[0]) == service;
+        string[] fields = http.Request.Headers[Name].ToString().Split(';');
+        bool isAddressed = Uri.UnescapeDataString(fields[0]) == service;
         string? text = isAddressed
-            ? await network.IntroduceAsync(asked is not [_, "idle", ..], http.RequestAborted).ConfigureAwait(false)
+            ? await network.IntroduceAsync(fields is not [_, "idle", ..], http.RequestAborted).ConfigureAwait(false)
             : null;
         if (text is not null)
         {

@@ -65,17 +65,17 @@ internal sealed class ForwardedBody(PipeReader body) : HttpContent
 
     private async Task CopyAsync(Stream to, CancellationToken cancellation)
     {
-        using CancellationTokenSource either =
+        using CancellationTokenSource linked =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended.Token);
-        await to.FlushAsync(either.Token).ConfigureAwait(false); // the headers
+        await to.FlushAsync(linked.Token).ConfigureAwait(false); // the headers
         for (bool isLast = false; !isLast;)
         {
-            ReadResult read = await body.ReadAsync(either.Token).ConfigureAwait(false);
+            ReadResult read = await body.ReadAsync(linked.Token).ConfigureAwait(false);
             try
             {
                 foreach (ReadOnlyMemory<byte> part in read.Buffer)
                 {
-                    await to.WriteAsync(part, either.Token).ConfigureAwait(false);
+                    await to.WriteAsync(part, linked.Token).ConfigureAwait(false);
                 }
             }
             finally
@@ -84,7 +84,7 @@ internal sealed class ForwardedBody(PipeReader body) : HttpContent
             }
 
             isLast = read.IsCompleted;
-            await (isLast ? Task.CompletedTask : to.FlushAsync(either.Token)).ConfigureAwait(false);
+            await (isLast ? Task.CompletedTask : to.FlushAsync(linked.Token)).ConfigureAwait(false);
         }
     }
 }

@@ -32,7 +32,7 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
 
         return http => http.Request.Headers.ContainsKey(Discovery.Name)
             ? Discovery.RespondAsync(http, service.Name, network)
-            : _forwarder is not null && OwnerElsewhere(Arrived(http.Request)) is var (node, epoch)
+            : _forwarder is not null && RemoteOwnerOf(NoteArrival(http.Request)) is var (node, epoch)
                 ? ForwardAsync(http, node, epoch, next)
                 : next(http);
     }
@@ -64,7 +64,7 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
     /// Returns the context of a request for this service, or null. Such a request shows that the load balancer routes
     /// to this replica. Other requests do not, because they may be health checks.
     /// </summary>
-    private RequestContext? Arrived(HttpRequest request)
+    private RequestContext? NoteArrival(HttpRequest request)
     {
         _ = RequestContext.TryParse(request.Headers[RequestContext.Header], out RequestContext? context);
         context ??= ResponseMarker.GrpcContextOf(request) ?? ResponseQuery.ContextOf(request);
@@ -77,7 +77,7 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
         return context;
     }
 
-    private (NodeName Node, uint Epoch)? OwnerElsewhere(RequestContext? context) =>
+    private (NodeName Node, uint Epoch)? RemoteOwnerOf(RequestContext? context) =>
         context is { Branch: { } branch } && SlotNames.IsShared(branch.Initiator.Node)
         && branch.Initiator.Node != service.Server?.Manager?.Node && branch.Suffix.TryGetCounter(out uint epoch, out _)
             ? (branch.Initiator.Node, epoch)

@@ -42,14 +42,14 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
             return RunAsync(http, next);
         }
 
-        if (ResponseQuery.ContextOf(http.Request) is { } asked)
+        if (ResponseQuery.ContextOf(http.Request) is { } queried)
         {
-            return ResponseQuery.RespondAsync(http, asked, service.ResponseTo(asked));
+            return ResponseQuery.RespondAsync(http, queried, service.ResponseTo(queried));
         }
 
-        if (GrpcContextOf(http.Request) is { } ofCall)
+        if (GrpcContextOf(http.Request) is { } grpcContext)
         {
-            Of(http, ofCall, service);
+            Of(http, grpcContext, service);
         }
 
         return next(http);

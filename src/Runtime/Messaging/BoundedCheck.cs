@@ -9,13 +9,13 @@ internal delegate string? WhyUnfinished(OutboxAction action);
 /// <summary>
 /// Runs one check at a time, with a timeout. A check that hangs must not delay the messages that do not need it.
 /// </summary>
-/// <param name="whyLate">The reason to report while a check has no result.</param>
+/// <param name="timeoutReason">The reason to report while a check has no result.</param>
 /// <param name="time">The clock.</param>
-internal sealed class BoundedCheck(string whyLate, TimeProvider time)
+internal sealed class BoundedCheck(string timeoutReason, TimeProvider time)
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan AfterFailure = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan TimeoutAfterFailure = TimeSpan.FromMilliseconds(200);
 
     private Task<WhyUnfinished>? _last;
 
@@ -23,10 +23,10 @@ internal sealed class BoundedCheck(string whyLate, TimeProvider time)
     {
         if (_last is { IsCompleted: false })
         {
-            return _ => whyLate;
+            return _ => timeoutReason;
         }
 
-        TimeSpan timeout = _last is { IsCompletedSuccessfully: false } ? AfterFailure : Timeout;
+        TimeSpan timeout = _last is { IsCompletedSuccessfully: false } ? TimeoutAfterFailure : Timeout;
         _last = check();
         try
         {
@@ -34,7 +34,7 @@ internal sealed class BoundedCheck(string whyLate, TimeProvider time)
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
-            string why = _last.IsCompleted ? Printable.Clause(e.Message) : whyLate;
+            string why = _last.IsCompleted ? Printable.Clause(e.Message) : timeoutReason;
             return _ => why;
         }
     }

@@ -10,7 +10,7 @@ internal sealed class Delivered
     public List<Rejection> Rejected { get; } = [];
 
     /// <summary>The rows whose send is still in flight after the page has ended.</summary>
-    public List<OutboxRow> UnderWay { get; } = [];
+    public List<OutboxRow> InFlight { get; } = [];
 
     /// <summary>Why nothing more can be sent for now, or null.</summary>
     public Exception? Failure { get; set; }
@@ -26,7 +26,7 @@ internal sealed class Delivered
 
     public IEnumerable<OutboxRow> Untried(IEnumerable<OutboxRow> rows)
     {
-        HashSet<OutboxRow> tried = [.. Rejected.Select(one => one.Row), .. UnderWay];
+        HashSet<OutboxRow> tried = [.. Rejected.Select(one => one.Row), .. InFlight];
         return rows.Where(row => !Confirmed.Contains(row.Seq) && !tried.Contains(row));
     }
 }

@@ -12,7 +12,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     private const int FailuresOfOutage = 32;
 
     /// <summary>The limit of calls in flight, which bounds the memory for destinations that hang.</summary>
-    private const int UnderWayMax = 1_000;
+    private const int InFlightMax = 1_000;
 
     /// <summary>
     /// The time budget of a page. Many messages of one key need a call each, and must not keep all other keys waiting.
@@ -21,7 +21,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
 
     private readonly SenderCalls _calls = new(createSender, time);
     private readonly BatchSize _size = new();
-    private readonly List<(Task<CallResult> Call, bool GoesAlone, bool IsOnly)> _underWay = [];
+    private readonly List<(Task<CallResult> Call, bool GoesAlone, bool BlocksDestination)> _inFlight = [];
     private int _failures;
 
     public Destinations Destinations { get; } = new(time);
@@ -30,7 +30,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     public Action? CallFinished { get; set; }
 
     /// <summary>True while the result of a call that is expected to succeed has not been collected.</summary>
-    public bool IsSending => _underWay.Exists(call => !call.GoesAlone);
+    public bool IsSending => _inFlight.Exists(call => !call.GoesAlone);
 
     /// <summary>
     /// Sends rows that are sorted by sequence number. Rows with the same key go into successive calls. Never throws.
@@ -62,15 +62,15 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     /// <summary>Returns the result of a finished call that has outlasted its page, or null.</summary>
     public async ValueTask<(OutboxRow[] Rows, Delivered Result)?> TakeFinishedAsync()
     {
-        if (_underWay.FindIndex(one => one.Call.IsCompleted) is not (>= 0 and int index))
+        if (_inFlight.FindIndex(one => one.Call.IsCompleted) is not (>= 0 and int index))
         {
             return null;
         }
 
-        (CallResult call, Delivered result) = (await _underWay[index].Call.ConfigureAwait(false), new());
-        Destinations.Of(call.Rows[0]).IsBusy &= !_underWay[index].IsOnly;
-        _underWay.RemoveAt(index);
-        Take(call, result);
+        (CallResult call, Delivered result) = (await _inFlight[index].Call.ConfigureAwait(false), new());
+        Destinations.Of(call.Rows[0]).IsBusy &= !_inFlight[index].BlocksDestination;
+        _inFlight.RemoveAt(index);
+        RecordResult(call, result);
         if (call.Failure is null)
         {
             Destinations.Of(call.Rows[0]).ResumeSeq = call.Rows[0].Seq;
@@ -99,7 +99,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     }
 
     /// <summary>How long the other destinations wait for a concurrent call.</summary>
-    private static TimeSpan PatienceFor(OutboxRow[] rows) => PageTime + (rows.Length * TimeOfRow);
+    private static TimeSpan WaitTimeFor(OutboxRow[] rows) => PageTime + (rows.Length * TimeOfRow);
 
     private async Task SendBatchAsync(List<OutboxRow> left, Delivered result, long start, CancellationToken stop)
     {
@@ -123,7 +123,7 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
                 }
                 else
                 {
-                    Take(call, result);
+                    RecordResult(call, result);
                 }
             }
 
@@ -167,14 +167,14 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
     private async Task<List<CallResult>> CallAsync(OutboxRow[][] calls, Delivered result, CancellationToken stop)
     {
         Task<CallResult>[] results = [.. calls.Select(rows => _calls.SendAsync(rows, TimeoutOf(rows), stop))];
-        if (!_calls.AreConcurrent || _underWay.Count >= UnderWayMax)
+        if (!_calls.AreConcurrent || _inFlight.Count >= InFlightMax)
         {
             return [.. await Task.WhenAll(results).ConfigureAwait(false)];
         }
 
         Task quick = Task.WhenAll(results.Where((_, i) => Destinations.Find(calls[i][0]) is not { } known
             || !(Destinations.GoesAlone(calls[i][0]) ? known.HasHung : known.IsSlow)));
-        await quick.WaitAsync(calls.Max(PatienceFor), time, stop)
+        await quick.WaitAsync(calls.Max(WaitTimeFor), time, stop)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         List<CallResult> finished = [];
         foreach ((OutboxRow[] rows, Task<CallResult> call) in calls.Zip(results))
@@ -187,33 +187,33 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
 
             // A suspect row must not block the other messages of a destination that works.
             (Destination destination, bool goesAlone) = (Destinations.Of(rows[0]), Destinations.GoesAlone(rows[0]));
-            bool isOnly = !goesAlone || destination.Failures > 0;
-            destination.IsBusy |= isOnly;
-            _underWay.Add((call, goesAlone, isOnly));
-            result.UnderWay.AddRange(rows);
+            bool blocksDestination = !goesAlone || destination.Failures > 0;
+            destination.IsBusy |= blocksDestination;
+            _inFlight.Add((call, goesAlone, blocksDestination));
+            result.InFlight.AddRange(rows);
             _ = call.ContinueWith(_ => CallFinished?.Invoke(), TaskScheduler.Default);
         }
 
         return finished;
     }
 
-    private void Take(CallResult call, Delivered result)
+    private void RecordResult(CallResult call, Delivered result)
     {
         result.Confirmed.UnionWith(call.Confirmed);
         result.Rejected.AddRange(call.Rejected);
         Destination? own = _calls.AreConcurrent ? Destinations.Of(call.Rows[0]) : null;
         if (call.Failure is not { } failure)
         {
-            own?.IsSlow = call.Took > PatienceFor(call.Rows);
+            own?.IsSlow = call.Took > WaitTimeFor(call.Rows);
             if (!call.WasTraced)
             {
                 (own?.Size ?? _size).Succeeded(call.Rows.Length, call.Took);
             }
 
-            result.HasRecovered |= Destinations.Answered(call);
+            result.HasRecovered |= Destinations.Responded(call);
             _failures = 0;
         }
-        else if (call.Rows is [var only] && Destinations.IsGuilty(only))
+        else if (call.Rows is [var only] && Destinations.IsPoisonMessage(only))
         {
             result.Rejected.Add(new Rejection(only, failure.Message, failure));
         }
@@ -222,14 +222,14 @@ internal sealed class Delivery(Func<IMessageSender> createSender, TimeProvider t
             if (call is { HasHung: true, Rows.Length: > 1 })
             {
                 (own?.Size ?? _size).TimedOut();
-                Destinations.Suspect(call.Unanswered);
+                Destinations.Suspect(call.UnresolvedRows);
             }
 
-            Fail(call, result);
+            RecordFailure(call, result);
         }
     }
 
-    private void Fail(CallResult call, Delivered result)
+    private void RecordFailure(CallResult call, Delivered result)
     {
         if (!MessageHeaders.HaveOneRoute(call.Rows))
         {

@@ -140,7 +140,7 @@ internal sealed class Destinations(TimeProvider time)
     /// <summary>
     /// Records a call that did not fail. Returns true if a failing destination has thereby recovered.
     /// </summary>
-    public bool Answered(CallResult call)
+    public bool Responded(CallResult call)
     {
         bool hasRecovered = false;
         _successes += call.Confirmed.Count;
@@ -190,7 +190,8 @@ internal sealed class Destinations(TimeProvider time)
     }
 
     /// <summary>True if a row has now failed alone both before and after its destination has worked.</summary>
-    public bool IsGuilty(OutboxRow row) => Find(row) is { Failures: 0 } one && one.Suspects.GetValueOrDefault(row.Seq);
+    public bool IsPoisonMessage(OutboxRow row) =>
+        Find(row) is { Failures: 0 } one && one.Suspects.GetValueOrDefault(row.Seq);
 
     /// <summary>Records a failed call whose rows have one destination.</summary>
     /// <param name="call">The call.</param>

@@ -10,7 +10,7 @@ internal sealed class InboxKeeper(MessageDatabase database, TimeSpan retention, 
 {
     private const int RowsAtOnce = 1_000;
 
-    private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1), Longest = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan IntervalMin = TimeSpan.FromSeconds(1), IntervalMax = TimeSpan.FromMinutes(1);
 
     private readonly PeriodicJob _job = new("the cleanup of the inbox", TimeSpan.Zero, database.Time, logger);
     private volatile bool _isReady;
@@ -22,7 +22,7 @@ internal sealed class InboxKeeper(MessageDatabase database, TimeSpan retention, 
     public long RetentionSeconds => (long)Math.Ceiling(retention.TotalSeconds);
 
     public Task ProvideAsync(CancellationToken cancel) => _isReady ? Task.CompletedTask
-        : database.UseApartAsync(connection => TryProvideAsync(connection, isNeeded: true, cancel), cancel);
+        : database.UseDetachedAsync(connection => TryProvideAsync(connection, isNeeded: true, cancel), cancel);
 
     /// <summary>Makes the next use check the tables again, because they may have been dropped.</summary>
     public void Forget() => _isReady = false;
@@ -53,7 +53,9 @@ internal sealed class InboxKeeper(MessageDatabase database, TimeSpan retention, 
             }
         }
 
-        _job.Interval = !_isReady ? Shortest * Math.Min(2 + _failures, 30) : retention < Longest ? retention : Longest;
+        _job.Interval = !_isReady ? IntervalMin * Math.Min(2 + _failures, 30)
+            : retention < IntervalMax ? retention
+            : IntervalMax;
     }
 
     private async Task<bool> DeleteExpiredAsync(DbConnection connection, CancellationToken stop)

@@ -65,7 +65,7 @@ internal sealed class MessageDatabase : IAsyncDisposable
     /// Like <see cref="UseAsync"/>, but outside the caller's ambient transaction. The work is repeated if its
     /// connection was broken.
     /// </summary>
-    public Task<T> UseApartAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel) =>
+    public Task<T> UseDetachedAsync<T>(Func<DbConnection, Task<T>> use, CancellationToken cancel) =>
         DetachedTask.Run(() => _pool.RepeatAsync(use, cancel));
 
     public ValueTask DisposeAsync() => new(_pool.CloseRestingAsync());

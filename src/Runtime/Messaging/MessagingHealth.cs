@@ -16,9 +16,9 @@ internal sealed class MessagingHealth(
     OutboxRelay? outbox, OtherOutbox[] others, InboxKeeper? inbox, RunningConsumers consumers, TimeProvider time)
     : IHealthSource
 {
-    private const int ResultLastsMs = 200, ResultLastsMsMax = 10_000;
+    private const int CacheMsMin = 200, CacheMsMax = 10_000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
     private Task<NodeHealth>? _check;
@@ -46,7 +46,7 @@ internal sealed class MessagingHealth(
 
         try
         {
-            findings.Include(await check.WaitAsync(Patience, time, cancellation).ConfigureAwait(false));
+            findings.Include(await check.WaitAsync(CheckTimeout, time, cancellation).ConfigureAwait(false));
         }
         catch (TimeoutException)
         {
@@ -83,12 +83,12 @@ internal sealed class MessagingHealth(
         long tookMs = isCounted ? time.NowMs() - startMs : 0;
         if (inbox is not null)
         {
-            await CheckAsync(findings, "inbox", inbox.Database, () => inbox.Database.UseApartAsync(
+            await CheckAsync(findings, "inbox", inbox.Database, () => inbox.Database.UseDetachedAsync(
                 connection => inbox.TryProvideAsync(connection, isNeeded: false, default), default))
                 .ConfigureAwait(false);
         }
 
-        _expiresMs = time.NowMs() + Math.Clamp(10 * tookMs, ResultLastsMs, ResultLastsMsMax);
+        _expiresMs = time.NowMs() + Math.Clamp(10 * tookMs, CacheMsMin, CacheMsMax);
         return findings.ToReport();
     }
 
@@ -115,6 +115,6 @@ internal sealed class MessagingHealth(
 
     private async Task ReportAsync(HealthFindings findings, MessageDatabase database) => OutboxHealth.Report(
         findings, database.Name, database.Statements,
-        await database.UseApartAsync(connection => CountAsync(connection, default), default).ConfigureAwait(false),
+        await database.UseDetachedAsync(connection => CountAsync(connection, default), default).ConfigureAwait(false),
         outbox!.WhyWaiting);
 }

@@ -14,7 +14,7 @@ internal sealed class OtherOutbox(MessageDatabase database, string application)
     /// <summary>
     /// How long a missing outbox is cached. Most databases never have one, and need no query for each report.
     /// </summary>
-    private const int AbsentLastsMs = 60_000;
+    private const int AbsentCacheMs = 60_000;
 
     private readonly OutboxTable _table = new(database.Statements, application);
     private readonly Probe<List<OutboxGroup>> _probe = new(DatabaseLimits.Patience, database.Time);
@@ -39,7 +39,7 @@ internal sealed class OtherOutbox(MessageDatabase database, string application)
     {
         try
         {
-            return await database.UseApartAsync(
+            return await database.UseDetachedAsync(
                 async connection =>
                     await database.Statements.OutboxTables.ExistAsync(connection, cancel).ConfigureAwait(false)
                         ? await _table.GroupsAsync(connection, cancel).ConfigureAwait(false)
@@ -54,7 +54,7 @@ internal sealed class OtherOutbox(MessageDatabase database, string application)
 
     private List<OutboxGroup> Absent()
     {
-        Volatile.Write(ref _absentUntilMs, database.Time.NowMs() + AbsentLastsMs);
+        Volatile.Write(ref _absentUntilMs, database.Time.NowMs() + AbsentCacheMs);
         return [];
     }
 }

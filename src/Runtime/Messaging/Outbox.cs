@@ -71,7 +71,8 @@ public sealed class Outbox : ICcrOutbox
             [
                 new("application", relay.Table.Application), new("id", message.Id),
                 new("destination", message.Destination), new("headers", headers), new("body", body),
-                new("action", written.Action), new("origin", origin), .. OrderOf(relay, message.Key, hash, written),
+                new("action", written.Action), new("origin", origin),
+                .. KeyParametersOf(relay, message.Key, hash, written),
             ];
             (long number, bool isFinal) = (await Sql.RowsAsync(
                 connection, database.Statements.AddMessage(database.NameOnServer, shape),
@@ -109,7 +110,8 @@ public sealed class Outbox : ICcrOutbox
         : $"UPDATE {relay.Database.Statements.OutboxByNumberIn(relay.Database.NameOnServer)} "
             + $"SET action = '{written.Action}' WHERE {relay.Table.Numbered(written.Numbers)}";
 
-    private static Parameter[] OrderOf(OutboxRelay relay, string? key, long? keyHash, WrittenMessages written) =>
+    private static Parameter[] KeyParametersOf(
+        OutboxRelay relay, string? key, long? keyHash, WrittenMessages written) =>
         keyHash is { } hash && relay.Origin.Deleted is var deleted
             ?
             [

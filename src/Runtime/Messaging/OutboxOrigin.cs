@@ -17,7 +17,7 @@ namespace Ccr.Messaging;
 internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, ILogger logger)
 {
     /// <summary>How long an origin is cached. Behind a pooler the server can change without a new connection.</summary>
-    private static readonly TimeSpan Lasts = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan BeatInterval = TimeSpan.FromSeconds(6);
 
@@ -40,7 +40,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
 
     /// <summary>The origin for a new message. The first call may create the tables.</summary>
     public async ValueTask<string> ProvideAsync(CancellationToken cancel) => _current
-        ?? (await database.UseApartAsync(connection => ReadAsync(connection, isNeeded: true, cancel), cancel)
+        ?? (await database.UseDetachedAsync(connection => ReadAsync(connection, isNeeded: true, cancel), cancel)
             .ConfigureAwait(false))!;
 
     /// <summary>Makes the next use check the tables and read the origin again.</summary>
@@ -58,7 +58,7 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
     /// transaction.
     /// </summary>
     public Task RenewAsync(DbConnection connection, CancellationToken cancel) =>
-        _opened == database.Opened && database.Time.GetElapsedTime(_readAt) < Lasts
+        _opened == database.Opened && database.Time.GetElapsedTime(_readAt) < CacheDuration
             ? Task.CompletedTask
             : ReadAsync(connection, isNeeded: false, cancel);
 

@@ -51,7 +51,7 @@ internal sealed class OutboxPass(long after, long last, IReadOnlySet<string>? co
     /// <summary>True if a ready message was skipped only because an earlier message of its key was not sent.</summary>
     public bool HasLeftReady { get; set; }
 
-    public bool IsOfCommitted(OutboxRow row) => committed!.Contains(row.Action);
+    public bool IsJustCommitted(OutboxRow row) => committed!.Contains(row.Action);
 
     /// <summary>
     /// The lowest sequence number, before this page, that an earlier message with one of the page's keys can have. A

@@ -19,7 +19,7 @@ internal sealed class OutboxRelay
     /// <summary>
     /// Other replicas skip rows while their send is in flight. This time is a little longer than the send's timeout.
     /// </summary>
-    private const int UnderWaySeconds = 35;
+    private const int InFlightSeconds = 35;
 
     private readonly Delivery _delivery;
     private readonly UnfinishedTransactions _unfinished;
@@ -163,7 +163,7 @@ internal sealed class OutboxRelay
         OutboxPass? pass = _own ?? _committed.Take(kept: null);
         while (pass is { IsOver: false } && await ReadAsync(connection, pass, stop).ConfigureAwait(false) is { } page)
         {
-            await MarkAsync(connection, page.Where(pass.IsOfCommitted), stop).ConfigureAwait(false);
+            await MarkAsync(connection, page.Where(pass.IsJustCommitted), stop).ConfigureAwait(false);
             await Table.EndPageAsync(connection, [], [], wasRead: true, stop).ConfigureAwait(false);
             pass.Advance(page, [], new Delivered());
         }
@@ -189,7 +189,7 @@ internal sealed class OutboxRelay
             (_sweep, _sweepDueMs, _sweepEarliestMs, _owesSweep) = (null, 0, 0, true);
         }
 
-        await Table.PostponeAsync(connection, result.UnderWay, UnderWaySeconds, stop).ConfigureAwait(false);
+        await Table.PostponeAsync(connection, result.InFlight, InFlightSeconds, stop).ConfigureAwait(false);
         if (wasRead || result.Confirmed.Count + result.Rejected.Count > 0)
         {
             await Table.EndPageAsync(connection, result.Confirmed, result.Rejected, wasRead, stop)
@@ -340,7 +340,7 @@ internal sealed class OutboxRelay
             return null;
         }
 
-        Func<OutboxRow, bool> isReady = row => (row.IsDue || row.Attempts == 0) && pass.IsOfCommitted(row);
+        Func<OutboxRow, bool> isReady = row => (row.IsDue || row.Attempts == 0) && pass.IsJustCommitted(row);
         if (pass.IsSweep)
         {
             HashSet<string> held =

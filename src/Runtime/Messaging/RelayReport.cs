@@ -9,14 +9,14 @@ namespace Ccr.Messaging;
 internal sealed class RelayReport(Destinations destinations, TimeProvider time, ILogger logger)
 {
     /// <summary>How long a TryLater rejection is reported. Such a message is retried well within this time.</summary>
-    private const int DelayLastsMs = 70_000;
+    private const int DelayReportMs = 70_000;
 
     private volatile string? _senderFailure, _failing, _delay;
     private long _delayedAtMs;
 
     /// <summary>The latest reason why this process could not send, or null.</summary>
     public string? WhyWaiting => _senderFailure is { } failure ? $"The sender fails: {failure}"
-        : _failing ?? (time.NowMs() - Volatile.Read(ref _delayedAtMs) < DelayLastsMs ? _delay : null);
+        : _failing ?? (time.NowMs() - Volatile.Read(ref _delayedAtMs) < DelayReportMs ? _delay : null);
 
     public void Add(Delivered result)
     {
@@ -41,9 +41,9 @@ internal sealed class RelayReport(Destinations destinations, TimeProvider time, 
 
     private void AddFailures(Delivered result)
     {
-        bool hasAnswered = result.Confirmed.Count > 0 || result.Rejected.Exists(one => one.Thrown is null);
+        bool hasResponded = result.Confirmed.Count > 0 || result.Rejected.Exists(one => one.Thrown is null);
         Exception? thrown =
-            hasAnswered ? null : result.Outage ?? result.Rejected.Find(one => one.Row.Attempts == 0)?.Thrown;
+            hasResponded ? null : result.Outage ?? result.Rejected.Find(one => one.Row.Attempts == 0)?.Thrown;
         if ((result.Failure ?? thrown) is { } failure)
         {
             bool isNew = _senderFailure is null;
@@ -53,7 +53,7 @@ internal sealed class RelayReport(Destinations destinations, TimeProvider time, 
                 MessagingLog.SenderFailing(logger, reason, failure);
             }
         }
-        else if (_senderFailure is not null && hasAnswered)
+        else if (_senderFailure is not null && hasResponded)
         {
             _senderFailure = null;
             MessagingLog.SenderWorks(logger);

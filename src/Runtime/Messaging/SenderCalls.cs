@@ -24,7 +24,7 @@ internal sealed class CallResult(OutboxRow[] rows)
     /// <summary>True if the call failed so slowly that it must not be repeated with many messages.</summary>
     public bool HasHung { get; set; }
 
-    public OutboxRow[] Unanswered =>
+    public OutboxRow[] UnresolvedRows =>
         [.. rows.Except(Rejected.Select(one => one.Row)).Where(row => !Confirmed.Contains(row.Seq))];
 }
 
@@ -69,7 +69,7 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
             {
                 await CallOrRejectAsync(rows, result, timeout, stop).ConfigureAwait(false);
             }
-            catch (Exception e) when (rows.Length > 1 && MayBeOfMessage(e, stop) && !HasHung(e, start)
+            catch (Exception e) when (rows.Length > 1 && MayBeCausedByMessage(e, stop) && !HasHung(e, start)
                 && MessageHeaders.HaveOneRoute(rows))
             {
                 (result.WasTraced, start) = (true, time.GetTimestamp());
@@ -85,7 +85,7 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
         return result;
     }
 
-    private static bool MayBeOfMessage(Exception e, CancellationToken stop) =>
+    private static bool MayBeCausedByMessage(Exception e, CancellationToken stop) =>
         e is not TimeoutException && !stop.IsCancellationRequested;
 
     private static bool IsOutage(Exception? error) => error switch
@@ -129,7 +129,7 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
                 result.Rejected.AddRange(failed);
                 failed.Clear();
             }
-            catch (Exception e) when (MayBeOfMessage(e, stop) && failed.Count + 1 < FailuresOfOutage
+            catch (Exception e) when (MayBeCausedByMessage(e, stop) && failed.Count + 1 < FailuresOfOutage
                 && failed.Count + 1 < result.Rows.Length && time.GetElapsedTime(start) < Timeout / 6)
             {
                 failed.Add(new Rejection(row, e.Message, e));
@@ -145,7 +145,7 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
         {
             await CallAsync(rows, result, timeout, stop).ConfigureAwait(false);
         }
-        catch (Exception e) when (rows is [var only] && MayBeOfMessage(e, stop) && !IsOutage(e))
+        catch (Exception e) when (rows is [var only] && MayBeCausedByMessage(e, stop) && !IsOutage(e))
         {
             result.Rejected.Add(new Rejection(only, e.Message, e));
         }
@@ -156,28 +156,28 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
         OutboxMessage?[] decoded = [.. rows.Select(MessageHeaders.Decode)];
         List<OutboxMessage> messages = [.. decoded.OfType<OutboxMessage>()];
         IReadOnlyList<RejectedMessage> rejected = [];
-        using Deadline late = new(timeout, time, stop);
+        using Deadline deadline = new(timeout, time, stop);
         try
         {
             if (messages.Count > 0)
             {
-                Task<IReadOnlyList<RejectedMessage>> call = _sender!.SendAsync(messages.AsReadOnly(), late.Token);
+                Task<IReadOnlyList<RejectedMessage>> call = _sender!.SendAsync(messages.AsReadOnly(), deadline.Token);
                 _last = call;
-                rejected = await call.WaitAsync(late.Token).ConfigureAwait(false);
+                rejected = await call.WaitAsync(deadline.Token).ConfigureAwait(false);
             }
         }
-        catch (OperationCanceledException e) when (late.IsCancellationRequested)
+        catch (OperationCanceledException e) when (deadline.IsCancellationRequested)
         {
             throw new TimeoutException($"The broker did not confirm within {timeout.TotalSeconds} s.", e);
         }
 
-        Dictionary<OutboxMessage, RejectedMessage> answers = new(ReferenceEqualityComparer.Instance);
+        Dictionary<OutboxMessage, RejectedMessage> rejections = new(ReferenceEqualityComparer.Instance);
         ILookup<string, OutboxMessage>? byId = null;
         foreach (RejectedMessage one in rejected)
         {
             foreach (OutboxMessage original in Originals(one.Message, byId ??= messages.ToLookup(each => each.Id)))
             {
-                answers[original] = one;
+                rejections[original] = one;
             }
         }
 
@@ -187,9 +187,9 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
             {
                 result.Rejected.Add(new(row, "Its headers are not a JSON object."));
             }
-            else if (answers.TryGetValue(message, out RejectedMessage? answer))
+            else if (rejections.TryGetValue(message, out RejectedMessage? rejection))
             {
-                result.Rejected.Add(new(row, answer.Reason ?? "") { IsTemporary = answer.TryLater });
+                result.Rejected.Add(new(row, rejection.Reason ?? "") { IsTemporary = rejection.TryLater });
             }
             else
             {

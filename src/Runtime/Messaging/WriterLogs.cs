@@ -16,17 +16,18 @@ namespace Ccr.Messaging;
 /// <param name="isScanned">True if the caller scans all of a transaction's databases itself.</param>
 internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> isScanned)
 {
-    private const int ActionsAskedFor = 2_000;
+    private const int ListedActionsMax = 2_000;
 
     public async Task<WhyUnfinished> CheckAsync(OutboxAction[] actions, CancellationToken stop)
     {
         Dictionary<ManagerIdentity, WhyUnfinished> writers = [];
-        foreach (IGrouping<ManagerIdentity, OutboxAction> alike in
+        foreach (IGrouping<ManagerIdentity, OutboxAction> group in
             actions.Where(one => !one.Has(OutboxAction.NoLog)).GroupBy(one => one.Writer))
         {
             bool isFinished =
-                IsSlotFree(alike.First()) || await WasSlotFreeAsync(alike.First(), stop).ConfigureAwait(false);
-            writers[alike.Key] = isFinished ? _ => null : await AskAsync([.. alike], stop).ConfigureAwait(false);
+                IsSlotFree(group.First()) || await WasSlotFreeAsync(group.First(), stop).ConfigureAwait(false);
+            writers[group.Key] =
+                isFinished ? _ => null : await QueryManagerAsync([.. group], stop).ConfigureAwait(false);
         }
 
         return action => action.Has(OutboxAction.NoLog) ? Unknown(action) : writers[action.Writer](action);
@@ -63,11 +64,11 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
                 .ConfigureAwait(false);
     }
 
-    private async Task<WhyUnfinished> AskAsync(OutboxAction[] actions, CancellationToken stop)
+    private async Task<WhyUnfinished> QueryManagerAsync(OutboxAction[] actions, CancellationToken stop)
     {
         if (parts.Manager is not { } host || (host.Identity is { } own && actions[0].IsKnownTo(own)))
         {
-            return await AskAsync(parts.Questions, actions, stop).ConfigureAwait(false);
+            return await QueryManagerAsync(parts.Questions, actions, stop).ConfigureAwait(false);
         }
 
         SlotManager[] adopted = [.. host.Runner.Adoption?.Adopted ?? [], .. host.OldLogs?.Adopted ?? []];
@@ -76,17 +77,18 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
             return Unknown;
         }
 
-        ManagerQueries questions = new(manager.Slot.Layout.ManagerSocket, parts.Time);
-        await using (questions.ConfigureAwait(false))
+        ManagerQueries queries = new(manager.Slot.Layout.ManagerSocket, parts.Time);
+        await using (queries.ConfigureAwait(false))
         {
-            return await AskAsync(questions, actions, stop).ConfigureAwait(false);
+            return await QueryManagerAsync(queries, actions, stop).ConfigureAwait(false);
         }
     }
 
-    private async Task<WhyUnfinished> AskAsync(ManagerQueries questions, OutboxAction[] actions, CancellationToken stop)
+    private async Task<WhyUnfinished> QueryManagerAsync(
+        ManagerQueries queries, OutboxAction[] actions, CancellationToken stop)
     {
         // All responses must come from one session, because the next manager may have another log.
-        ManagerSession session = await questions.SessionAsync(stop).ConfigureAwait(false);
+        ManagerSession session = await queries.SessionAsync(stop).ConfigureAwait(false);
         if (!actions[0].IsKnownTo(session.Identity))
         {
             return Unknown;
@@ -96,7 +98,7 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
         Orphans? prepared = actions.All(isScanned) ? null
             : await session.RequestAsync(new AskOrphans(session.NextReference(), null), stop).ConfigureAwait(false)
                 as Orphans;
-        if (await session.RequestAsync(new AskActions(session.NextReference(), null, false, ActionsAskedFor), stop)
+        if (await session.RequestAsync(new AskActions(session.NextReference(), null, false, ListedActionsMax), stop)
             .ConfigureAwait(false) is not Actions listed || listed.Total > listed.Items.Count)
         {
             return _ => $"{session.Identity.Node} has too many open transactions to list them";

@@ -55,14 +55,14 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
     /// <summary>
     /// Replaces the transaction's description. Returns false if the rows already have this description.
     /// </summary>
-    public bool TryChangeAction(string now)
+    public bool TryChangeAction(string description)
     {
-        if (now == Action)
+        if (description == Action)
         {
             return false;
         }
 
-        (Action, _kept) = (now, null);
+        (Action, _kept) = (description, null);
         return true;
     }
 

@@ -15,12 +15,12 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
 
     private volatile Tuple<SlotManager, NodeDatabases>? _own;
     private int _startMs;
-    private string _left = "";
+    private string _unrecovered = "";
 
     /// <summary>
     /// True if the stop has interrupted a commit, which may have left a branch that no manager knows.
     /// </summary>
-    public bool HasCutCommits { get; set; }
+    public bool HasInterruptedCommits { get; set; }
 
     public IEnumerable<SlotManager?> Managers => [runner.Own, .. runner.Adoption?.Adopted ?? []];
 
@@ -33,7 +33,7 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
         _startMs = mayHaveMoved && setup.Settings is { ServeAs: not null, RecoveryTimeoutMs: < 0 or > ServiceStartMs }
             ? ServiceStartMs
             : setup.Settings.RecoveryTimeoutMs;
-        _left = await FinishAsync(Managers, isLast: false, _startMs, cancellation).ConfigureAwait(false);
+        _unrecovered = await FinishAsync(Managers, isLast: false, _startMs, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -42,16 +42,16 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
     /// </summary>
     public async Task EndStartAsync(CancellationToken cancellation)
     {
-        if (_left.Length > 0 && _own!.Item2.HasReplacements)
+        if (_unrecovered.Length > 0 && _own!.Item2.HasReplacements)
         {
-            _left = await FinishAsync(Managers, isLast: false, _startMs, cancellation).ConfigureAwait(false);
+            _unrecovered = await FinishAsync(Managers, isLast: false, _startMs, cancellation).ConfigureAwait(false);
         }
 
         cancellation.ThrowIfCancellationRequested();
         ThrowIfFailed(_own!.Item1);
-        if (_left.Length > 0)
+        if (_unrecovered.Length > 0)
         {
-            HostingLog.NotRecovered(setup.Logger, _left);
+            HostingLog.NotRecovered(setup.Logger, _unrecovered);
         }
     }
 
@@ -78,24 +78,24 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
     }
 
     /// <summary>Finishes what the program has left to its managers, and stops them.</summary>
-    public Task StopAsync(CancellationToken hurry) =>
-        StopAsync(runner.Own?.Runtime.Failure is null ? Managers : [], runner.StopAsync, hurry);
+    public Task StopAsync(CancellationToken forceStop) =>
+        StopAsync(runner.Own?.Runtime.Failure is null ? Managers : [], runner.StopAsync, forceStop);
 
     public async Task StopAsync(
-        IEnumerable<SlotManager?> managers, Func<CancellationToken, Task> stop, CancellationToken hurry)
+        IEnumerable<SlotManager?> managers, Func<CancellationToken, Task> stop, CancellationToken forceStop)
     {
-        if (await FinishAsync(managers, isLast: true, setup.Settings.RecoveryTimeoutMs, hurry).ConfigureAwait(false)
+        if (await FinishAsync(managers, isLast: true, setup.Settings.RecoveryTimeoutMs, forceStop).ConfigureAwait(false)
             is [_, ..] left)
         {
-            if (HasCutCommits || await HasWorkAsync(managers).ConfigureAwait(false))
+            if (HasInterruptedCommits || await HasWorkAsync(managers).ConfigureAwait(false))
             {
                 HostingLog.LeftBehind(setup.Logger, left);
             }
 
-            hurry = new CancellationToken(canceled: true); // the timeout is already used up
+            forceStop = new CancellationToken(canceled: true); // the timeout is already used up
         }
 
-        await stop(hurry).ConfigureAwait(false);
+        await stop(forceStop).ConfigureAwait(false);
     }
 
     /// <summary>True if a manager knows of a transaction or a branch that is unfinished.</summary>
@@ -124,10 +124,10 @@ internal sealed class ApplicationRecovery(CcrSetup setup, SlotRunner runner) : I
     private async Task<string> FinishAsync(
         IEnumerable<SlotManager?> managers, bool isLast, int timeoutMs, CancellationToken cancellation)
     {
-        using Deadline enough = new(TimeSpan.FromMilliseconds(timeoutMs), setup.Time, cancellation);
+        using Deadline timeout = new(TimeSpan.FromMilliseconds(timeoutMs), setup.Time, cancellation);
         IReadOnlyList<string>[] left = await Task.WhenAll(
             managers.SelectMany(one => one?.Companions ?? []).OfType<NodeDatabases>().Where(one => one.IsRunning)
-                .Select(one => one.FinishAsync(isLast, enough.Token))).ConfigureAwait(false);
+                .Select(one => one.FinishAsync(isLast, timeout.Token))).ConfigureAwait(false);
         return string.Join(' ', left.SelectMany(one => one).Distinct());
     }
 }

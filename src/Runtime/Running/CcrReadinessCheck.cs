@@ -18,7 +18,7 @@ internal sealed class CcrReadinessCheck(CcrRuntime runtime) : IHealthCheck
         RunningParts parts = await runtime.PartsAsync(cancellationToken).ConfigureAwait(false);
         string? why = parts.Manager is { } manager
             ? WhyNotReady(manager.Runner)
-            : await WhyNodeIsNotAsync(parts.Client, cancellationToken).ConfigureAwait(false);
+            : await WhyNodeIsNotReadyAsync(parts.Client, cancellationToken).ConfigureAwait(false);
         return why is null ? HealthCheckResult.Healthy() : HealthCheckResult.Unhealthy(why);
     }
 
@@ -30,7 +30,7 @@ internal sealed class CcrReadinessCheck(CcrRuntime runtime) : IHealthCheck
         var own => own.ToString(),
     };
 
-    private static async Task<string?> WhyNodeIsNotAsync(CcrClient client, CancellationToken cancellation)
+    private static async Task<string?> WhyNodeIsNotReadyAsync(CcrClient client, CancellationToken cancellation)
     {
         try
         {

@@ -22,16 +22,16 @@ internal static class ConnectionProbe
     public static async Task<string?> WhyNotAsync(
         XaDatabase database, Func<DbConnection, CancellationToken, Task> check, CancellationToken cancellation)
     {
-        using Deadline enough = new(DatabaseLimits.Patience, database.Time, cancellation);
+        using Deadline timeout = new(DatabaseLimits.Patience, database.Time, cancellation);
         try
         {
-            Task<string?> pooled = TryAsync(database, database.Pool.Driver.OpenAsync, check, enough.Token);
-            Task slow = Task.Delay(PoolWait, database.Time, enough.Token);
+            Task<string?> pooled = TryAsync(database, database.Pool.Driver.OpenAsync, check, timeout.Token);
+            Task slow = Task.Delay(PoolWait, database.Time, timeout.Token);
             if (await Task.WhenAny(pooled, slow).ConfigureAwait(false) != pooled)
             {
                 // The pool may only be slow to connect, so its attempt goes on.
                 Task<string?> unpooled =
-                    TryAsync(database, database.Pool.Driver.OpenUnpooledAsync, check, enough.Token);
+                    TryAsync(database, database.Pool.Driver.OpenUnpooledAsync, check, timeout.Token);
                 if (await Task.WhenAny(pooled, unpooled).Unwrap().ConfigureAwait(false) is null)
                 {
                     return null;
@@ -44,22 +44,22 @@ internal static class ConnectionProbe
         }
         finally
         {
-            await enough.CancelAsync().ConfigureAwait(false);
+            await timeout.CancelAsync().ConfigureAwait(false);
         }
     }
 
     private static async Task<string?> TryAsync(
         XaDatabase database, Func<CancellationToken, ValueTask<DbConnection>> open,
-        Func<DbConnection, CancellationToken, Task> check, CancellationToken enough)
+        Func<DbConnection, CancellationToken, Task> check, CancellationToken timeout)
     {
         try
         {
-            await ConnectAsync(open, mayRetry: true).WaitAsync(enough).ConfigureAwait(false);
+            await ConnectAsync(open, mayRetry: true).WaitAsync(timeout).ConfigureAwait(false);
             return null;
         }
         catch (Exception e)
         {
-            return enough.IsCancellationRequested
+            return timeout.IsCancellationRequested
                 ? $"The database {database.Name} does not answer in time."
                 : UnreachableAdvice.NoAnswer(database.Name, $"{Printable.Clause(e.Message)}.");
         }
@@ -67,12 +67,12 @@ internal static class ConnectionProbe
         async Task ConnectAsync(Func<CancellationToken, ValueTask<DbConnection>> connect, bool mayRetry)
         {
             using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-            DbConnection connection = await connect(enough).ConfigureAwait(false);
+            DbConnection connection = await connect(timeout).ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
                 try
                 {
-                    await check(connection, enough).ConfigureAwait(false);
+                    await check(connection, timeout).ConfigureAwait(false);
                 }
                 catch (DbException) when (mayRetry && connection.State != ConnectionState.Open)
                 {

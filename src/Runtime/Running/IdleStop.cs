@@ -19,20 +19,20 @@ internal static class IdleStop
     /// <param name="stop">Runs the steps of the stop. Its token ends their waits.</param>
     /// <param name="hasWork">True while a transaction, a branch or a message of this process is unfinished.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="hurry">The caller's token, which ends the waits early.</param>
+    /// <param name="forceStop">The caller's token, which ends the waits early.</param>
     public static async Task RunAsync(
-        Func<CancellationToken, Task> stop, Func<Task<bool>> hasWork, TimeProvider time, CancellationToken hurry)
+        Func<CancellationToken, Task> stop, Func<Task<bool>> hasWork, TimeProvider time, CancellationToken forceStop)
     {
-        Deadline late = new(Timeout.InfiniteTimeSpan, time, hurry);
-        Task stopping = Task.Run(() => stop(late.Token), CancellationToken.None);
+        Deadline deadline = new(Timeout.InfiniteTimeSpan, time, forceStop);
+        Task stopping = Task.Run(() => stop(deadline.Token), CancellationToken.None);
         for (int waitMs = TimeoutMs; !await EndsInAsync(waitMs).ConfigureAwait(false); waitMs = PollMs)
         {
             // A manager that is being closed may never respond.
-            Task<bool> asking = hasWork();
-            if (await Task.WhenAny(asking, stopping).ConfigureAwait(false) == asking
-                && !await asking.ConfigureAwait(false))
+            Task<bool> workCheck = hasWork();
+            if (await Task.WhenAny(workCheck, stopping).ConfigureAwait(false) == workCheck
+                && !await workCheck.ConfigureAwait(false))
             {
-                _ = late.CancelAsync(); // a driver's callback can block
+                _ = deadline.CancelAsync(); // a driver's callback can block
                 if (!await EndsInAsync(GraceMs).ConfigureAwait(false))
                 {
                     _ = EndAsync();
@@ -41,13 +41,13 @@ internal static class IdleStop
             }
         }
 
-        late.Dispose();
+        deadline.Dispose();
         await stopping.ConfigureAwait(false);
 
         async Task EndAsync()
         {
             await stopping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            late.Dispose();
+            deadline.Dispose();
         }
 
         async Task<bool> EndsInAsync(int milliseconds)

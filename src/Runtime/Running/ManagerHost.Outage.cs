@@ -52,9 +52,9 @@ internal sealed partial class ManagerHost
     /// <summary>Finishes the branches that earlier runs have left during an outage.</summary>
     public async Task FinishStandaloneAsync(CancellationToken cancellation)
     {
-        using Deadline enough =
+        using Deadline timeout =
             new(TimeSpan.FromMilliseconds(_setup.Settings.RecoveryTimeoutMs), _setup.Time, cancellation);
-        await (StandaloneRecovery?.FinishAsync(HasOutage, SilentDatabase ?? Database, enough.Token)
+        await (StandaloneRecovery?.FinishAsync(HasOutage, SilentDatabase ?? Database, timeout.Token)
             ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -93,24 +93,25 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     public Task EndStartAsync(CancellationToken cancellation) =>
         MayBeAbsent ? Task.CompletedTask : _recovery.EndStartAsync(cancellation);
 
-    /// <inheritdoc cref="ApplicationRecovery.HasCutCommits"/>
-    public void CutCommits() => _recovery.HasCutCommits = true;
+    /// <inheritdoc cref="ApplicationRecovery.HasInterruptedCommits"/>
+    public void CutCommits() => _recovery.HasInterruptedCommits = true;
 
     /// <summary>True if a stop has something to finish in the databases.</summary>
-    public async Task<bool> HasWorkAsync() => _recovery.HasCutCommits || StandaloneRecovery is { HasOwnBranches: true }
+    public async Task<bool> HasWorkAsync() => _recovery.HasInterruptedCommits
+        || StandaloneRecovery is { HasOwnBranches: true }
         || await ApplicationRecovery.HasWorkAsync([.. _recovery.Managers, .. OldLogs?.Adopted ?? []])
             .ConfigureAwait(false);
 
     /// <summary>Finishes what the program has left to the manager, and releases its slots.</summary>
-    public async Task StopAsync(CancellationToken hurry)
+    public async Task StopAsync(CancellationToken forceStop)
     {
         await StopChoosingAsync().ConfigureAwait(false);
         await Runner.StopClaimingAsync().ConfigureAwait(false);
         await (OtherStores?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
-        await (StandaloneRecovery?.StopAsync(hurry) ?? Task.CompletedTask).ConfigureAwait(false);
+        await (StandaloneRecovery?.StopAsync(forceStop) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
-            await Task.WhenAll(StopOldLogsAsync(hurry), _recovery.StopAsync(hurry)).ConfigureAwait(false);
+            await Task.WhenAll(StopOldLogsAsync(forceStop), _recovery.StopAsync(forceStop)).ConfigureAwait(false);
         }
         catch (IOException e) when (MayBeAbsent)
         {

@@ -16,10 +16,10 @@ internal static class RecoveryProbe
     public static async Task<string?> WhyNotAsync(RunningParts parts, string database, CancellationToken cancellation)
     {
         // An older manager ignores the name, and responds with a line for each of its databases.
-        Accomplished answer = await parts.Questions.AskAsync<Accomplished, ScanDatabases>(
+        Accomplished response = await parts.Questions.AskAsync<Accomplished, ScanDatabases>(
             reference => new ScanDatabases(reference) { Database = database }, cancellation).ConfigureAwait(false);
         string name = WirePhrases.About(database), head = $"{name}{NodeDatabases.NotScanned} ";
-        string line = answer.Text.Split('\n').FirstOrDefault(one => one.StartsWith(name, StringComparison.Ordinal))
+        string line = response.Text.Split('\n').FirstOrDefault(one => one.StartsWith(name, StringComparison.Ordinal))
             ?? head + DatabaseHealth.NotServed;
         return line.StartsWith(head, StringComparison.Ordinal) ? line[head.Length..] : null;
     }

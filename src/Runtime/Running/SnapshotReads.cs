@@ -104,8 +104,8 @@ internal sealed class SnapshotReads : IAsyncDisposable
     private async Task OpenInTurnAsync(List<ReadSession> sessions, CancellationToken cancel)
     {
         SemaphoreSlim turns = _opening.GetValue(sessions[0].Database, static _ => new(OpeningMax));
-        using Deadline late = new(OpeningWait, _setup.Time, cancel);
-        Task waiting = turns.WaitAsync(late.Token);
+        using Deadline timeout = new(OpeningWait, _setup.Time, cancel);
+        Task waiting = turns.WaitAsync(timeout.Token);
         await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using SemaphoreLease turn = new(waiting.IsCompletedSuccessfully ? turns : null);
         await OpenAsync(sessions, cancel).ConfigureAwait(false);

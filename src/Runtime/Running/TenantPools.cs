@@ -65,7 +65,7 @@ internal sealed class TenantPools : IAsyncDisposable
         Entry entry = _all.GetValueOrDefault(name) is { } known && known.Definition == tenant.Definition
             ? known
             : Add(tenant);
-        Volatile.Write(ref entry.AskedAtMs, _setup.Time.NowMs());
+        Volatile.Write(ref entry.RequestedAtMs, _setup.Time.NowMs());
         return entry.Database;
     }
 
@@ -121,7 +121,7 @@ internal sealed class TenantPools : IAsyncDisposable
 
     private sealed class Entry(DatabaseDefinition definition, XaDatabase database)
     {
-        public long AskedAtMs = database.Time.NowMs();
+        public long RequestedAtMs = database.Time.NowMs();
 
         public DatabaseDefinition Definition => definition;
 
@@ -129,6 +129,6 @@ internal sealed class TenantPools : IAsyncDisposable
 
         public long ClosedAtMs { get; set; }
 
-        public long UsedAtMs => Math.Max(Volatile.Read(ref AskedAtMs), database.Pool.UsedAtMs);
+        public long UsedAtMs => Math.Max(Volatile.Read(ref RequestedAtMs), database.Pool.UsedAtMs);
     }
 }

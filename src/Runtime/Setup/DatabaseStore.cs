@@ -10,7 +10,7 @@ namespace Ccr;
 /// <summary>The setup of a program that keeps its log in one of its databases (ADR 0021).</summary>
 internal static class DatabaseStore
 {
-    private const string Named = "The log is kept in a database (UseLogInDatabase, LogDatabase)";
+    private const string Intro = "The log is kept in a database (UseLogInDatabase, LogDatabase)";
 
     /// <summary>Marks the sessions of this process, so that a replica that takes over can end them.</summary>
     public static string NewTag() => RandomNumberGenerator.GetHexString(16, lowercase: true);
@@ -25,13 +25,13 @@ internal static class DatabaseStore
         if (!setup.Recovery.Databases.Keys.Contains(name, StringComparer.OrdinalIgnoreCase))
         {
             yield return NearestWord.Sentence(
-                $"{Named}, and there is no database '{name}'", name, [.. setup.Recovery.Databases.Keys],
+                $"{Intro}, and there is no database '{name}'", name, [.. setup.Recovery.Databases.Keys],
                 "name one that was added with AddPostgreSql, AddMariaDb or AddMySql.");
         }
 
         if ((settings.LogFolder ?? settings.NodeFolder) is not null)
         {
-            yield return $"{Named}, and a directory (UseLog, LogFolder) or a node (UseNode, NodeFolder) is named too: "
+            yield return $"{Intro}, and a directory (UseLog, LogFolder) or a node (UseNode, NodeFolder) is named too: "
                 + "remove one.";
         }
     }
@@ -49,8 +49,8 @@ internal static class DatabaseStore
             (manager.TakesOwnProcess, manager.ExitOnFailure) = (true, false);
             manager.OnePhaseLocally = false; // only the log may decide a commit that is sent to the manager
         });
-        return new EmbeddedCcrManagerOptionsValidator().Validate(null, options).Failures is { } complaints
-            ? throw CcrSetup.Wrong(complaints)
+        return new EmbeddedCcrManagerOptionsValidator().Validate(null, options).Failures is { } errors
+            ? throw CcrSetup.Wrong(errors)
             : options;
     }
 

@@ -10,7 +10,7 @@ namespace Ccr.SystemTransactions;
 /// </summary>
 internal sealed class AssistedQueue
 {
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<ScopeAction, HashSet<DriverPool>> _running = [];
@@ -21,7 +21,7 @@ internal sealed class AssistedQueue
     /// For each of Ccr's pools, the smallest size that was seen of the application's corresponding pool.
     /// </summary>
     private readonly Dictionary<DriverPool, int> _seenSizes = [];
-    private bool _isLooking;
+    private bool _isPolling;
 
     /// <summary>
     /// Completes when the scope may open its connections. The scope counts as running until it has ended.
@@ -41,15 +41,15 @@ internal sealed class AssistedQueue
             }
 
             node = _waiting.AddLast(new Waiter(scope, pools));
-            _ = _isLooking ? Task.CompletedTask : LookWhileWaitingAsync();
+            _ = _isPolling ? Task.CompletedTask : PollWhileWaitingAsync();
         }
 
         DriverPool smallest = pools.MinBy(pool => pool.Size)!;
         TimeSpan timeout = smallest.TimeoutSeconds == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(
             Math.Min(smallest.TimeoutSeconds * 1_000L, int.MaxValue));
         Task admitted = node.Value.Admitted.Task;
-        Task either = Task.WhenAny(admitted, scope.Ended);
-        await either.WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task admittedOrEnded = Task.WhenAny(admitted, scope.Ended);
+        await admittedOrEnded.WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
             if (admitted.IsCompleted)
@@ -86,20 +86,20 @@ internal sealed class AssistedQueue
     /// Polls the pool sizes while scopes wait, because the running scopes may not have opened a connection yet. Started
     /// under the lock.
     /// </summary>
-    private async Task LookWhileWaitingAsync()
+    private async Task PollWhileWaitingAsync()
     {
-        for (_isLooking = true; ;)
+        for (_isPolling = true; ;)
         {
-            await Task.Delay(LookInterval).ConfigureAwait(false);
+            await Task.Delay(PollInterval).ConfigureAwait(false);
             lock (_lock)
             {
                 foreach ((ScopeAction scope, HashSet<DriverPool> pools) in _running)
                 {
-                    Look(scope, pools);
+                    RecordPoolSizes(scope, pools);
                 }
 
                 AdmitWaiting();
-                if (!(_isLooking = _waiting.Count > 0))
+                if (!(_isPolling = _waiting.Count > 0))
                 {
                     return;
                 }
@@ -107,7 +107,7 @@ internal sealed class AssistedQueue
         }
     }
 
-    private void Look(ScopeAction scope, HashSet<DriverPool> pools)
+    private void RecordPoolSizes(ScopeAction scope, HashSet<DriverPool> pools)
     {
         foreach ((string database, int size) in EnlistedDrivers.PoolSizes(scope.Transaction))
         {

@@ -7,14 +7,14 @@ namespace Ccr.SystemTransactions;
 /// </summary>
 internal sealed class BatchPace
 {
-    private const int TimesOfADelay = 3;
-    private const int RoundsOfAMean = 8;
-    private const int RoundsOfAQuickest = 256;
+    private const int DelayFactor = 3;
+    private const int MeanWindowRounds = 8;
+    private const int MinimumWindowRounds = 256;
     private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(20); // the database may be out of reach
 
     private TimeSpan _mean;
-    private TimeSpan _quickest = TimeSpan.MaxValue;
-    private TimeSpan _quickestBefore = TimeSpan.MaxValue;
+    private TimeSpan _minimum = TimeSpan.MaxValue;
+    private TimeSpan _previousMinimum = TimeSpan.MaxValue;
     private int _rounds;
 
     /// <summary>The number of callers that the last round served or left waiting.</summary>
@@ -29,20 +29,20 @@ internal sealed class BatchPace
     /// <summary>The longest delay between the end of the last round and the start of the next.</summary>
     public TimeSpan Wait => _rounds == 0
         ? TimeSpan.Zero
-        : Min((_mean - Min(_quickest, _quickestBefore)) * TimesOfADelay, WaitMax);
+        : Min((_mean - Min(_minimum, _previousMinimum)) * DelayFactor, WaitMax);
 
     /// <summary>Records a finished round.</summary>
-    public void Took(TimeSpan time, int company)
+    public void Took(TimeSpan time, int batchSize)
     {
-        Company = company;
+        Company = batchSize;
         time = Min(time, WaitMax);
-        _mean = _rounds == 0 ? time : _mean + ((time - _mean) / RoundsOfAMean);
-        if (_rounds == RoundsOfAQuickest)
+        _mean = _rounds == 0 ? time : _mean + ((time - _mean) / MeanWindowRounds);
+        if (_rounds == MinimumWindowRounds)
         {
-            (_quickestBefore, _quickest, _rounds) = (_quickest, time, 0);
+            (_previousMinimum, _minimum, _rounds) = (_minimum, time, 0);
         }
 
-        _quickest = Min(_quickest, time);
+        _minimum = Min(_minimum, time);
         _rounds++;
     }
 

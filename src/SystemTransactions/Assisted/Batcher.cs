@@ -15,8 +15,8 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
 {
     private readonly object _lock = new();
     private readonly BatchPace _pace = new();
-    private List<Seat> _waiting = [];
-    private bool _isUnderWay;
+    private List<Waiter> _waiting = [];
+    private bool _isRoundRunning;
     private long _lastEnded;
 
     /// <summary>The number of callers that the last round served or left waiting.</summary>
@@ -35,50 +35,50 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
     }
 
     /// <summary>Adds a request, and blocks until a round has served it.</summary>
-    public void Join(T one)
+    public void Join(T request)
     {
-        Seat seat = new(one);
+        Waiter waiter = new(request);
         bool leads;
         lock (_lock)
         {
-            _waiting.Add(seat);
-            leads = !_isUnderWay;
-            _isUnderWay = true;
+            _waiting.Add(waiter);
+            leads = !_isRoundRunning;
+            _isRoundRunning = true;
             if (!leads && _waiting.Count == _pace.Enough)
             {
                 Monitor.Pulse(_lock);
             }
         }
 
-        if (leads || seat.WaitUntilServed() == Call.Lead)
+        if (leads || waiter.WaitUntilServed() == WakeReason.Lead)
         {
-            Lead(seat);
+            Lead(waiter);
         }
     }
 
-    private void Lead(Seat own)
+    private void Lead(Waiter own)
     {
-        List<Seat> round = Gather();
+        List<Waiter> round = Gather();
         long began = time.GetTimestamp();
         try
         {
             using BlockedThreads.Region blocked = BlockedThreads.Enter(); // a socket's event may need another thread
-            serve([.. round.Select(seat => seat.One)]);
+            serve([.. round.Select(waiter => waiter.Request)]);
         }
         finally
         {
             HandOver(round.Count, began);
-            foreach (Seat seat in round)
+            foreach (Waiter waiter in round)
             {
-                if (seat != own)
+                if (waiter != own)
                 {
-                    seat.Tell(Call.Served);
+                    waiter.Wake(WakeReason.Served);
                 }
             }
         }
     }
 
-    private List<Seat> Gather()
+    private List<Waiter> Gather()
     {
         lock (_lock)
         {
@@ -88,7 +88,7 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
                 Monitor.Wait(_lock, (int)Math.Round(left.TotalMilliseconds));
             }
 
-            List<Seat> round = _waiting;
+            List<Waiter> round = _waiting;
             _waiting = [];
             return round;
         }
@@ -96,32 +96,32 @@ internal sealed class Batcher<T>(Action<IReadOnlyList<T>> serve, TimeProvider ti
 
     private void HandOver(int served, long began)
     {
-        Seat? next;
+        Waiter? next;
         lock (_lock)
         {
             _lastEnded = time.GetTimestamp();
             _pace.Took(time.GetElapsedTime(began, _lastEnded), served + _waiting.Count);
             next = _waiting.FirstOrDefault();
-            _isUnderWay = next is not null;
+            _isRoundRunning = next is not null;
         }
 
-        next?.Tell(Call.Lead);
+        next?.Wake(WakeReason.Lead);
     }
 
-    private enum Call
+    private enum WakeReason
     {
         Served,
         Lead,
     }
 
-    private sealed class Seat(T one)
+    private sealed class Waiter(T request)
     {
-        private readonly TaskCompletionSource<Call> _told = new();
+        private readonly TaskCompletionSource<WakeReason> _woken = new();
 
-        public T One { get; } = one;
+        public T Request { get; } = request;
 
-        public void Tell(Call call) => _told.TrySetResult(call);
+        public void Wake(WakeReason reason) => _woken.TrySetResult(reason);
 
-        public Call WaitUntilServed() => Blocking.Run(new ValueTask<Call>(_told.Task));
+        public WakeReason WaitUntilServed() => Blocking.Run(new ValueTask<WakeReason>(_woken.Task));
     }
 }

@@ -12,7 +12,7 @@ internal sealed partial class PreparedQuery
     private const string Proposal = $"""
         WITH proposed AS (
             {DecisionTable.DecideMany} FROM unnest($1) one (action) ON CONFLICT (action) DO NOTHING RETURNING action)
-        {Question}
+        {ListQuery}
         UNION ALL
         SELECT NULL, set_config('idle_in_transaction_session_timeout', $2, true), action::text, NULL, NULL, NULL
         FROM proposed
@@ -31,7 +31,7 @@ internal sealed partial class PreparedQuery
     /// </summary>
     public void Propose(AssistedRound round)
     {
-        if (!IsTrusted)
+        if (!IsAssumedAlive)
         {
             Ask(round);
         }
@@ -39,7 +39,7 @@ internal sealed partial class PreparedQuery
         try
         {
             _proposal ??=
-                Make(Proposal, new("", Array.Empty<Guid>()), new("", $"{ProposalMax.TotalMilliseconds:F0}ms"));
+                CreateCommand(Proposal, new("", Array.Empty<Guid>()), new("", $"{ProposalMax.TotalMilliseconds:F0}ms"));
         }
         catch (DbException)
         {
@@ -86,7 +86,7 @@ internal sealed partial class PreparedQuery
             AwaitStandbys(); // a COMMIT without rows has not waited for them
         }
 
-        TellTimeline(round);
+        RecordTimeline(round);
     }
 
     /// <summary>Rolls the proposal back without a decision, because another database could not be queried.</summary>
@@ -94,7 +94,7 @@ internal sealed partial class PreparedQuery
     {
         try
         {
-            TakeAnswer().Dispose();
+            TakeResponse().Dispose();
             _open!.Rollback();
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
@@ -107,7 +107,7 @@ internal sealed partial class PreparedQuery
     {
         _proposal!.Parameters[0].Value = Array.ConvertAll(votes, vote => vote.Action);
         _open = _connection!.BeginTransaction(IsolationLevel.ReadCommitted);
-        _answer = _proposal.ExecuteReaderAsync();
+        _response = _proposal.ExecuteReaderAsync();
     }
 
     /// <summary>
@@ -119,7 +119,7 @@ internal sealed partial class PreparedQuery
         while (true)
         {
             HashSet<string> proposed = [];
-            Read(TakeAnswer(), round, proposed);
+            Read(TakeResponse(), round, proposed);
             AssistedVote[] ready =
                 [.. round.Votes.Where(vote => vote.MissingBranches == 0 && proposed.Contains(vote.Name))];
             if (ready.Length == proposed.Count)

@@ -11,7 +11,7 @@ namespace Ccr.SystemTransactions;
 /// </summary>
 internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider time) : IDisposable
 {
-    private const int GuidLetters = 36;
+    private const int GuidLength = 36;
 
     // This uses the function pg_prepared_xact(), because the view adds joins. The database's OID is looked up each
     // time. Behind a pooler, the next query may go to another server, where the database has another OID.
@@ -20,7 +20,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         WHERE dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
         """;
 
-    private const string Question = $"""
+    private const string ListQuery = $"""
         SELECT gid, transaction::text, (SELECT pg_snapshot_xmax(pg_current_snapshot())::text),
             pg_postmaster_start_time(), {PostgreSqlStandbys.Names} <> '',
             NULLIF(pg_get_userbyid(ownerid), current_user)::text
@@ -37,13 +37,13 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         """;
 
     /// <summary>A connection that was used within this time is assumed to be alive.</summary>
-    private static readonly TimeSpan Trusted = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AssumeAliveFor = TimeSpan.FromSeconds(1);
 
     private DbConnection? _connection;
-    private DbCommand? _question;
-    private Task<DbDataReader>? _answer;
+    private DbCommand? _listCommand;
+    private Task<DbDataReader>? _response;
     private long _usedAt;
-    private long _life;
+    private long _serverStart;
     private bool _needsStandbys;
 
     /// <summary>The database's name.</summary>
@@ -52,9 +52,9 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     /// <summary>Sends the query early, so that <see cref="Ask"/> finds its result ready or in flight.</summary>
     public void AskAhead()
     {
-        if (_question is not null && IsTrusted)
+        if (_listCommand is not null && IsAssumedAlive)
         {
-            _answer = _question.ExecuteReaderAsync();
+            _response = _listCommand.ExecuteReaderAsync();
         }
     }
 
@@ -64,10 +64,11 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     /// <param name="round">The votes that receive the result.</param>
     public void Ask(AssistedRound round)
     {
-        OnceMore(() => Read(
-            _answer is null ? (_question ??= Make(Question)).ExecuteReader() : TakeAnswer(), round, []));
+        RunWithRetry(() => Read(
+            _response is null ? (_listCommand ??= CreateCommand(ListQuery)).ExecuteReader() : TakeResponse(),
+            round, []));
         AwaitStandbys();
-        TellTimeline(round);
+        RecordTimeline(round);
     }
 
     /// <summary>
@@ -77,7 +78,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     public (Dictionary<ulong, TransactionFate> Open, int Timeline) FindOpen(IEnumerable<ulong> numbers)
     {
         Dictionary<ulong, TransactionFate> open = [];
-        OnceMore(() =>
+        RunWithRetry(() =>
         {
             using DbCommand command = Sql.CommandOf(_connection!, Open, [new("", $"{{{string.Join(',', numbers)}}}")]);
             using DbDataReader rows = command.ExecuteReader();
@@ -85,7 +86,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
             {
                 if (rows.IsDBNull(0))
                 {
-                    _life = PostgreSqlDialect.LifeOf(rows, 2);
+                    _serverStart = PostgreSqlDialect.LifeOf(rows, 2);
                 }
                 else
                 {
@@ -100,24 +101,24 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     /// <inheritdoc/>
     public void Dispose()
     {
-        _question?.Dispose();
+        _listCommand?.Dispose();
         _proposal?.Dispose();
         _connection?.Dispose();
-        _question = _proposal = null;
+        _listCommand = _proposal = null;
         _connection = null;
-        _answer = null;
+        _response = null;
     }
 
     /// <summary>
     /// Runs a query, and retries it once on a new connection, because the connection may have been lost since its last
     /// use.
     /// </summary>
-    private void OnceMore(Action ask, bool mayRetry = true)
+    private void RunWithRetry(Action query, bool mayRetry = true)
     {
         try
         {
             Connect();
-            ask();
+            query();
         }
         catch (Exception e) when (!mayRetry || XaDialect.IsOfDriver(e))
         {
@@ -127,7 +128,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
                 throw;
             }
 
-            OnceMore(ask, mayRetry: false);
+            RunWithRetry(query, mayRetry: false);
         }
     }
 
@@ -143,8 +144,8 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         }
     }
 
-    private bool IsTrusted =>
-        _connection is { State: ConnectionState.Open } && time.GetElapsedTime(_usedAt) <= Trusted;
+    private bool IsAssumedAlive =>
+        _connection is { State: ConnectionState.Open } && time.GetElapsedTime(_usedAt) <= AssumeAliveFor;
 
     private void Connect()
     {
@@ -159,18 +160,18 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         }
     }
 
-    private DbDataReader TakeAnswer()
+    private DbDataReader TakeResponse()
     {
-        Task<DbDataReader> answer = _answer!;
-        _answer = null;
-        return Blocking.Run(new ValueTask<DbDataReader>(answer));
+        Task<DbDataReader> response = _response!;
+        _response = null;
+        return Blocking.Run(new ValueTask<DbDataReader>(response));
     }
 
     /// <summary>
     /// Gives each vote the timeline on which its branches were found. Do not call this in a transaction, because it
     /// queries the server once after each server start.
     /// </summary>
-    private void TellTimeline(AssistedRound round)
+    private void RecordTimeline(AssistedRound round)
     {
         int timeline = TimelineNow();
         foreach (AssistedVote vote in round.Votes)
@@ -181,13 +182,13 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
 
     /// <summary>The timeline of the server that responded last, or 0 if it is not known.</summary>
     private int TimelineNow() =>
-        Blocking.Run(database.TimelineAsync(_connection!, _life, CancellationToken.None));
+        Blocking.Run(database.TimelineAsync(_connection!, _serverStart, CancellationToken.None));
 
-    private void Read(DbDataReader answer, AssistedRound round, HashSet<string> decided)
+    private void Read(DbDataReader response, AssistedRound round, HashSet<string> decided)
     {
         round.Forget(Database);
-        (_life, _needsStandbys) = (0, false);
-        using (DbDataReader rows = answer)
+        (_serverStart, _needsStandbys) = (0, false);
+        using (DbDataReader rows = response)
         {
             while (rows.Read())
             {
@@ -210,12 +211,12 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     private void Found(DbDataReader row, AssistedRound round)
     {
         string gid = row.GetString(0);
-        if (gid.Length > GuidLetters && round.Find(gid[..GuidLetters]) is { } vote)
+        if (gid.Length > GuidLength && round.Find(gid[..GuidLength]) is { } vote)
         {
             vote.Found[Database].Add(PostgreSqlDialect.Widen(
                 uint.Parse(row.GetString(1), CultureInfo.InvariantCulture),
                 ulong.Parse(row.GetString(2), CultureInfo.InvariantCulture)));
-            _life = _life != 0 ? _life : PostgreSqlDialect.LifeOf(row, 3);
+            _serverStart = _serverStart != 0 ? _serverStart : PostgreSqlDialect.LifeOf(row, 3);
             _needsStandbys = row.GetBoolean(4);
             if (!row.IsDBNull(5))
             {
@@ -227,7 +228,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     /// <summary>
     /// Creates a command that is executed repeatedly, and prepares it if the session keeps prepared statements.
     /// </summary>
-    private DbCommand Make(string text, params ReadOnlySpan<Parameter> parameters)
+    private DbCommand CreateCommand(string text, params ReadOnlySpan<Parameter> parameters)
     {
         DbCommand command = Sql.CommandOf(_connection!, text, parameters);
         if (Blocking.Run(database.KeepsStatementsInAsync(_connection!, CancellationToken.None)))

@@ -30,12 +30,12 @@ internal sealed class ScopeOutcomeQuery(CcrTransactions owner, AtomicActionId ac
 
             try
             {
-                OutcomeIs told = await owner.Client.AskOutcomeAsync(
+                OutcomeIs response = await owner.Client.AskOutcomeAsync(
                     action, fromOutside: false, CancellationToken.None).ConfigureAwait(false);
-                if (told.Outcome is Outcome.Committed or Outcome.RolledBack)
+                if (response.Outcome is Outcome.Committed or Outcome.RolledBack)
                 {
-                    owner.Log($"The outcome of {action} is known: {told.Outcome}.");
-                    return told.Outcome == Outcome.Committed ? CcrOutcome.Committed([], asked: true) : RolledBack;
+                    owner.Log($"The outcome of {action} is known: {response.Outcome}.");
+                    return response.Outcome == Outcome.Committed ? CcrOutcome.Committed([], asked: true) : RolledBack;
                 }
             }
             catch (CcrRefusedException e) when (e.Refusal.Code == RefusalCode.UnknownAction)

@@ -18,13 +18,13 @@ internal sealed partial class StockScopes(CcrTransactions owner)
     public void Executes(StockCommand command, Transaction scope)
     {
         DbConnection connection = command.Connection;
-        if (command.Writes && OptsOut(command) && owner.Databases.Any(database => IsTo(database, connection)))
+        if (command.Writes && OptsOut(command) && owner.Databases.Any(database => ConnectsTo(database, connection)))
         {
             WarnIfOutside(command);
         }
 
         if (_hasWarned == 0 && EnlistedDrivers.Count(scope) is { All: > 1 }
-            && owner.Databases.FirstOrDefault(database => IsTo(database, connection)) is { } known
+            && owner.Databases.FirstOrDefault(database => ConnectsTo(database, connection)) is { } known
             && Interlocked.Exchange(ref _hasWarned, 1) == 0)
         {
             owner.Lines.WarnOutside(OutsideWarning.UnmanagedScope, ErrorMessages.WithoutCcr(known.Name));
@@ -47,7 +47,8 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         run?.StockContext ??= command.Context;
         if (run is { IsEnlisted: false })
         {
-            run.HasOtherContext = run.HasOtherContext || !owner.Databases.Any(database => IsTo(database, connection));
+            run.HasOtherContext =
+                run.HasOtherContext || !owner.Databases.Any(database => ConnectsTo(database, connection));
             if (run.HasOtherContext && _hasWarned == 0 && EnlistedDrivers.Count(run.Transaction) is { All: > 1 }
                 && Interlocked.Exchange(ref _hasWarned, 1) == 0)
             {
@@ -78,7 +79,7 @@ internal sealed partial class StockScopes(CcrTransactions owner)
     [GeneratedRegex(@"(^|;)\s*(Auto ?)?Enlist\s*=\s*(false|no)\b", RegexOptions.IgnoreCase)]
     private static partial Regex NoEnlistment();
 
-    private static bool IsTo(XaDatabase database, DbConnection connection)
+    private static bool ConnectsTo(XaDatabase database, DbConnection connection)
     {
         using DbConnection own = database.Source.CreateConnection();
         return own.DataSource == connection.DataSource && own.Database == connection.Database;

@@ -43,10 +43,10 @@ internal sealed class HandlerRun(
 
     private async Task WorkAsync(Transaction transaction, CancellationToken cancellation)
     {
-        using CancellationTokenSource either =
+        using CancellationTokenSource linked =
             CancellationTokenSource.CreateLinkedTokenSource(cancellation, request.Branch.Stopped);
         using HandlerScope scope = new(transaction);
         TransactionContext.EnterRun(request, scope);
-        await work(either.Token).ConfigureAwait(false);
+        await work(linked.Token).ConfigureAwait(false);
     }
 }

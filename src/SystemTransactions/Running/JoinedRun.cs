@@ -63,12 +63,12 @@ internal static class JoinedRun
     }
 
     /// <exception cref="InvalidOperationException">The outer transaction has a weaker level.</exception>
-    public static void RequireLevel(DataIsolation asked, IsolationLevel outer)
+    public static void RequireLevel(DataIsolation wanted, IsolationLevel outer)
     {
-        if (asked != DataIsolation.Unspecified && Strength(TransactionRun.LevelOf(asked)) > Strength(outer))
+        if (wanted != DataIsolation.Unspecified && Strength(TransactionRun.LevelOf(wanted)) > Strength(outer))
         {
             throw new InvalidOperationException(
-                $"RunAsync asks for the isolation level {asked}, but joins a transaction that does not guarantee it. "
+                $"RunAsync asks for the isolation level {wanted}, but joins a transaction that does not guarantee it. "
                 + "Set the level where that transaction begins. In a service, pass it in XaOpenOptions.");
         }
 

@@ -171,9 +171,9 @@ internal sealed class TransactionRun(
             fence.End(hasCommitted: false);
             attempt.Failure = e;
             if (e is not OperationCanceledException
-                && TransientErrors.CausesOf(e).FirstOrDefault(static cause => cause is DbException) is { } ofDriver)
+                && TransientErrors.CausesOf(e).FirstOrDefault(static cause => cause is DbException) is { } driverError)
             {
-                scope?.Action.State.Watch?.Note("", ofDriver); // the error may have bypassed Ccr
+                scope?.Action.State.Watch?.Note("", driverError); // the error may have bypassed Ccr
             }
 
             _wasVictim |= scope is { Action.IsVictim: true };
@@ -210,7 +210,9 @@ internal sealed class TransactionRun(
     }
 
     private bool IsWanted(Exception error, bool isTransient) =>
-        options.ShouldRetry is { } ask && !cancellation.IsCancellationRequested ? ask(error, isTransient) : isTransient;
+        options.ShouldRetry is { } shouldRetry && !cancellation.IsCancellationRequested
+            ? shouldRetry(error, isTransient)
+            : isTransient;
 
     private string? OverloadedServiceOf(Exception error, AtomicAction? action) =>
         action is null || cancellation.IsCancellationRequested || TransientErrors.IsConflict(error)
@@ -231,7 +233,7 @@ internal sealed class TransactionRun(
         return !TransientErrors.IsOverload(error)
             && (TransientErrors.IsTransient(error)
                 || (action?.RolledBackBecause is { } why && CcrRetry.IsPassing(why))
-                || (action is { HadConflict: true } && TransientErrors.IsOfFailedBranch(error)));
+                || (action is { HadConflict: true } && TransientErrors.IsFromFailedBranch(error)));
     }
 
     /// <summary>
@@ -276,14 +278,14 @@ internal sealed class TransactionRun(
     private async ValueTask WorkAsync(CommittableTransaction transaction, ScopeAction scope, AttemptFence fence)
     {
         CancellationToken rolledBack = scope.Action.State.Undone;
-        using CancellationTokenSource? either = cancellation.CanBeCanceled
+        using CancellationTokenSource? linked = cancellation.CanBeCanceled
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellation, rolledBack)
             : null;
         using TransactionScope ambient = new(transaction, TransactionScopeAsyncFlowOption.Enabled);
         _attempt!.Enter(fence);
         try
         {
-            await work(either?.Token ?? rolledBack).ConfigureAwait(false);
+            await work(linked?.Token ?? rolledBack).ConfigureAwait(false);
             cancellation.ThrowIfCancellationRequested();
             if (_attempt.Rejection is { } caught)
             {

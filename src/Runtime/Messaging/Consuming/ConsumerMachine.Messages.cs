@@ -15,7 +15,7 @@ internal sealed partial class ConsumerMachine
     /// <summary>
     /// After this many uncounted failures a message runs alone, because the other handlers may cause them.
     /// </summary>
-    private const int UncountedAmongOthers = 5;
+    private const int FailuresBeforeRunningAlone = 5;
 
     private const int ConflictPauseMs = 10, ConflictPauseMsMax = 100, InterruptionPauseMs = 100;
 
@@ -97,7 +97,7 @@ internal sealed partial class ConsumerMachine
         if (result.Error is not null)
         {
             Release(message);
-            Wait(message, nowMs + Judge(message, result, nowMs));
+            Wait(message, nowMs + CountFailure(message, result, nowMs));
         }
         else if (message.IsReturned)
         {
@@ -130,13 +130,14 @@ internal sealed partial class ConsumerMachine
     private static bool MustBeParked(HeldMessage message) => message.Tally.Verdict == ParkReason.EffectOutside;
 
     private static bool RunsAlone(HeldMessage message) => message.Crashes > 0
-        || (message.Tally is { Attempts: 0 } tally && tally.Conflicts + tally.Interruptions >= UncountedAmongOthers);
+        || (message.Tally is { Attempts: 0 } tally
+            && tally.Conflicts + tally.Interruptions >= FailuresBeforeRunningAlone);
 
     /// <summary>
     /// Counts a failure, and returns the pause before the next attempt. This is the only rule that distinguishes an
     /// outage from a failed attempt.
     /// </summary>
-    private int Judge(HeldMessage message, AttemptResult result, long nowMs)
+    private int CountFailure(HeldMessage message, AttemptResult result, long nowMs)
     {
         MessageTally tally = message.Tally;
         tally.LastError = result.Error;

@@ -20,14 +20,14 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
     private const int PauseMsMin = 500, PauseMsMax = 4_000;
 
     private readonly HashSet<Need> _down = [];
-    private Link _link;
+    private Subscription _subscription;
     private Need[]? _probing;
     private string? _whyDown, _whyNotSubscribed, _whyNotParked;
     private long _nowMs, _downSinceMs, _probeAtMs;
     private int _failedProbes, _failedSubscriptions;
     private bool _isStopping, _isAborted;
 
-    private enum Link
+    private enum Subscription
     {
         Closed,
         Subscribing,
@@ -41,18 +41,18 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
     /// <summary>When <see cref="Advance"/> must be called even without an event. long.MaxValue means never.</summary>
     public long WakeAtMs { get; private set; }
 
-    public bool IsSubscribed => _link == Link.Subscribed;
+    public bool IsSubscribed => _subscription == Subscription.Subscribed;
 
     /// <summary>Why the consumer waits. Null while it works, and during its first attempt to subscribe.</summary>
     public string? WhyWaiting => _whyDown ?? _whyNotSubscribed ?? _whyNotParked;
 
-    private bool TakesDeliveries => _link is Link.Subscribing or Link.Subscribed;
+    private bool TakesDeliveries => _subscription is Subscription.Subscribing or Subscription.Subscribed;
 
     /// <summary>Adds the steps that are due.</summary>
     public void Advance(long nowMs)
     {
         (_nowMs, WakeAtMs) = (nowMs, long.MaxValue);
-        if (_link == Link.Subscribed)
+        if (_subscription == Subscription.Subscribed)
         {
             StartWork();
             if (IsIdle && (_isStopping || (_whyDown is not null && IsDue(_downSinceMs + HoldMs))))
@@ -61,12 +61,12 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
             }
         }
 
-        if (_isStopping && _link == Link.Closed && _busy.Count == 0)
+        if (_isStopping && _subscription == Subscription.Closed && _busy.Count == 0)
         {
-            _link = Link.Finished;
+            _subscription = Subscription.Finished;
             Steps.Enqueue(new(StepKind.Finish));
         }
-        else if (!_isStopping && _probing is null && (_link == Link.Closed || _whyDown is not null)
+        else if (!_isStopping && _probing is null && (_subscription == Subscription.Closed || _whyDown is not null)
             && IsDue(_probeAtMs))
         {
             Steps.Enqueue(new(StepKind.Probe, Needs: _probing = [.. _down]));
@@ -90,9 +90,9 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
         if (_down.Count == 0) // an attempt may have found another dependency down meanwhile
         {
             (_whyNotSubscribed, _whyDown) = (_whyNotSubscribed ?? (IsSubscribed ? null : _whyDown), null);
-            if (_link == Link.Closed && !_isStopping)
+            if (_subscription == Subscription.Closed && !_isStopping)
             {
-                _link = Link.Subscribing;
+                _subscription = Subscription.Subscribing;
                 Steps.Enqueue(new(StepKind.Subscribe));
             }
         }
@@ -100,9 +100,9 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
 
     public void Subscribed()
     {
-        if (_link == Link.Subscribing)
+        if (_subscription == Subscription.Subscribing)
         {
-            (_link, _whyNotSubscribed, _failedSubscriptions) = (Link.Subscribed, null, 0);
+            (_subscription, _whyNotSubscribed, _failedSubscriptions) = (Subscription.Subscribed, null, 0);
         }
     }
 
@@ -118,7 +118,8 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
         }
     }
 
-    public void Closed(long nowMs) => (_link, _probeAtMs) = (Link.Closed, nowMs + PauseMs(_failedSubscriptions++));
+    public void Closed(long nowMs) =>
+        (_subscription, _probeAtMs) = (Subscription.Closed, nowMs + PauseMs(_failedSubscriptions++));
 
     /// <summary>Begins the stop. Running attempts finish, and no new attempt begins.</summary>
     /// <param name="isAborted">
@@ -147,7 +148,7 @@ internal sealed partial class ConsumerMachine(int concurrency, int attemptsMax)
 
     private void Close(string? why)
     {
-        (_link, _whyNotSubscribed, _whyNotParked) = (Link.Closing, why, null);
+        (_subscription, _whyNotSubscribed, _whyNotParked) = (Subscription.Closing, why, null);
         ReturnAll();
         Steps.Enqueue(new(StepKind.Close));
     }

@@ -20,7 +20,7 @@ internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
     /// </summary>
     public const string Prefix = "ccr-notes-1:";
 
-    private const int LastsSeconds = 30 * 24 * 3600;
+    private const int RetentionSeconds = 30 * 24 * 3600;
 
     private static readonly TimeSpan NoteTimeout = TimeSpan.FromSeconds(5);
 
@@ -28,17 +28,18 @@ internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
     /// Identifies this consumer instance in its notes. While it runs, its own note that it could not delete does not
     /// count as a crash.
     /// </summary>
-    private readonly string _own = $"{Guid.NewGuid():N}";
+    private readonly string _instanceId = $"{Guid.NewGuid():N}";
     private bool _isFailing;
 
-    private string OfOutage => SubjectOf("outage", "");
+    private string OutageSubject => SubjectOf("outage", "");
 
     public async Task<int> CountCrashesAsync(string id, CancellationToken cancel) =>
-        (await ListAsync(OfMessage(id), cancel).ConfigureAwait(false)).Count(note => note != _own);
+        (await ListAsync(MessageSubject(id), cancel).ConfigureAwait(false)).Count(note => note != _instanceId);
 
-    public Task BeginAttemptAsync(string id, CancellationToken cancel) => AddAsync(OfMessage(id), _own, cancel);
+    public Task BeginAttemptAsync(string id, CancellationToken cancel) =>
+        AddAsync(MessageSubject(id), _instanceId, cancel);
 
-    public Task EndAttemptAsync(string id) => RemoveAsync(OfMessage(id), _own);
+    public Task EndAttemptAsync(string id) => RemoveAsync(MessageSubject(id), _instanceId);
 
     /// <summary>
     /// Deletes the crash notes of a message that was handled or parked. If the message comes again, its count starts at
@@ -46,32 +47,32 @@ internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
     /// </summary>
     public async Task ForgetCrashesAsync(string id)
     {
-        foreach (string note in await ListAsync(OfMessage(id), CancellationToken.None).ConfigureAwait(false))
+        foreach (string note in await ListAsync(MessageSubject(id), CancellationToken.None).ConfigureAwait(false))
         {
-            await RemoveAsync(OfMessage(id), note).ConfigureAwait(false);
+            await RemoveAsync(MessageSubject(id), note).ConfigureAwait(false);
         }
     }
 
     public async Task<Need[]> AwaitedAsync(CancellationToken cancel) =>
-        [.. (await ListAsync(OfOutage, cancel).ConfigureAwait(false)).Select(Need.Parse).OfType<Need>()];
+        [.. (await ListAsync(OutageSubject, cancel).ConfigureAwait(false)).Select(Need.Parse).OfType<Need>()];
 
-    public Task AwaitAsync(Need need, CancellationToken cancel) => AddAsync(OfOutage, need.Text, cancel);
+    public Task NoteOutageAsync(Need need, CancellationToken cancel) => AddAsync(OutageSubject, need.Text, cancel);
 
-    public Task ForgetAsync(Need need) => RemoveAsync(OfOutage, need.Text);
+    public Task ForgetAsync(Need need) => RemoveAsync(OutageSubject, need.Text);
 
-    private string OfMessage(string id) => SubjectOf("attempt", id);
+    private string MessageSubject(string id) => SubjectOf("attempt", id);
 
     private string SubjectOf(string kind, string id) =>
         $"{Prefix}{kind}:{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes($"{consumer}\0{id}")))}";
 
     private async Task<List<string>> ListAsync(string subject, CancellationToken cancel) => await UseAsync(
-        (connection, sql, late) => Sql.RowsAsync(
+        (connection, sql, timeout) => Sql.RowsAsync(
             connection, $"SELECT id FROM {sql.Prefix}inbox WHERE consumer = @consumer",
-            static row => MessageSql.TextOf(row, 0)!, late, [new("consumer", subject)]),
+            static row => MessageSql.TextOf(row, 0)!, timeout, [new("consumer", subject)]),
         isNeeded: false, cancel).ConfigureAwait(false) ?? [];
 
     private Task AddAsync(string subject, string note, CancellationToken cancel) => ChangeAsync(
-        sql => $"INSERT INTO {sql.Prefix}inbox VALUES (@consumer, @id, {sql.InSeconds($"{LastsSeconds}")}) "
+        sql => $"INSERT INTO {sql.Prefix}inbox VALUES (@consumer, @id, {sql.InSeconds($"{RetentionSeconds}")}) "
             + sql.UnlessPresent("id"),
         subject, note, cancel);
 
@@ -81,20 +82,20 @@ internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
 
     private Task<List<long>?> ChangeAsync(
         Func<MessageSql, string> statement, string subject, string note, CancellationToken cancel) => UseAsync(
-        (connection, sql, late) => MessageSql.NumbersAsync(
-            connection, $"{sql.Begin}; {statement(sql)}; COMMIT", [new("consumer", subject), new("id", note)], late),
+        (connection, sql, timeout) => MessageSql.NumbersAsync(
+            connection, $"{sql.Begin}; {statement(sql)}; COMMIT", [new("consumer", subject), new("id", note)], timeout),
         isNeeded: true, cancel);
 
     private async Task<T?> UseAsync<T>(
         Func<DbConnection, MessageSql, CancellationToken, Task<T>> use, bool isNeeded, CancellationToken cancel)
         where T : class
     {
-        using Deadline late = new(NoteTimeout, ccr.Setup.Time, cancel);
-        CancellationToken token = late.Token;
+        using Deadline timeout = new(NoteTimeout, ccr.Setup.Time, cancel);
+        CancellationToken token = timeout.Token;
         try
         {
             InboxKeeper inbox = (await ccr.PartsAsync(token).ConfigureAwait(false)).Messages!.Inbox!;
-            T? result = await inbox.Database.UseApartAsync(
+            T? result = await inbox.Database.UseDetachedAsync(
                 async connection => await inbox.TryProvideAsync(connection, isNeeded, token).ConfigureAwait(false)
                     ? await use(connection, inbox.Database.Statements, token).ConfigureAwait(false)
                     : null,

@@ -28,7 +28,7 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
         Outage? outage = await ProbeAsync(NeedsOf(error, used, hasBegun), cancel).ConfigureAwait(false);
         foreach (Need need in outage?.Down ?? [])
         {
-            await notes.AwaitAsync(need, cancel).ConfigureAwait(false);
+            await notes.NoteOutageAsync(need, cancel).ConfigureAwait(false);
         }
 
         return outage;
@@ -78,11 +78,11 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
         database.Pool.Driver.Clear(); // a session can stay read-only after its database takes writes again
         return $"The database {database.Name} takes no writes.";
 
-        async Task CheckAsync(DbConnection connection, CancellationToken late)
+        async Task CheckAsync(DbConnection connection, CancellationToken timeout)
         {
-            await PingAsync(database, connection, late).ConfigureAwait(false);
+            await PingAsync(database, connection, timeout).ConfigureAwait(false);
             isReadOnly = database.Engine.ReadOnlyQuery is { } query
-                && await Sql.ScalarAsync(connection, query, late).ConfigureAwait(false) is not null;
+                && await Sql.ScalarAsync(connection, query, timeout).ConfigureAwait(false) is not null;
         }
     }
 
@@ -126,17 +126,17 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
 
     private async Task<string?> WhyNotAsync(Need need, CancellationToken cancel)
     {
-        using Deadline late = new(2 * DatabaseLimits.Patience, ccr.Setup.Time, cancel);
+        using Deadline timeout = new(2 * DatabaseLimits.Patience, ccr.Setup.Time, cancel);
         try
         {
             return await (need.Kind switch
             {
-                NeedKind.Database or NeedKind.Writes => OfDatabaseAsync(need, late.Token),
-                NeedKind.Service => OfServiceAsync(need.Name, late.Token),
-                NeedKind.Manager => OfManagerAsync(late.Token),
-                NeedKind.Tables => OfTablesAsync(late.Token),
-                _ => OfInboxAsync(late.Token),
-            }).WaitAsync(late.Token).ConfigureAwait(false);
+                NeedKind.Database or NeedKind.Writes => ProbeDatabaseAsync(need, timeout.Token),
+                NeedKind.Service => ProbeServiceAsync(need.Name, timeout.Token),
+                NeedKind.Manager => ProbeManagerAsync(timeout.Token),
+                NeedKind.Tables => ProbeTablesAsync(timeout.Token),
+                _ => ProbeInboxAsync(timeout.Token),
+            }).WaitAsync(timeout.Token).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -147,13 +147,13 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
                 NeedKind.Manager => "The manager",
                 _ => "The inbox",
             };
-            return late.IsCancellationRequested
+            return timeout.IsCancellationRequested
                 ? $"{subject} does not answer in time."
                 : $"{subject} does not work: {Printable.Clause(e.Message)}.";
         }
     }
 
-    private async Task<string?> OfDatabaseAsync(Need need, CancellationToken cancel)
+    private async Task<string?> ProbeDatabaseAsync(Need need, CancellationToken cancel)
     {
         XaDatabase database;
         try
@@ -167,12 +167,12 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
 
         return await (need.Kind == NeedKind.Writes && !database.IsReadOnly
             ? WhyNoWritesAsync(database, cancel)
-            : ConnectionProbe.WhyNotAsync(database, (one, late) => PingAsync(database, one, late), cancel))
+            : ConnectionProbe.WhyNotAsync(database, (one, timeout) => PingAsync(database, one, timeout), cancel))
             .ConfigureAwait(false);
     }
 
     /// <summary>Probes a service by beginning a branch there, and rolling it back.</summary>
-    private async Task<string?> OfServiceAsync(string service, CancellationToken cancel)
+    private async Task<string?> ProbeServiceAsync(string service, CancellationToken cancel)
     {
         AtomicAction action = await ccr.BeginAsync(cancel).ConfigureAwait(false);
         await using (action.ConfigureAwait(false))
@@ -190,24 +190,24 @@ internal sealed class NeedProbe(CcrRuntime ccr, ConsumerNotes notes)
         return null;
     }
 
-    private async Task<string?> OfManagerAsync(CancellationToken cancel) =>
+    private async Task<string?> ProbeManagerAsync(CancellationToken cancel) =>
         (await ccr.Health.RefreshAsync(cancel).ConfigureAwait(false)).Problems
             .FirstOrDefault(one => ProblemKinds.RefusesTransactions(one.Kind))?.Cause;
 
-    private async Task<string?> OfTablesAsync(CancellationToken cancel)
+    private async Task<string?> ProbeTablesAsync(CancellationToken cancel)
     {
         InboxKeeper inbox = (await ccr.PartsAsync(cancel).ConfigureAwait(false)).Messages!.Inbox!;
         _ = await inbox.Database
-            .UseApartAsync(connection => inbox.TryProvideAsync(connection, isNeeded: false, cancel), cancel)
+            .UseDetachedAsync(connection => inbox.TryProvideAsync(connection, isNeeded: false, cancel), cancel)
             .ConfigureAwait(false);
         return null;
     }
 
     /// <summary>Probes the inbox by adding a row, as every attempt does first, and rolling that back.</summary>
-    private async Task<string?> OfInboxAsync(CancellationToken cancel)
+    private async Task<string?> ProbeInboxAsync(CancellationToken cancel)
     {
         _ = await ccr.RunAsync(
-            late => ccr.Inbox.TryAddAsync($"{ConsumerNotes.Prefix}probe", $"{Guid.NewGuid():N}", late).AsTask(),
+            timeout => ccr.Inbox.TryAddAsync($"{ConsumerNotes.Prefix}probe", $"{Guid.NewGuid():N}", timeout).AsTask(),
             commitIf: _ => false, Once, cancel).ConfigureAwait(false);
         return null;
     }

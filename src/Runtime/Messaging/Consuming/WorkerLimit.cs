@@ -13,7 +13,7 @@ internal sealed class WorkerLimit(int concurrency)
     /// Measuring the limit saturates the pooler for the length of one stall. So a limit stays in force many times as
     /// long as that stall.
     /// </summary>
-    private const int StallsPerLimit = 30, LastsMsMin = 30_000, LastsMsMax = 600_000;
+    private const int StallsPerLimit = 30, DurationMsMin = 30_000, DurationMsMax = 600_000;
 
     private readonly Dictionary<HeldMessage, long> _enteringSinceMs = [];
     private bool _isPooled = true;
@@ -54,7 +54,7 @@ internal sealed class WorkerLimit(int concurrency)
         if (stallMs >= StallMs)
         {
             _limit = _working - Math.Clamp(_working / 5, 1, HeadroomMax);
-            _limitUntilMs = nowMs + Math.Clamp(StallsPerLimit * stallMs, LastsMsMin, LastsMsMax);
+            _limitUntilMs = nowMs + Math.Clamp(StallsPerLimit * stallMs, DurationMsMin, DurationMsMax);
             _queuedAfterMs = nowMs;
         }
 
